@@ -106,7 +106,7 @@ export function laneDetails(
       ['load', cluster.load],
       ...delayFacts(cluster.delays),
     ],
-    wideFacts: [['settings', settingsText(view.settings)]],
+    wideFacts: [['settings', settingsText(view.settings, view.findings)]],
     terminalFacts: {
       ...recoveryFact(powerCut),
       ...(isMinCommitted(view) && { committed: ['committed', `at least ${committed!.height}`] }),
