@@ -41,7 +41,7 @@ export function watchedLane(cluster: Cluster, reopening?: Reopening): WatchedLan
     summarize: {
       expectedCluster: settings.cluster,
       lane: settings.lane,
-      aim: aimAt(cluster),
+      aim: { ...aimAt(cluster), marksBlanks: true },
       ...startCommands(settings),
     },
   };

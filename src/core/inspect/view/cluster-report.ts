@@ -1,12 +1,14 @@
 // The cluster report: the findings of any number of lanes as one ranked list, in which each cause appears once. Pure.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { isSeq } from '../../base/steps.js';
+import { isSeq, seqIn, type NextStep } from '../../base/steps.js';
 import type { Finding as BareFinding, Impact, Subject, Verdict } from '../../base/verdicts.js';
 import type { ClusterView, Finding, FindingDetails, Notice } from './cluster-view.js';
 import { findOwnClauses } from './clauses.js';
 import { laneLoad } from './lane-load.js';
+import { stepsForAllLanes } from './lane-steps.js';
+import { stageOf, withPreconditions } from './plan.js';
 import { byUrgency, impactOf, withServiceFindings } from './service.js';
-import { mergeWork, workInLane, type UnfinishedWork } from './unfinished.js';
+import { mergeWork, workInLane, workSteps, type UnfinishedWork } from './unfinished.js';
 
 export interface ClusterNotice extends Omit<BareFinding, 'verdict'>, Pick<Finding, 'cause'> {
   /** The same in every report for as long as the cause lasts. */
@@ -81,7 +83,31 @@ export function buildReport(lanes: readonly LaneFindings[]): ClusterReport {
   // Past failovers matter less than anything that is happening now.
   notices.sort((a, b) => Number(a.code === 'LEADER_FLAPPING') - Number(b.code === 'LEADER_FLAPPING'));
   const unfinished = mergeWork(sorted.flatMap((lane) => lane.unfinished ?? []));
-  return { verdict: findings[0]?.verdict ?? 'OK', findings, notices, unfinished };
+  const planned = findings.map((one, at) => ({ ...one, next: planOf(one, at === 0 ? findings : [], unfinished) }));
+  return { verdict: findings[0]?.verdict ?? 'OK', findings: planned, notices, unfinished };
+}
+
+/** The steps of a finding, after those of `others` that its callers need first. */
+function planOf(
+  finding: ClusterFinding,
+  others: readonly ClusterFinding[],
+  unfinished: readonly UnfinishedWork[],
+): NextStep[] {
+  const { subject, lanes, next, impact } = finding;
+  // The node's trouble is only in the lanes that a change of this node has not reached.
+  const work = unfinished.find(
+    (one) =>
+      [one.subject, subject].every(({ kind, id }) => kind === 'node' && id === subject.id) &&
+      lanes.every((lane) => one.lanes.includes(lane)),
+  );
+  if (work) return [...workSteps(work).slice(0, 1), ...next.filter((step) => seqIn(step)?.command !== 'node replace')];
+  // A process hands over all its lanes, so the obstacles of any lane are in its way.
+  const isDrain = lanes.length === 0 && stageOf(next[0]) === 'hand-over';
+  const relevant = others.filter((one) => isDrain || (impact === 'callers' && one.impact === 'callers'));
+  return withPreconditions(
+    next,
+    relevant.map((one) => one.next),
+  );
 }
 
 type Found = Omit<BareFinding, 'verdict'> & FindingDetails & Pick<Finding, 'cause'> & { verdict?: Verdict };
@@ -123,7 +149,7 @@ function groupByCause<T extends Found>(
 function causeKey(found: Found): string {
   const { kind, id } = subjectOf(found, '');
   const [step] = found.next;
-  const remedy = isSeq(step) ? step.command : step?.kind;
+  const remedy = isSeq(step) ? [step.command, stageOf(step)] : step?.kind;
   const variant = kind === 'lane' ? [found.nodes, found.nodes.length === 0 && [found.cause?.code, remedy]] : id;
   return JSON.stringify([found.verdict, found.code, kind, variant]);
 }
@@ -136,7 +162,11 @@ function isMoreTelling<T extends Found & BareFinding>(one: Occurrence<T>, other:
 }
 
 function merge(group: readonly Occurrence[], { key, found, source: { lane } }: Occurrence): ClusterNotice {
-  const { code, reason, nodes, next, cause } = found;
+  const { code, reason, nodes, cause } = found;
+  const next = stepsForAllLanes(
+    { lane: lane ?? DEFAULT_LANE, next: found.next },
+    group.flatMap(({ found: { next }, source: { lane } }) => (lane === null ? [] : { lane, next })),
+  );
   const peers = group.filter((one) => one.found.impact === found.impact).map((one) => one.found.reason);
   const ownClauses = findOwnClauses(reason, peers);
   const ages = group.flatMap((one) => one.found.ageMs ?? []);

@@ -102,6 +102,8 @@ export interface NodeRow {
   error: NodeError | null;
   /** Its server takes connections, and does not answer. */
   hangs?: boolean;
+  /** Its server was retired: the address of its successor, or `-` if the node was removed. */
+  movedTo?: string;
   /** It holds a configuration that no term has made. */
   strayConfig?: boolean;
   /** One sentence, for every state except OK. */
@@ -224,6 +226,8 @@ export interface SummarizeOptions {
     ofAbsent?: string | null;
     runners: readonly string[];
     hasOthers: boolean;
+    /** False if none of the other groups' processes has a backup. */
+    mayHaveBackup: boolean;
     pattern?: string | undefined;
   };
   /** The lane is moving to `group`, which lacks something that the lane needs. */

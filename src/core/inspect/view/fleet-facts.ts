@@ -2,7 +2,7 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import { entriesOf, hasEnded, judgeLanes, type LaneEntry, type Lanes } from '../../fleet/entries.js';
-import { areGroupsComplete, GROUP_LEVEL, groupOfAbsent, runsLane } from '../../fleet/groups.js';
+import { areGroupsComplete, GROUP_LEVEL, groupOfAbsent, lacks, runsLane } from '../../fleet/groups.js';
 import { missingServices } from '../../fleet/move-needs.js';
 import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
 import { clusterIdOf } from '../../format/generation.js';
@@ -87,13 +87,15 @@ async function groupOf(view: ClusterView, asking: Asking): Promise<FleetFacts['g
   const entry = listed ?? judgeLanes(await readLists(admitted, asking), asking.nodes.length).lanes.get(lane);
   if (entry?.group === undefined || entry.state !== 'open') return undefined;
   const runners = processes.filter((one) => runsLane(one, entry));
+  const others = processes.filter((one) => one.runs(lane) && !runners.includes(one));
   return {
     // During a move, the lane may be left with only its old group.
     name: runners.find(({ id }) => id === view.leader?.id)?.group ?? entry.group,
     ofAbsent: groupOfAbsent(entry, runners) ?? null,
     runners: runners.map(({ id }) => id),
     pattern: runners.find(({ group }) => group === entry.group)?.pattern,
-    hasOthers: processes.some((one) => one.runs(lane) && !runners.includes(one)),
+    hasOthers: others.length > 0,
+    mayHaveBackup: others.some((one) => !lacks(one, 'backup')),
   };
 }
 

@@ -17,6 +17,7 @@ const STAGE_OF_COMMAND: Partial<Record<string, Stage>> = {
   resume: 'unblock',
   run: 'add',
   'lab start': 'start',
+  'lab unpause': 'start',
   stepdown: 'hand-over',
   cordon: 'hand-over',
   'lane drain': 'hand-over',

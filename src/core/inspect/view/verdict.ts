@@ -49,7 +49,7 @@ function runRules(facts: Facts, options: SummarizeOptions): Observation[] {
     .map((one) => withLostHosts(one, facts, options))
     .map((one) => withoutCordonedHosts(one, facts, options))
     .map((one) => withStoreDirectories(one, facts, options))
-    .map((one) => withGroup(one, options))
+    .map((one) => withGroup(one, facts, options))
     .map((one) => withLanesFlag(one, facts))
     .map((one) => ({ ...one, next: withPreconditions(one.next, obstaclesTo(one, facts)) }));
   return withStartReports(withFork(advised, facts, options), facts);

@@ -1,6 +1,6 @@
 // A lane's group has no standby, no process at all, or not what a moving lane needs. No other group takes over, so the
 // steps must name the group.
-import { advice, blank, isSeq, seq, type NextStep } from '../../../base/steps.js';
+import { advice, blank, essential, isSeq, seq, type NextStep } from '../../../base/steps.js';
 import type { SummarizeOptions } from '../cluster-view.js';
 import { runStep, type Facts } from './facts.js';
 import { withoutRetired } from './known-stores.js';
@@ -56,9 +56,9 @@ function observeMove({ blockedMove }: SummarizeOptions): Observation[] {
 }
 
 /** Names the lane's group in a finding about its missing sequencers. */
-export function withGroup(finding: Observation, { group }: SummarizeOptions): Observation {
+export function withGroup(finding: Observation, facts: Facts, { group }: SummarizeOptions): Observation {
   if (group === undefined) return finding;
-  const { name, ofAbsent = name, runners, hasOthers, pattern = blank('PATTERN') } = group;
+  const { name, ofAbsent = name, runners, hasOthers, mayHaveBackup, pattern = blank('PATTERN') } = group;
   const groupOf = (id: unknown) => (typeof id === 'string' ? (ofAbsent ?? blank('GROUP')) : name);
   // Without --group, the process would copy the lanes of all groups.
   const next = finding.next.map((step): NextStep =>
@@ -70,7 +70,11 @@ export function withGroup(finding: Observation, { group }: SummarizeOptions): Ob
     return { ...finding, subject, next, reason: `group ${name} has no standby; ${reason}` };
   if (runners.length > 0 || (code !== 'NO_LEADER' && code !== 'LEADER_SILENT')) return { ...finding, next };
   const empty = seq('lane balance', { 'across-groups': true, empty: name });
-  if (hasOthers) next.push(advice('if the group is lost, move its lanes to the other groups', empty));
+  // The new group needs the whole chain, and only a backup has what the nodes have trimmed.
+  const isTrimmed = facts.nodes.every(({ admitted, floor }) => !admitted || floor !== 0);
+  const condition = `if the group is lost${isTrimmed ? ', and the backup of the other groups has its blocks' : ''}`;
+  if (hasOthers && (mayHaveBackup || !isTrimmed))
+    next.push(essential(advice(`${condition}, move its lanes to the other groups`, empty)));
   return { ...finding, subject, next, reason: `group ${name} has no running process; ${reason}` };
 }
 

@@ -1,0 +1,112 @@
+// Steps are a plan: their order across findings, and their reach across the lanes of one finding.
+import { expect, test } from 'vitest';
+import { startStep } from '../../src/core/base/launch.js';
+import { stepLine, stepTexts, type Aim } from '../../src/core/base/step-lines.js';
+import { advice, blank, inLane, redis, seq, type NextStep } from '../../src/core/base/steps.js';
+import { buildReport, type LaneFindings } from '../../src/core/inspect/view/cluster-report.js';
+import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
+import { withGroup } from '../../src/core/inspect/view/findings/groups.js';
+import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
+import { planSteps } from '../../src/core/inspect/view/plan.js';
+import { judge } from '../../src/core/inspect/view/verdict.js';
+import { UNATTRIBUTED } from '../../src/core/inspect/view/unfinished.js';
+import { portOf, stillClock, type Made } from '../support/made-states.js';
+
+const start = (id: string): NextStep => startStep(id, { host: 'h', by: 'systemd', unit: id });
+const START_A = 'start a on h: systemctl start a';
+
+test.each<[string, NextStep[], NextStep[][], string[]]>([
+  ['a start before a repair', [seq('epoch heal')], [[start('a')]], [START_A, 'seq epoch heal']],
+  ['a resume before a start', [start('a')], [[seq('resume')]], ['seq resume', START_A]],
+  ['a restart before a new sequencer', [seq('run')], [[start('a')]], [START_A, 'seq run']],
+  ['a sentence stays with its command', [advice('if'), seq('run')], [[seq('resume')]], ['if', 'seq run', 'seq resume']],
+  ['no decision of another finding', [seq('status')], [[seq('cluster recover')]], ['seq status']],
+])('the order: %s', (_, own, others, texts) => {
+  expect(stepTexts(planSteps(own, others))).toEqual(texts);
+});
+
+const NODE = { memory: 'admitted', lock: 'running', holder: 'seq-a', head: 9, block: 'x', epoch: 3 } as const;
+const MADE: Made = { nodes: [NODE, NODE, NODE], sequencers: [{ id: 'seq-a', state: 'alive' }], held: false, stray: -1 };
+const nodes = MADE.nodes.map((one, at) => portOf(one, at, MADE));
+const HEALTHY: Facts = {
+  ...(await inspectCluster({ nodes, limitMs: 100, clock: stillClock })),
+  ...{ lane: '', producer: '', newer: [], clusters: [], clocks: [], otherLeader: null, copied: [], retired: [] },
+  start: { reports: [], cluster: '', usage: 'used' },
+};
+const LEADER = HEALTHY.sequencers[0]!;
+const STANDBY = { ...LEADER, id: 'b', role: 'follower' } as const;
+const CORDONED = { ...STANDBY, cordoned: { by: 'ann', reason: '', atMs: 0 } };
+const STALLED = { ...LEADER, ready: false };
+
+test.each<[string, Facts['sequencers'], boolean, string[]]>([
+  ['stalled', [STALLED, STANDBY], false, ['seq stepdown']],
+  ['stalled under a hold', [STALLED, STANDBY], true, ['seq resume', 'seq stepdown']],
+  ['stalled beside a cordon', [STALLED, CORDONED], false, ['seq cordon b --undo', 'seq stepdown']],
+  ['stalled beside a cordon and a standby', [STALLED, CORDONED, { ...STANDBY, id: 'c' }], false, ['seq stepdown']],
+  ['dead under a hold', [CORDONED], true, ['seq resume', 'seq status --watch']],
+])('the leader is %s → the preconditions come first', (_, sequencers, isHeld, texts) => {
+  const leader = { ...HEALTHY.leader!, renewedMs: null };
+  const { next } = judge({ ...HEALTHY, leader, sequencers, heldOn: isHeld ? ['r1', 'r2', 'r3'] : [] }, {});
+  expect(stepTexts(next)).toEqual(texts);
+});
+
+function inLanes(next: (lane: string) => NextStep[], lanes = ['a', 'b']): LaneFindings[] {
+  const finding = { verdict: 'WARN', code: 'NODE_DOWN', reason: '', nodes: ['r1'] as string[] } as const;
+  return lanes.map((lane) => ({ lane, findings: [{ ...finding, next: inLane(lane, next(lane)) }] }));
+}
+
+const EMPTY = advice('if it is lost', seq('lane balance'));
+
+test.each<[string, (lane: string) => NextStep[], string[]]>([
+  ['a command that reads', () => [seq('wait', { for: 'healthy' })], ['seq wait --for healthy --lanes a,b']],
+  ['a change of the members', () => [seq('node admit', { on: 'r1' })], ['seq node admit --on r1']],
+  ['a command without --lanes', () => [seq('resume')], ['seq resume --lane a', 'seq resume --lane b']],
+  ['the end of a freeze', (lane) => [seq('lane freeze', lane, { undo: true })], ['seq lane freeze --undo --lanes a,b']],
+  ['sequencers of their own', (lane) => [start(lane)], [START_A, 'start b on h: systemctl start b']],
+  ['one sequencer', () => [start('a')], [START_A]],
+  ['keys', (lane) => [redis('u', 'del', lane)], ['redis-cli -u u del a', 'redis-cli -u u del b']],
+  ['a move that one lane cannot finish', (lane) => [start('a'), ...(lane === 'a' ? [EMPTY] : [])], [START_A]],
+])('a finding of two lanes: %s', (_, next, texts) => {
+  expect(stepTexts(buildReport(inLanes(next)).findings[0]!.next)).toEqual(texts);
+});
+
+test.each([
+  [['a', 'b'], 'to continue: seq node replace --to new'],
+  [['a'], 'fix it'],
+])('a node is down in a and b, and its replacement has not reached %j', (lanes, first) => {
+  const continueWith = seq('node replace', { to: 'new' });
+  const subject = { kind: 'node', id: 'r1' } as const;
+  const work = { kind: 'replace', key: '', subject, lanes, text: '', continueWith, ...UNATTRIBUTED } as const;
+  const { findings } = buildReport([
+    ...inLanes(() => [advice('fix it')]),
+    { lane: null, findings: [], unfinished: [work] },
+  ]);
+  expect(stepTexts(findings[0]!.next)[0]).toBe(first);
+});
+
+test.each([
+  [0, false, true],
+  [5, true, true],
+  [5, false, false],
+])('a dead group, blocks up to %i trimmed, a backup %s → it can be emptied: %s', (floor, mayHaveBackup, isOffered) => {
+  const facts = { ...HEALTHY, nodes: HEALTHY.nodes.map((node) => ({ ...node, floor })) };
+  const group = { name: 'one', runners: [], hasOthers: true, mayHaveBackup };
+  const { next } = withGroup({ code: 'NO_LEADER', reason: '', nodes: [], next: [] }, facts, { group });
+  expect(stepTexts(next).join().includes('--empty one')).toBe(isOffered);
+});
+
+test.each<[NextStep, Aim, string]>([
+  [seq('run', { store: blank('DIR') }), { marksBlanks: true }, 'advice seq run --store <DIR>'],
+  [seq('run', { store: 'DIR' }), { marksBlanks: true }, 'next seq run --store DIR'],
+  [
+    advice('seq backup create TARGET --store DIR'),
+    { marksBlanks: true },
+    'advice seq backup create <TARGET> --store <DIR>',
+  ],
+  [seq('resume'), { mayRunUnread: true }, 'advice seq resume'],
+  [seq('cordon', 'a', { undo: true }), { mayRunUnread: true }, 'advice seq cordon a --undo'],
+  [seq('lane freeze', { undo: true }), { mayRunUnread: true }, 'advice seq lane freeze --undo'],
+  [{ ...seq('resume'), isOwnUndo: true }, { mayRunUnread: true }, 'next seq resume'],
+])('the line of %j for %j', (step, aim, line) => {
+  expect(Object.values(stepLine(step, aim)).join(' ')).toBe(line);
+});
