@@ -3,6 +3,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { isAnyArrayBuffer, isUint8Array } from 'node:util/types';
 import { isLaneName, LANE_NAME_RULE } from '../core/base/lane-name.js';
+import { lanePattern } from '../core/fleet/pattern.js';
 import { parseCursor, type Cursor } from '../core/format/cursor.js';
 import { keyProblem } from '../core/format/items.js';
 import { targetOf, type ClientTls } from '../core/base/http-call.js';
@@ -10,7 +11,7 @@ import { caFault, pairFault } from '../core/base/pem.js';
 import type { CommittedBlock } from '../core/base/ports.js';
 import type { Hash, Height } from '../core/protocol/types.js';
 import type { Outgoing } from '../core/submit/call.js';
-import { usage } from './errors.js';
+import { SHORTEN_UUID, usage } from './errors.js';
 import { sinceOf } from './since.js';
 import type { ItemReceipt } from './types.js';
 
@@ -48,6 +49,8 @@ const GIVE_UP_MS = 60_000;
 const IDLE_MS = 30_000;
 /** Node fires a timer that is longer than this at once, and prints a warning. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
+/** A pattern is sent in a URL. */
+const MAX_PATTERN_LENGTH = 4000;
 const URLS = "urls: ['http://HOST:PORT']";
 
 export function settingsOf(options: unknown): Settings {
@@ -140,13 +143,26 @@ export function wishesOf(options: unknown): Wishes {
 
 export function laneNameOf(name: unknown): string {
   if (typeof name === 'string' && isLaneName(name)) return name;
-  throw usage('the lane name is not valid', `pass ${LANE_NAME_RULE}`);
+  throw usage('the lane name is not valid', `pass ${LANE_NAME_RULE}`, SHORTEN_UUID);
 }
 
-export function purgeOf(options: unknown): boolean {
-  const purge = fieldsOf(options, '{ purge: true }')['purge'] ?? false;
-  if (typeof purge === 'boolean') return purge;
-  throw usage('purge is not a boolean', '{ purge: true }');
+/** Returns the pattern's test of a name. */
+export function patternOf(pattern: unknown): (lane: string) => boolean {
+  const example = "pass a pattern such as 'tile-*', in which * matches any text and ? one character";
+  if (typeof pattern !== 'string') throw usage(`the pattern is ${kindOf(pattern)}, not a string`, example);
+  if (pattern.length > MAX_PATTERN_LENGTH)
+    throw usage(`the pattern is longer than ${MAX_PATTERN_LENGTH} characters`, example);
+  try {
+    return lanePattern(pattern);
+  } catch (error) {
+    throw usage((error as Error).message, example);
+  }
+}
+
+export function booleanOf(options: unknown, name: 'purge' | 'removed'): boolean {
+  const value = fieldsOf(options, `{ ${name}: true }`)[name] ?? false;
+  if (typeof value === 'boolean') return value;
+  throw usage(`${name} is not a boolean`, `{ ${name}: true }`);
 }
 
 export function queryOf(query: unknown, options: unknown): { json: string; after: string | undefined } {

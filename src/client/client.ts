@@ -1,35 +1,15 @@
 // The client of a cluster for other programs: submit, query, follow, head, status. It speaks HTTP to the sequencers,
 // and knows neither Redis nor the disk. Every failure is a SeqError with a stable code.
-import { setMaxListeners } from 'node:events';
-import { isErrorCode } from '../core/base/error-codes.js';
-import { GrowingLimit } from '../core/base/growing-limit.js';
-import type { StatusAnswer } from '../core/nodes/sequencer-client.js';
 import type { CommittedBlock } from '../core/base/public-types.js';
 import type { AddedLane, RemovedLane } from '../core/format/lane-change.js';
 import { onAbort } from '../core/submit/on-abort.js';
-import { Querier } from '../core/submit/query.js';
 import { Sequencers } from '../core/submit/sequencers.js';
-import { Session } from '../core/submit/session.js';
-import {
-  blockRangeOf,
-  isIterable,
-  itemRangeOf,
-  laneNameOf,
-  onReceiptOf,
-  purgeOf,
-  queryOf,
-  settingsOf,
-  signalOf,
-  wishesOf,
-  type Range,
-} from './arguments.js';
-import { forPrograms, withClientAdvice, usage } from './errors.js';
-import { followBlocks } from './follow.js';
-import { Heads } from './head.js';
+import { Transport } from '../core/submit/transport.js';
+import { booleanOf, laneNameOf, patternOf, settingsOf, signalOf } from './arguments.js';
 import { headerSourceOf } from './headers.js';
-import { itemsOf } from './items.js';
-import { LaneChanger } from './lanes.js';
-import { Submitter } from './submit.js';
+import { LaneCalls, type ClientParts } from './lane-calls.js';
+import { LaneHandles } from './lane-handles.js';
+import { LaneRegistry } from './lanes.js';
 import type {
   CallOptions,
   ChainItem,
@@ -38,6 +18,9 @@ import type {
   FollowItemsOptions,
   FollowOptions,
   ItemReceipt,
+  LaneHandle,
+  ListedLane,
+  ListLanesOptions,
   NewItem,
   QueryAnswer,
   QueryOptions,
@@ -48,48 +31,72 @@ import type {
   SubmitResult,
 } from './types.js';
 
-/** While no address answers, the line may be slow or its connections dead. `status` asks on for this long at first. */
-const SLOW_STATUS_MS = 5000;
-
 /**
- * Talks to the sequencers of one cluster and one lane. It remembers the leader and keeps its connections, so a program
- * makes one client and shares it. A client without calls does not keep the process alive.
+ * Talks to the sequencers of one cluster. Its own calls go to one lane, and `lane(name)` gives those of any other. It
+ * remembers leaders and keeps its connections, so a program makes one client and shares it. A client without calls does
+ * not keep the process alive.
  *
  * Every method retries by itself, across failovers, until `giveUpMs` have passed without progress. What fails for good
  * rejects with `SeqError`: `code` is stable, and `retryable` says whether the same call may succeed later.
  */
 export class SequencerClient {
-  readonly #urls: readonly string[];
-  readonly #giveUpMs: number;
   readonly #sequencers: Sequencers;
-  readonly #session: Session;
-  readonly #submitter: Submitter;
-  readonly #heads: Heads;
-  readonly #querier: Querier;
-  readonly #lanes: LaneChanger;
-  readonly #statusLimit = new GrowingLimit(SLOW_STATUS_MS);
+  readonly #own: LaneCalls;
+  readonly #handles: LaneHandles;
+  readonly #registry: LaneRegistry;
   /** The calls that `close` ends, besides those of the session. */
   readonly #running = new Set<AbortController>();
 
   /** Throws SeqError USAGE for options that cannot work. It opens no connection yet. */
   constructor(options: ClientOptions) {
     const { urls, giveUpMs, token, tls, wanted, readCredentials } = settingsOf(options);
-    this.#urls = urls;
-    this.#giveUpMs = giveUpMs;
-    this.#sequencers = new Sequencers({
-      urls: () => Promise.resolve(urls),
-      onlyThese: true,
+    const transport = new Transport({
       token,
       tls,
-      wanted,
       readProofs: readCredentials,
       headers: headerSourceOf(options.headers),
     });
-    this.#session = new Session(this.#sequencers, { giveUpMs });
-    this.#submitter = new Submitter(this.#session);
-    this.#querier = new Querier(this.#sequencers, giveUpMs);
-    this.#lanes = new LaneChanger(urls, this.#sequencers, giveUpMs);
-    this.#heads = new Heads(this.#sequencers, giveUpMs);
+    const parts: ClientParts = {
+      giveUpMs,
+      copies: { bytes: 0 },
+      closable: (given, work) => this.#closable(given, work),
+    };
+    this.#sequencers = new Sequencers({ urls: () => Promise.resolve(urls), onlyThese: true, wanted, transport });
+    this.#own = new LaneCalls(urls, this.#sequencers, parts);
+    this.#handles = new LaneHandles({ urls, cluster: wanted.cluster }, transport, parts);
+    this.#registry = new LaneRegistry(urls, this.#sequencers, giveUpMs);
+  }
+
+  /**
+   * The client's calls for one lane of a fleet. A handle is cheap, and needs no closing. All handles share connections
+   * and memory, and a lane that is stalled does not delay another. Submissions to one lane keep their order, through
+   * whichever of its handles they are made.
+   *
+   * Throws USAGE for an invalid name. The calls reject with LANE_NOT_FOUND as soon as the registry confirms that the
+   * lane does not exist.
+   */
+  lane(name: string): LaneHandle {
+    return this.#handles.handle(laneNameOf(name));
+  }
+
+  /**
+   * The lanes of all groups that match the pattern and that the token may read, in the order of their names. They are
+   * fetched in pages.
+   *
+   * Rejects with NO_PROGRESS or NO_SEQUENCER (gave up), NO_ROUTE (`removed` before 0.7.0), MALFORMED (no fleet),
+   * TOKEN_NEEDED, TOKEN_SCOPE, USAGE, INTERRUPTED.
+   */
+  async *lanes(pattern = '*', options?: ListLanesOptions): AsyncGenerator<ListedLane, void, undefined> {
+    const fits = patternOf(pattern);
+    const removed = booleanOf(options, 'removed');
+    let after: string | undefined;
+    do {
+      const query = { match: pattern, removed, after };
+      const page = await this.#closable(options, (signal) => this.#registry.readPage(query, signal));
+      // Sequencers before 0.7.0 ignore the pattern and `after`.
+      yield* page.lanes.filter(({ lane }) => fits(lane) && lane > (after ?? ''));
+      after = page.next;
+    } while (after !== undefined);
   }
 
   /**
@@ -103,34 +110,15 @@ export class SequencerClient {
    * items again, and none is sequenced twice.
    */
   submit(items: NewItem | readonly NewItem[], options?: SubmitOptions): Promise<ItemReceipt[]> {
-    // Not async: that would keep one more promise for each call that waits.
-    try {
-      const signal = signalOf(options);
-      const wishes = wishesOf(options);
-      if (Array.isArray(items)) return this.#submitter.submit(items, signal, wishes);
-      if (!isIterable(items) || 'key' in items) return this.#submitter.submit([items], signal, wishes);
-      const receipts: ItemReceipt[] = [];
-      const keep = (receipt: ItemReceipt): number => receipts.push(receipt);
-      return this.#closable(options, (ends) => this.#submitter.submitEach(items, ends, keep, wishes)).then(
-        () => receipts,
-      );
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+    return this.#own.submit(items, options);
   }
 
   /**
    * As `submit`, for many items: they are read as they are needed, at most some MiB ahead, and each receipt is handed
    * to `onReceipt`. Also rejects with what reading the items or `onReceipt` threw.
    */
-  async submitEach(
-    items: Iterable<NewItem> | AsyncIterable<NewItem>,
-    options?: SubmitEachOptions,
-  ): Promise<SubmitResult> {
-    if (!isIterable(items)) throw usage('the items are not iterable', 'pass an array, a generator or a stream');
-    const onReceipt = onReceiptOf(options);
-    const wishes = wishesOf(options);
-    return this.#closable(options, (signal) => this.#submitter.submitEach(items, signal, onReceipt, wishes));
+  submitEach(items: Iterable<NewItem> | AsyncIterable<NewItem>, options?: SubmitEachOptions): Promise<SubmitResult> {
+    return this.#own.submitEach(items, options);
   }
 
   /**
@@ -140,14 +128,8 @@ export class SequencerClient {
    * Rejects with NO_STATE_MACHINE, QUERY_FAILED (the child crashed or hung at it), ANSWER_TOO_LARGE, CURSOR_LOST,
    * STATE_NOT_READY or NO_SEQUENCER (gave up), WRONG_CLUSTER, TOKEN_NEEDED, TOKEN_SCOPE, USAGE, INTERRUPTED.
    */
-  async query(query: unknown, options?: QueryOptions): Promise<QueryAnswer> {
-    const request = queryOf(query, options);
-    try {
-      const { height, answer } = await this.#closable(options, (signal) => this.#querier.query({ ...request, signal }));
-      return { height, answer };
-    } catch (error) {
-      throw withClientAdvice(error);
-    }
+  query(query: unknown, options?: QueryOptions): Promise<QueryAnswer> {
+    return this.#own.query(query, options);
   }
 
   /**
@@ -159,8 +141,8 @@ export class SequencerClient {
    * more), NO_BLOCK (the position is above the head), NO_SEQUENCER (nobody could be read for `giveUpMs`),
    * WRONG_CLUSTER, TOKEN_NEEDED, TOKEN_SCOPE, USAGE.
    */
-  async *follow(options?: FollowOptions): AsyncGenerator<CommittedBlock, void, undefined> {
-    yield* this.#blocks(blockRangeOf(options));
+  follow(options?: FollowOptions): AsyncGenerator<CommittedBlock, void, undefined> {
+    return this.#own.follow(options);
   }
 
   /**
@@ -170,13 +152,8 @@ export class SequencerClient {
    * Rejects as `follow` does, with CURSOR_LOST when the confirmed chain does not have the cursor's block, and with
    * BLOCK_UNREADABLE for a block whose data has no format of this version.
    */
-  async *followItems(options?: FollowItemsOptions): AsyncGenerator<ChainItem, void, undefined> {
-    const { skip, ...range } = itemRangeOf(options);
-    for await (const block of this.#blocks(range)) {
-      const items = itemsOf(block);
-      for (let at = block.height === range.seen ? skip : 0; at < items.length && !range.signal?.aborted; at += 1)
-        yield items[at]!;
-    }
+  followItems(options?: FollowItemsOptions): AsyncGenerator<ChainItem, void, undefined> {
+    return this.#own.followItems(options);
   }
 
   /**
@@ -185,12 +162,8 @@ export class SequencerClient {
    *
    * Rejects with NOT_CONFIRMED or NO_SEQUENCER (gave up), WRONG_CLUSTER, TOKEN_NEEDED, INTERRUPTED.
    */
-  async head(options?: CallOptions): Promise<ConfirmedHead> {
-    return this.#closable(options, (signal) =>
-      this.#heads.confirmed(signal).catch((error: unknown) => {
-        throw withClientAdvice(error);
-      }),
-    );
+  head(options?: CallOptions): Promise<ConfirmedHead> {
+    return this.#own.head(options);
   }
 
   /**
@@ -202,7 +175,7 @@ export class SequencerClient {
    */
   async addLane(name: string, options?: CallOptions): Promise<AddedLane> {
     const id = laneNameOf(name);
-    return this.#closable(options, (signal) => this.#lanes.change('addLane', { id, signal }));
+    return this.#closable(options, (signal) => this.#registry.call('addLane', { id, signal }));
   }
 
   /**
@@ -213,41 +186,25 @@ export class SequencerClient {
    */
   async removeLane(name: string, options?: RemoveLaneOptions): Promise<RemovedLane> {
     const id = laneNameOf(name);
-    const query = { purge: purgeOf(options) };
-    return this.#closable(options, (signal) => this.#lanes.change('removeLane', { id, query, signal }));
+    const query = { purge: booleanOf(options, 'purge') };
+    return this.#closable(options, (signal) => this.#registry.call('removeLane', { id, query, signal }));
   }
 
   /** What each address answers now. An address that gives no answer says why, and is no error. */
-  async status(options?: CallOptions): Promise<SequencerAnswer[]> {
-    const beganAt = performance.now();
-    const limitMs = this.#statusLimit.ms;
-    return this.#closable(options, async (signal) => {
-      setMaxListeners(0, signal);
-      for (;;) {
-        const answers = await Promise.all(this.#urls.map((url) => this.#sequencers.probe(url, signal)));
-        const mayBeSlow = answers.every((one) => !one.answered) && answers.some((one) => one.timedOut);
-        const tookMs = performance.now() - beganAt;
-        if (mayBeSlow && tookMs < Math.min(this.#giveUpMs, limitMs)) continue;
-        if (mayBeSlow) this.#statusLimit.missed(limitMs);
-        else this.#statusLimit.answeredAfter(tookMs);
-        return answers.map((answer, at) => sequencerAnswerOf(this.#urls[at]!, answer));
-      }
-    });
+  status(options?: CallOptions): Promise<SequencerAnswer[]> {
+    return this.#own.status(options);
   }
 
   /**
    * Ends the connections. Calls of `submit`, `submitEach`, `query`, `head`, `addLane` and `removeLane` that wait
-   * reject with INTERRUPTED. A `follow` goes on, and a later call connects again.
+   * reject with INTERRUPTED, also those of handles. A `follow` goes on, and a later call connects again.
    */
   close(): void {
     const reason = new Error('the client was closed');
     for (const call of [...this.#running]) call.abort(reason);
-    this.#session.interruptAll(reason);
+    this.#own.session.interruptAll(reason);
+    this.#handles.interruptAll(reason);
     this.#sequencers.close();
-  }
-
-  #blocks(range: Range): AsyncGenerator<CommittedBlock, void, undefined> {
-    return followBlocks({ sequencers: this.#sequencers, heads: this.#heads, giveUpMs: this.#giveUpMs }, range);
   }
 
   /** Runs `work` with a signal that both the caller's signal and `close` abort. */
@@ -264,11 +221,4 @@ export class SequencerClient {
       this.#running.delete(call);
     }
   }
-}
-
-function sequencerAnswerOf(url: string, answer: StatusAnswer): SequencerAnswer {
-  if (answer.answered) return { url, answered: true, status: answer.status };
-  const { why, code } = answer;
-  const known = code !== undefined && isErrorCode(code) ? { code } : {};
-  return { url, answered: false, why: forPrograms(why), ...known };
 }

@@ -3,11 +3,13 @@
 import { advice } from '../core/base/steps.js';
 import type { ErrorCode } from '../core/base/error-codes.js';
 import { SeqError } from '../core/base/errors.js';
+import { isLaneName, LANE_NAME_RULE } from '../core/base/lane-name.js';
 import { RAISE_BLOCK_LIMIT } from '../core/base/remedies.js';
 import { BlockTrimmed } from '../core/base/trimmed.js';
 import { TRUST_IT } from '../core/base/http-call.js';
 
 const SAME_KEYS = 'submit the same items again with the same keys; none is sequenced twice';
+export const SHORTEN_UUID = "a UUID fits in 25 characters: BigInt('0x' + uuid.replaceAll('-', '')).toString(36)";
 
 const NEXT: Partial<Record<ErrorCode, string[]>> = {
   OUTCOME_UNKNOWN: [SAME_KEYS],
@@ -27,7 +29,7 @@ const NEXT: Partial<Record<ErrorCode, string[]>> = {
       'and submit it again after 30 s or more',
   ],
   WRONG_CLUSTER: ['list only sequencers of one cluster in `urls`', 'or omit `cluster` and `lane`'],
-  LANE_NOT_FOUND: ['select a lane with `lane` (GET /v1/lanes lists them)'],
+  LANE_NOT_FOUND: ['select a lane with lane(name); lanes() lists them, and addLane(name) creates one'],
   KEY_CONFLICT: [
     'give only this item a new key; keep the keys of the others, because they may already be in the chain',
   ],
@@ -49,16 +51,18 @@ const NEXT: Partial<Record<ErrorCode, string[]>> = {
 };
 
 /** The same failure with advice for a program. Anything else is passed on as it is. */
-export function withClientAdvice(error: unknown): unknown {
+export function withClientAdvice(error: unknown, { missingLane }: { missingLane?: string | undefined } = {}): unknown {
   if (!(error instanceof SeqError)) return error;
-  const next = NEXT[error.code]?.map((text) => advice(text));
+  const isAboutLane = missingLane && (error.code === 'LANE_NOT_FOUND' || error.code === 'NO_SEQUENCER');
+  const missing = isAboutLane ? explainMissingLane(missingLane, error.why) : undefined;
+  const next = (missing?.next ?? NEXT[error.code])?.map((text) => advice(text));
   if (next === undefined) return error;
   const { code, exit, message, why, changed, changedNodes, retryable } = error;
   const reworded = new SeqError({
     code,
     exit,
     message,
-    why: forPrograms(why),
+    why: forPrograms(missing?.why ?? why),
     changed,
     changedNodes,
     next,
@@ -68,18 +72,30 @@ export function withClientAdvice(error: unknown): unknown {
   return error instanceof BlockTrimmed ? Object.assign(reworded, error.facts) : reworded;
 }
 
+function explainMissingLane(lane: string, answers: string): { why: string; next: string[] } {
+  if (!isLaneName(lane))
+    return { why: `\`lane\` is not a valid name (${answers})`, next: [`pass ${LANE_NAME_RULE}`, SHORTEN_UUID] };
+  return {
+    why: `no process at \`urls\` runs lane ${lane} (${answers})`,
+    next: [
+      `if the lane is new, create it with addLane('${lane}')`,
+      "otherwise compare the name with lanes(), and with the sequencers' --lanes",
+    ],
+  };
+}
+
 /** A reason that names the client's option in place of a command's flag. */
 export function forPrograms(why: string): string {
   return why.replaceAll(TRUST_IT, "pass the CA that signed the sequencer's certificate as `ca`");
 }
 
 /** A call that cannot work. */
-export function usage(message: string, next: string): SeqError {
+export function usage(message: string, ...next: string[]): SeqError {
   return new SeqError({
     code: 'USAGE',
     message,
     why: 'the client was called with a value that it cannot use',
     changed: 'nothing',
-    next: [advice(next)],
+    next: next.map((text) => advice(text)),
   });
 }

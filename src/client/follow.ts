@@ -43,7 +43,7 @@ export async function* followBlocks(sources: Sources, range: Range): AsyncGenera
   try {
     yield* readFeeds(sources, range, stop.signal);
   } catch (error) {
-    if (!stop.signal.aborted) throw withClientAdvice(error);
+    if (!stop.signal.aborted) throw withClientAdvice(error, sources.sequencers);
   } finally {
     unwatch?.();
   }

@@ -1,5 +1,5 @@
-// Adds and removes lanes. Both requests are idempotent, and any process that would run the lane can serve them, so a
-// call tries the addresses in turn.
+// Lists, adds and removes lanes. These requests are idempotent, and any process that would run the lane can serve them,
+// so a call tries the addresses in turn.
 import { isErrorCode } from '../core/base/error-codes.js';
 import { EXIT, SeqError, type ExitCode } from '../core/base/errors.js';
 import { refusedOnTheWay } from '../core/base/http-answer.js';
@@ -11,14 +11,16 @@ import type { RouteValue } from '../core/nodes/sequencer-routes.js';
 import { STATUS_MS, type Sequencers } from '../core/submit/sequencers.js';
 import { forPrograms } from './errors.js';
 import { Patience } from './retry.js';
+import type { ListedLane } from './types.js';
 
-type LaneRoute = 'addLane' | 'removeLane';
+type LaneRoute = 'addLane' | 'removeLane' | 'listLanes';
 type Failure = Exclude<Reply<unknown>, { outcome: 'accepted' }>;
 type Refusal = Extract<Failure, { outcome: 'refused' }>;
-type LaneCall = Pick<RouteCall<LaneRoute>, 'query'> & { id: string; signal: AbortSignal };
+/** `id`: the lane that is changed. A list has none. */
+type LaneCall<Route extends LaneRoute = LaneRoute> = { id?: string; query?: RouteQuery<Route>; signal: AbortSignal };
 
 /** A removal waits for the lane's leader to stop, and a purge also waits for a store. */
-const CHANGE_TIMEOUT_MS = 30_000;
+const CALL_TIMEOUT_MS = 30_000;
 const CONNECT_TIMEOUT_MS = 5000;
 /** These refusals concern one process, so another address may accept the request. */
 const PROCESS_CODES: ReadonlySet<string> = new Set(['LANE_NOT_SERVED', 'NO_ROUTE', 'WRONG_CLUSTER']);
@@ -29,7 +31,11 @@ const EXIT_BY_STATUS: Partial<Record<number, ExitCode>> = {
   404: EXIT.notFound,
 };
 
-export class LaneChanger {
+export function processUrlsOf(urls: readonly string[]): string[] {
+  return [...new Set(urls.map((url) => url.replace(LANE_ADDRESS, '')))];
+}
+
+export class LaneRegistry {
   /** The addresses of the processes. The one that succeeded last comes first. */
   #urls: readonly string[];
   /** The session's probes would ask for the client's lane, which may not exist yet. */
@@ -40,10 +46,25 @@ export class LaneChanger {
     private readonly sequencers: Sequencers,
     private readonly giveUpMs: number,
   ) {
-    this.#urls = [...new Set(urls.map((url) => url.replace(LANE_ADDRESS, '')))];
+    this.#urls = processUrlsOf(urls);
   }
 
-  async change<Route extends LaneRoute>(route: Route, call: LaneCall): Promise<RouteValue<Route>> {
+  async readPage(
+    query: RouteQuery<'listLanes'>,
+    signal: AbortSignal,
+  ): Promise<{ lanes: ListedLane[]; next: string | undefined }> {
+    const { page } = await this.call('listLanes', { query: { ...query, scope: 'cluster' }, signal });
+    const lanes = page.rows.map(({ lane, group, removed = false, purged = false, finalHeight }) => ({
+      lane,
+      group,
+      removed,
+      purged,
+      ...(finalHeight !== undefined && { finalHeight }),
+    }));
+    return { lanes, next: page.next ?? undefined };
+  }
+
+  async call<Route extends LaneRoute>(route: Route, call: LaneCall<Route>): Promise<RouteValue<Route>> {
     const patience = new Patience(this.giveUpMs, call.signal);
     let isInDoubt = false;
     for (;;) {
@@ -55,9 +76,10 @@ export class LaneChanger {
           this.#urls = [url, ...this.#urls.filter((other) => other !== url)];
           return reply.value;
         }
-        isInDoubt ||= mayHaveChanged(reply);
+        isInDoubt ||= route !== 'listLanes' && mayHaveChanged(reply);
         if (call.signal.aborted) throw interruptedError(call, isInDoubt);
-        if (reply.outcome === 'refused' && concernsLane(reply)) throw refusalError(reply, isInDoubt);
+        if (route !== 'listLanes' && reply.outcome === 'refused' && concernsLane(reply))
+          throw refusalError(reply, isInDoubt);
         failures.set(url, reply);
       }
       const { headerError } = this.sequencers.gateway;
@@ -65,7 +87,7 @@ export class LaneChanger {
       const refusal = findFinalRefusal([...failures.values()]);
       const isRotated = this.sequencers.hasNewerCredentials(credentials);
       if (refusal && (!isRotated || patience.isOver)) throw refusalError(refusal, isInDoubt);
-      if (patience.isOver) throw giveUpError(call.id, failures, isInDoubt);
+      if (patience.isOver) throw giveUpError(call, failures, isInDoubt);
       await patience.wait();
     }
   }
@@ -73,7 +95,7 @@ export class LaneChanger {
   async #attempt<Route extends LaneRoute>(
     route: Route,
     url: string,
-    call: LaneCall,
+    call: LaneCall<Route>,
   ): Promise<Reply<RouteValue<Route>>> {
     const { token, tls, agents, gateway } = this.sequencers.access;
     // A hung process would otherwise hold the call for the whole timeout, although another one could serve it.
@@ -81,19 +103,25 @@ export class LaneChanger {
       const probe = await this.#probes.ask(url, { token, tls, agents, gateway }, STATUS_MS, call.signal);
       if (!probe.answered && probe.timedOut) return { outcome: 'not-sent', why: probe.why };
     }
+    const request = { ...call, url, token, tls, gateway, timeoutMs: CALL_TIMEOUT_MS, connectMs: CONNECT_TIMEOUT_MS };
+    if (route === 'listLanes') return (await listAt({ ...request, agents })) as Reply<RouteValue<Route>>;
     const query = { ...call.query, cluster: this.sequencers.cluster } as RouteQuery<Route>;
     // The request has a connection of its own, so that "not sent" is certain.
-    return callRoute(route, {
-      ...call,
-      url,
-      query,
-      token,
-      tls,
-      gateway,
-      timeoutMs: CHANGE_TIMEOUT_MS,
-      connectMs: CONNECT_TIMEOUT_MS,
-    });
+    return callRoute(route, { ...request, query });
   }
+}
+
+/** A process before 0.7.0 ignores `removed`, and its list would pass for a complete one. */
+async function listAt(request: RouteCall<'listLanes'>): Promise<Reply<RouteValue<'listLanes'>>> {
+  const reply = await callRoute('listLanes', request);
+  if (reply.outcome !== 'accepted' || reply.value.page.next !== undefined || !request.query?.removed) return reply;
+  const why = 'it runs a release before 0.7.0';
+  const error = { code: 'NO_ROUTE', message: `${request.url} cannot list removed lanes`, why, facts: {} };
+  return { outcome: 'refused', error, why, response: reply.response };
+}
+
+function describeCall({ id }: { id?: string }): string {
+  return id === undefined ? 'the list of lanes' : `the change of lane ${id}`;
 }
 
 function isDenied({ response }: Refusal): boolean {
@@ -128,15 +156,18 @@ function refusalError({ error, response }: Refusal, isInDoubt: boolean): SeqErro
     message,
     why,
     changed: isInDoubt ? 'unknown' : 'nothing',
-    next: code === 'NO_ROUTE' ? ['check `urls`, and that the sequencers run 0.5.0 or later'] : suggested,
+    next:
+      code === 'NO_ROUTE'
+        ? ['check `urls`, and upgrade the sequencers (addLane and removeLane need 0.5.0 or later)']
+        : suggested,
   });
 }
 
-function giveUpError(lane: string, failures: ReadonlyMap<string, Failure>, isInDoubt: boolean): SeqError {
+function giveUpError(call: LaneCall, failures: ReadonlyMap<string, Failure>, isInDoubt: boolean): SeqError {
   const hasResponse = [...failures.values()].some(({ outcome }) => outcome === 'refused');
   return new SeqError({
     code: isInDoubt ? 'OUTCOME_UNKNOWN' : hasResponse ? 'NO_PROGRESS' : 'NO_SEQUENCER',
-    message: `no process confirmed the change of lane ${lane} in time`,
+    message: `no process confirmed ${describeCall(call)} in time`,
     why: forPrograms([...failures].map(([url, { why }]) => `${url}: ${why}`).join('; ')),
     changed: isInDoubt ? 'unknown' : 'nothing',
     next: ['repeat the call, which is idempotent'],
@@ -144,15 +175,15 @@ function giveUpError(lane: string, failures: ReadonlyMap<string, Failure>, isInD
   });
 }
 
-function interruptedError({ id, signal }: LaneCall, isInDoubt: boolean): SeqError {
+function interruptedError(call: LaneCall, isInDoubt: boolean): SeqError {
   return new SeqError({
     code: 'INTERRUPTED',
     exit: EXIT.sigint,
-    message: `the change of lane ${id} was interrupted`,
+    message: `${describeCall(call)} was interrupted`,
     why: 'the signal was aborted, or the client was closed',
     changed: isInDoubt ? 'unknown' : 'nothing',
     next: ['repeat the call, which is idempotent'],
     retryable: true,
-    cause: signal.reason,
+    cause: call.signal.reason,
   });
 }

@@ -7,26 +7,33 @@ import { SeqError } from '../core/base/errors.js';
 import { sizeOf } from '../core/submit/batch.js';
 import type { Caller, Outgoing, Progress, Sequenced } from '../core/submit/call.js';
 import { submitStream } from '../core/submit/item-stream.js';
+import type { MemoryShares } from '../core/submit/memory-shares.js';
 import type { Session } from '../core/submit/session.js';
 import { itemOf, type Wishes } from './arguments.js';
-import { withClientAdvice } from './errors.js';
 import type { ItemReceipt, SubmitResult } from './types.js';
 
 const MOST_COPIED_BYTES = 32 * 1024 * 1024;
 /** A source that never waits is read in steps of this size. */
 const STEP_BYTES = 256 * 1024;
 
-export class Submitter {
-  readonly #copies = { bytes: 0 };
+/** What the waiting calls of all lanes have copied. */
+export interface Copies {
+  bytes: number;
+}
 
-  constructor(private readonly session: Session) {}
+export class Submitter {
+  constructor(
+    private readonly session: Session,
+    readonly copies: Copies,
+    readonly withAdvice: (error: unknown) => unknown,
+  ) {}
 
   /** Throws USAGE before anything is sent. */
   submit(given: readonly unknown[], signal: AbortSignal | undefined, wishes: Wishes): Promise<ItemReceipt[]> {
     const items = [...given].map((item, at) => itemOf(item, at + 1));
     if (items.length === 0 && !signal?.aborted) return Promise.resolve([]);
     return new Promise((resolve, reject) => {
-      const submission = new Submission(items, signal, wishes, this.#copies);
+      const submission = new Submission(items, signal, wishes, this);
       submission.resolve = resolve;
       submission.reject = reject;
       this.session.start(items, submission);
@@ -42,7 +49,7 @@ export class Submitter {
     const handlers = new Handlers();
     try {
       const { limits } = await this.session.connect({ signal });
-      return await submitStream(this.session, itemsFrom(source), {
+      return await submitStream(this.session, itemsFrom(source, this.session.shares), {
         signal,
         limits,
         wantsResults,
@@ -53,7 +60,7 @@ export class Submitter {
         },
       });
     } catch (error) {
-      throw withClientAdvice(error);
+      throw this.withAdvice(error);
     }
   }
 }
@@ -70,9 +77,9 @@ class Submission implements Caller {
     private readonly items: Outgoing[],
     readonly signal: AbortSignal | undefined,
     private readonly wishes: Wishes,
-    /** What all waiting calls have copied. */
-    private readonly copies: { bytes: number },
+    private readonly submitter: Submitter,
   ) {
+    const { copies } = submitter;
     for (const item of items) {
       if (typeof item.data === 'string') continue;
       if (copies.bytes + this.#copied + item.bytes > MOST_COPIED_BYTES) item.digest = itemDigest(item.data);
@@ -102,7 +109,7 @@ class Submission implements Caller {
   }
 
   onDone(): void {
-    this.copies.bytes -= this.#copied;
+    this.submitter.copies.bytes -= this.#copied;
     const receipts = this.#receipts ?? [];
     if (this.#handlers === undefined) return this.resolve(receipts);
     // A refused item has left a gap.
@@ -111,8 +118,8 @@ class Submission implements Caller {
   }
 
   onFailure(error: unknown): void {
-    this.copies.bytes -= this.#copied;
-    this.reject(withClientAdvice(error));
+    this.submitter.copies.bytes -= this.#copied;
+    this.reject(this.submitter.withAdvice(error));
   }
 }
 
@@ -154,7 +161,10 @@ class Handlers {
 }
 
 /** Checks and copies each item. The items before a failure are handed on first. */
-async function* itemsFrom(source: Iterable<unknown> | AsyncIterable<unknown>): AsyncGenerator<Outgoing[]> {
+async function* itemsFrom(
+  source: Iterable<unknown> | AsyncIterable<unknown>,
+  shares: MemoryShares | undefined,
+): AsyncGenerator<Outgoing[]> {
   let number = 0;
   if (Symbol.asyncIterator in source) {
     for await (const given of source) yield [copyOf(given, (number += 1))];
@@ -166,7 +176,7 @@ async function* itemsFrom(source: Iterable<unknown> | AsyncIterable<unknown>): A
     for (const given of source) {
       step.push(copyOf(given, (number += 1)));
       bytes += sizeOf(step.at(-1)!);
-      if (bytes < STEP_BYTES) continue;
+      if (bytes < Math.min(STEP_BYTES, shares?.bytes ?? Infinity)) continue;
       yield step;
       step = [];
       bytes = 0;

@@ -1,6 +1,6 @@
 // What a program gives to the client and gets from it. Only types.
 import type { ErrorCode } from '../core/base/error-codes.js';
-import type { SequencerStatus } from '../core/base/public-types.js';
+import type { CommittedBlock, SequencerStatus } from '../core/base/public-types.js';
 import type { Epoch, Hash, Height } from '../core/protocol/types.js';
 
 export interface ClientOptions {
@@ -39,6 +39,34 @@ export interface CallOptions {
 export interface RemoveLaneOptions extends CallOptions {
   /** Also deletes the lane's data from every store, and from backups at their next prune. It cannot be undone. */
   purge?: boolean;
+}
+
+/** The calls of `SequencerClient` for one lane. */
+export interface LaneHandle {
+  readonly name: string;
+  submit(items: NewItem | readonly NewItem[], options?: SubmitOptions): Promise<ItemReceipt[]>;
+  submitEach(items: Iterable<NewItem> | AsyncIterable<NewItem>, options?: SubmitEachOptions): Promise<SubmitResult>;
+  query(query: unknown, options?: QueryOptions): Promise<QueryAnswer>;
+  follow(options?: FollowOptions): AsyncGenerator<CommittedBlock, void, undefined>;
+  followItems(options?: FollowItemsOptions): AsyncGenerator<ChainItem, void, undefined>;
+  head(options?: CallOptions): Promise<ConfirmedHead>;
+  status(options?: CallOptions): Promise<SequencerAnswer[]>;
+}
+
+export interface ListLanesOptions extends CallOptions {
+  /** Also lists removed lanes. */
+  removed?: boolean;
+}
+
+export interface ListedLane {
+  lane: string;
+  /** The group that runs the lane, or to which it is moving. */
+  group: string | null;
+  /** It accepts no more items. Unless it is purged, `followItems({ removed: true })` reads it. */
+  removed: boolean;
+  purged: boolean;
+  /** The last height of a removed lane, if it is known. */
+  finalHeight?: Height;
 }
 
 export interface NewItem {

@@ -39,7 +39,7 @@ function storeWith(lanes: Lanes, all: Tombstone[]): BackupSource {
   return {
     chains,
     registry: { ...registry!, entries: registry!.entries.filter(({ name }) => !get(name)) },
-    tombstones: { get, after, newest: (count) => all.slice(-count) },
+    tombstones: { get, after, newest: (count) => all.slice(-count), namesAfter: () => [] },
   };
 }
 

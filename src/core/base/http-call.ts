@@ -5,7 +5,7 @@
 import type { HttpAnswer } from './http-answer.js';
 import { Connection, type CallStep, type ClientTls, type RequestListener } from './http-connection.js';
 import type { ResponseHead } from './http-parser.js';
-import type { Agents, Borrower } from './http-pool.js';
+import type { Borrower, Lender } from './http-pool.js';
 import { endpointOf, formatHead, type Endpoint, type HttpRequest } from './http-request.js';
 import { resolver } from './resolver.js';
 
@@ -28,7 +28,7 @@ export interface HttpCall extends HttpRequest {
   onStep?: (step: CallStep) => void;
   maxReplyBytes: number;
   /** Keeps connections between calls. Without it, every call opens a new connection. */
-  agents?: Agents;
+  agents?: Lender;
   /** Called when a limit ends the call although the host took the connection, as it does for a paused process. */
   onHang?: () => void;
 }

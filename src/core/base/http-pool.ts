@@ -6,13 +6,21 @@ import { isSameTls } from './tls-connect.js';
 export interface Borrower {
   /** A borrower that has ended while it waited gets no connection. */
   readonly isSettled: boolean;
+  /** Resolves when it needs no connection any more. */
+  readonly answer: Promise<unknown>;
   readonly tls: ClientTls | undefined;
   onConnection(connection: Connection): void;
   /** No connection can be opened with the borrower's certificates. */
   onUnusable(error: Error): void;
 }
 
-export class Agents {
+export interface Lender {
+  readonly tls?: ClientTls | undefined;
+  lend(endpoint: Endpoint, borrower: Borrower): void;
+  dropIdle(): void;
+}
+
+export class Agents implements Lender {
   readonly #pools = new Map<string, OriginPool>();
 
   /**

@@ -15,6 +15,8 @@ export interface TombstoneReader {
   after(position: number): Iterable<{ position: number; tombstone: Tombstone }>;
   /** Up to `count` of those that were written last. */
   newest(count: number): Tombstone[];
+  /** Up to `count` names in ascending order, beginning behind `name`. */
+  namesAfter(name: string, count: number): string[];
 }
 
 /** An entry of `copy` overrides a tombstone, because a recovery may have listed the name again. */

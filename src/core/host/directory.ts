@@ -1,7 +1,7 @@
 // What a host shows to its HTTP server: the process itself, and the lanes that it serves (docs/HTTP.md).
 import type { CommittedBlock, SequencerApi } from '../base/ports.js';
 import type { SnapshotSource } from '../base/snapshots.js';
-import type { LaneEntry, Lanes } from '../fleet/entries.js';
+import type { LaneEntry, Lanes, LaneState } from '../fleet/entries.js';
 import type { FleetMember } from '../fleet/processes.js';
 import type { Head } from '../protocol/roster.js';
 import type { Height } from '../protocol/types.js';
@@ -31,8 +31,28 @@ export interface LaneRemoval {
   warnings: string[];
 }
 
+export interface LanePageRequest {
+  /** The last name of the previous page, or ''. */
+  after: string;
+  fits(lane: string): boolean;
+  includesRemoved: boolean;
+}
+
+export interface LanePage {
+  entries: LaneEntry[];
+  hasMore: boolean;
+}
+
+/** Reads the registry from a quorum for each call, and throws SeqError if that fails. */
+export interface LaneCatalog {
+  /** `undecided`: fewer nodes than a quorum have an entry. */
+  lookUp(lane: string): Promise<LaneState | 'absent' | 'undecided'>;
+  page(request: LanePageRequest): Promise<LanePage>;
+}
+
 /** Adds and removes lanes for applications. Both calls are idempotent, and any process can repeat them. */
 export interface LaneAdmin {
+  readonly catalog?: LaneCatalog | undefined;
   /** Throws BAD_LANE, LANE_NOT_SERVED, LANE_REMOVED, LANE_LIMIT, or an error of `seq lane add`. */
   add(lane: string, actor: LaneActor): Promise<{ created: boolean; warnings: string[] }>;
   /** Throws BAD_LANE, LANE_NOT_SERVED, LANE_NOT_FOUND, FORMAT_TOO_LOW, or an error of `seq lane rm`. */

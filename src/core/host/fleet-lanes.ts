@@ -28,6 +28,7 @@ import type { LaneSeat } from './hosted-lane.js';
 import type { HostParts, LaneSource } from './lane-source.js';
 import type { LaneSet, RunningLane } from './lane-set.js';
 import { FleetAdmin } from './registry/lane-admin.js';
+import { RegistryCatalog } from './registry/lane-catalog.js';
 import { keepAndTell } from './registry-turns.js';
 import { requireMade } from './require-made.js';
 
@@ -96,13 +97,22 @@ export class FleetLanes implements LaneSource {
     const groupParts = { ...host, known: this.process.known, home: () => this.home.now };
     this.groups = settings.group === undefined ? undefined : new GroupLanes(settings.group, this.fits, groupParts);
     this.drain = new Drain(host, this.process);
-    this.admin = new FleetAdmin({
-      settings,
-      random: ports.random,
-      home: () => ({ ...this.home.now, cluster: this.home.cluster }),
-      listed: () => this.listed ?? new Map(),
-      awaitLane: (lane) => this.awaitLane(lane),
+    const catalog = new RegistryCatalog({
+      home: () => this.home.now,
+      stored: host.stored,
+      tombstones: ports.removals?.tombstones,
+      followRemovals: () => host.followRemovals(),
     });
+    this.admin = new FleetAdmin(
+      {
+        settings,
+        random: ports.random,
+        home: () => ({ ...this.home.now, cluster: this.home.cluster }),
+        listed: () => this.listed ?? new Map(),
+        awaitLane: (lane) => this.awaitLane(lane),
+      },
+      catalog,
+    );
   }
 
   get draining(): AbortSignal {

@@ -2,7 +2,7 @@
 // nothing else.
 import { TOO_MANY_REQUESTS, type Gateway } from '../base/gateway.js';
 import type { ClientTls, HttpCall } from '../base/http-call.js';
-import type { Agents } from '../base/http-pool.js';
+import type { Lender } from '../base/http-pool.js';
 import { callRoute } from './call-route.js';
 import { REPLICATION_HEADER } from './peer-feed.js';
 import type { RemoteStatus } from './sequencer-routes.js';
@@ -12,10 +12,12 @@ export type { RemoteStatus };
 export interface SequencerAccess {
   token?: string;
   tls?: ClientTls;
-  agents?: Agents;
+  agents?: Lender;
   gateway?: Gateway;
   /** The lane that is asked for where an address is that of a process with many lanes. */
   lane?: string | undefined;
+  /** A process that does not run the lane is asked to look it up in the registry. */
+  checksRegistry?: boolean;
 }
 
 /**
@@ -34,6 +36,8 @@ export type StatusAnswer =
       untrusted?: true;
       /** A gateway has answered 429, which says nothing about the sequencer. */
       throttled?: true;
+      /** The registry has confirmed that the lane does not exist. */
+      unregistered?: true;
     };
 
 const ASK_KEY_MS = 10_000;
@@ -48,7 +52,8 @@ export async function askStatus(
   limitMs: number,
   signal?: AbortSignal,
 ): Promise<StatusAnswer> {
-  const reply = await callRoute('getStatus', { url, ...access, timeoutMs: limitMs, signal });
+  const query = access.checksRegistry ? { registry: true } : undefined;
+  const reply = await callRoute('getStatus', { url, query, ...access, timeoutMs: limitMs, signal });
   if (reply.outcome === 'accepted') return { url, answered: true, status: reply.value };
   if (reply.outcome === 'foreign' && reply.response.status === TOO_MANY_REQUESTS)
     return { url, answered: false, why: reply.why, throttled: true };
@@ -63,7 +68,8 @@ export async function askStatus(
   }
   // Only the sequencer can say what is wrong with a certificate.
   const reason = code === 'CERTIFICATE_NEEDED' ? ` (${reply.error.why})` : '';
-  return { url, answered: false, why: `it answered ${reply.response.status} ${code}${reason}`, code };
+  const why = `it answered ${reply.response.status} ${code}${reason}`;
+  return { url, answered: false, why, code, ...(reply.error.facts['exists'] === false && { unregistered: true }) };
 }
 
 /** As `askStatus`, for a caller that needs this process's own copy. A lane that it only relays is LANE_NOT_FOUND. */

@@ -27,6 +27,8 @@ interface LaneList {
   wanted: number;
   /** For `parseStoredHeads`. */
   stored: unknown;
+  /** `next` is null on the last page, and absent if the list has no pages. */
+  page: { rows: NonNullable<Received<'Lanes'>['cluster']>; next?: string | null };
 }
 
 const KIB = 1024;
@@ -101,12 +103,14 @@ function decodeSnapshot(json: Json): { id: string; files: number; bytes: number;
   return { id, ...(typeof version === 'string' && { version }), files: Number(files), bytes: Number(bytes) };
 }
 
-function decodeLanes({ lanes, wanted, stored, cluster }: Json): LaneList | undefined {
+function decodeLanes({ lanes, wanted, stored, cluster, next }: Json): LaneList | undefined {
   if (!Array.isArray(lanes)) return undefined;
   const running = lanes.map((row: Json | null) => row?.['lane']).filter((lane) => typeof lane === 'string');
   const assigned =
     Array.isArray(cluster) && stringsIn(cluster.map((row: Json | null) => row?.['group'] && row['lane']));
-  return { running, wanted: isInteger(wanted) ? wanted : running.length, stored, ...(assigned && { assigned }) };
+  const rows = Array.isArray(cluster) ? cluster.filter((row: Json | null) => typeof row?.['lane'] === 'string') : [];
+  const page = { rows, ...((typeof next === 'string' || next === null) && { next }) };
+  return { running, wanted: isInteger(wanted) ? wanted : running.length, stored, page, ...(assigned && { assigned }) };
 }
 
 function decodeAdded({ lane, created, warnings }: Json): AddedLane | undefined {

@@ -32,8 +32,8 @@ export class HttpError extends Error {
 /** `moved` is for the last line of a block feed. */
 export function envelope(failure: HttpFailure, moved?: Body<'Error'>['moved']): Body<'Error'> {
   const { code, message, why, next, retryable } = failure;
-  const { line, changed, limit, head, floor, firstHeight, firstTimestamp, leader, url } = failure.facts ?? {};
-  const facts = { line, changed, limit, firstHeight, firstTimestamp, head, floor, leader, url };
+  const { line, changed, limit, head, floor, firstHeight, firstTimestamp, leader, url, exists } = failure.facts ?? {};
+  const facts = { line, changed, limit, firstHeight, firstTimestamp, head, floor, leader, url, exists };
   return presentBody('Error', { moved, error: { code, message, why, next, retryable, ...facts } });
 }
 

@@ -5,6 +5,7 @@ import { asBuffer, itemDigest } from '../format/items.js';
 import type { RemoteStatus } from '../nodes/sequencer-client.js';
 import type { Call, Outgoing } from './call.js';
 import { itemChangedFault, itemTooLargeFault, type Fault } from './faults.js';
+import type { MemoryShares } from './memory-shares.js';
 
 type Limits = RemoteStatus['limits'];
 
@@ -59,8 +60,11 @@ export class Batcher {
   /** Until then, batches overlap only while they are small. Infinity: the line is not known to be fast. */
   #cautiousUntil = Infinity;
 
+  constructor(private readonly shares?: MemoryShares) {}
+
   size({ maxBatchItems, maxBodyBytes }: Limits): BatchSize {
-    return { items: Math.min(this.#size.items, maxBatchItems), bytes: Math.min(this.#size.bytes, maxBodyBytes / 1.5) };
+    const bytes = Math.min(this.#size.bytes, maxBodyBytes / 1.5, this.shares?.bytes ?? Infinity);
+    return { items: Math.min(this.#size.items, maxBatchItems), bytes };
   }
 
   answered(batch: BatchSize, tookMs: number): void {
@@ -95,6 +99,7 @@ export class Batcher {
 
   /** Whether a batch may leave behind `last`. Batches that share a slow line take as long as one of their sum. */
   mayFollow(last: BatchSize, flyingBytes: number): boolean {
+    if (this.shares && flyingBytes >= this.shares.bytes) return false;
     if (performance.now() >= this.#cautiousUntil) return true;
     return last.bytes <= OVERTAKEN.bytes && flyingBytes < this.#size.bytes / 2;
   }

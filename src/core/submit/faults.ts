@@ -85,6 +85,15 @@ export function laneNotFoundFault(named: boolean, why: string): Fault {
   };
 }
 
+export function unknownLaneFault(lane: string, url: string): Fault {
+  return {
+    code: 'LANE_NOT_FOUND',
+    message: `lane ${lane} does not exist`,
+    why: `${url}: the lane registry has no such lane`,
+    next: [seq('lane ls')],
+  };
+}
+
 /** `name` is that of the item, such as `line 3`. */
 export function itemTooLargeFault(name: string, bytes: number, why: string): Fault {
   return {

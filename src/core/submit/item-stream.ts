@@ -6,6 +6,7 @@ import type { RemoteStatus } from '../nodes/sequencer-client.js';
 import { sizeOf, type BatchSize } from './batch.js';
 import type { CallOptions, Outgoing, Progress } from './call.js';
 import { interruptedFault } from './faults.js';
+import type { MemoryShares } from './memory-shares.js';
 import { onAbort } from './on-abort.js';
 import type { Session } from './session.js';
 
@@ -31,7 +32,8 @@ export async function submitStream<Item extends Outgoing>(
   { limits, between, onSending, onReceipts, onRefused, ...options }: StreamOptions<Item>,
 ): Promise<{ items: number; retries: number }> {
   const { signal } = options;
-  const queue = new ReadAhead(source);
+  session.shares?.join();
+  const queue = new ReadAhead(source, session.shares);
   const unwatch = signal && onAbort(signal, () => queue.stop());
   const done = { items: 0, retries: 0 };
   let lastNumber = 0;
@@ -60,6 +62,7 @@ export async function submitStream<Item extends Outgoing>(
   } finally {
     unwatch?.();
     queue.stop();
+    session.shares?.leave();
   }
 }
 
@@ -71,7 +74,10 @@ class ReadAhead<Item extends Outgoing> {
   #failure: { error: unknown } | undefined;
   #waiting: (() => void)[] = [];
 
-  constructor(source: AsyncIterable<Item[]>) {
+  constructor(
+    source: AsyncIterable<Item[]>,
+    private readonly shares: MemoryShares | undefined,
+  ) {
     void this.#pump(source);
   }
 
@@ -115,7 +121,8 @@ class ReadAhead<Item extends Outgoing> {
           this.#bytes += sizeOf(item);
         }
         this.#notify();
-        while (this.#bytes >= READ_AHEAD_BYTES && !this.#isStopped) await this.#change();
+        while (this.#bytes >= Math.min(READ_AHEAD_BYTES, this.shares?.bytes ?? Infinity) && !this.#isStopped)
+          await this.#change();
         if (this.#isStopped) return;
       }
     } catch (error) {

@@ -4,11 +4,8 @@
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { seq, type NextStep } from '../base/steps.js';
-import { SeqError } from '../base/errors.js';
-import { continues, familyOf, generationOf } from '../format/generation.js';
-import { Gateway, type HeaderSource } from '../base/gateway.js';
-import type { ClientTls } from '../base/http-call.js';
-import { Agents } from '../base/http-pool.js';
+import { clusterIdOf, continues, familyOf, generationOf } from '../format/generation.js';
+import type { Gateway } from '../base/gateway.js';
 import { ForwardingAddresses } from '../nodes/forwarding-addresses.js';
 import { hostOf, Probes, type Probed } from '../nodes/probes.js';
 import {
@@ -17,16 +14,21 @@ import {
   type SequencerAccess,
   type StatusAnswer,
 } from '../nodes/sequencer-client.js';
-import { accessFault, laneRemovedFault, otherLanesFault, wrongClusterFault, type Fault } from './faults.js';
+import {
+  accessFault,
+  laneRemovedFault,
+  otherLanesFault,
+  unknownLaneFault,
+  wrongClusterFault,
+  type Fault,
+} from './faults.js';
+import { Transport, type Credentials, type Pools, type TransportOptions } from './transport.js';
 import { Turns } from './turns.js';
-import { Uplink } from './uplink.js';
+import type { Uplink } from './uplink.js';
 
-export interface Credentials {
-  token?: string;
-  tls?: ClientTls;
-}
+export type { Credentials };
 
-export interface SequencersOptions extends Credentials {
+export interface SequencersOptions extends TransportOptions {
   /** Addresses of sequencers. They are asked for again before each search. */
   urls(): Promise<readonly string[]>;
   /**
@@ -36,12 +38,10 @@ export interface SequencersOptions extends Credentials {
   wanted?: { cluster?: string; lane?: string };
   /** The caller gave the addresses, so no others will come. */
   onlyThese?: boolean;
-  /**
-   * Reads token and certificates again. It is called before a search, and when a sequencer refuses them: a long run
-   * outlives their replacement.
-   */
-  readProofs?(): Credentials;
-  headers?: HeaderSource | undefined;
+  /** That of a client with several lanes. It replaces the options of a transport. */
+  transport?: Transport;
+  /** A lane handle shares its connections and its cluster with the others, and has the registry confirm its lane. */
+  isHandle?: boolean;
 }
 
 export interface Target {
@@ -51,26 +51,23 @@ export interface Target {
 
 /** The least time limit on each step of a request for a status. */
 export const STATUS_MS = 1000;
-/** Connections to one sequencer. A request beyond them waits for its turn. */
-const MAX_SOCKETS = 64;
 
 export class Sequencers {
   readonly forwarding = new ForwardingAddresses();
   readonly probes = new Probes();
-  readonly uplink = new Uplink();
+  readonly uplink: Uplink;
   readonly turns = new Turns();
   readonly gateway: Gateway;
   /** By address. Each can replace one probe after a 429. */
   readonly #lastStatuses = new Map<string, StatusAnswer>();
-  #credentials: Credentials;
-  #agents: Agents;
-  /** For the probes beside a request: the other connections may all wait for that sequencer. */
-  #watchAgents: Agents;
+  readonly #transport: Transport;
+  readonly #sharedPools: Pools | undefined;
   readonly #checks = new Map<string, Promise<Probed>>();
   /** The addresses of the last search. Asking for them again may need the nodes. */
   #lastUrls: readonly string[] = [];
   #wanted: { cluster?: string; lane?: string };
   #pinned = false;
+  #isLaneMissing = false;
   /** The record of lossless recoveries that led to the wanted generation. */
   #lossless: string | undefined;
 
@@ -78,17 +75,32 @@ export class Sequencers {
     private readonly options: SequencersOptions,
     private readonly statusMs = STATUS_MS,
   ) {
-    const { token, tls } = options;
-    this.gateway = new Gateway(options.headers);
-    this.#credentials = { token, tls };
-    this.#agents = new Agents(tls, MAX_SOCKETS);
-    this.#watchAgents = new Agents(tls);
+    this.#transport = options.transport ?? new Transport(options);
+    this.#sharedPools = options.isHandle ? this.#transport.sharePools() : undefined;
+    this.gateway = this.#transport.gateway;
+    this.uplink = this.#transport.uplink;
     this.#wanted = options.wanted ?? {};
   }
 
   get access(): SequencerAccess {
     const { token, tls } = this.#credentials;
-    return { token, tls, agents: this.#agents, gateway: this.gateway, lane: this.options.wanted?.lane };
+    const { wanted, isHandle } = this.options;
+    // A lane that has answered once exists, even while the nodes have lost its entry.
+    const checksRegistry = isHandle && !this.#pinned;
+    return { token, tls, agents: this.#pools.requests, gateway: this.gateway, lane: wanted?.lane, checksRegistry };
+  }
+
+  /** The lane that the caller has named, if the last search found only processes that do not run it. */
+  get missingLane(): string | undefined {
+    return this.#isLaneMissing ? this.options.wanted?.lane : undefined;
+  }
+
+  get #credentials(): Credentials {
+    return this.#transport.credentials;
+  }
+
+  get #pools(): Pools {
+    return this.#sharedPools ?? this.#transport.pools;
   }
 
   /** The cluster that the caller has named, or that the first answer has pinned. */
@@ -107,8 +119,7 @@ export class Sequencers {
 
   /** Ends all connections. A later request opens a new one. */
   close(): void {
-    this.#agents.close();
-    this.#watchAgents.close();
+    this.#transport.close();
   }
 
   /** Asks all addresses at once, and waits for all. */
@@ -121,7 +132,7 @@ export class Sequencers {
     let raw = await probeAll();
     if (raw.some(({ answered }) => !answered) && this.hasNewerCredentials(used)) raw = await probeAll();
     const answers = raw.map((answer) => this.#admit(answer));
-    if (!signal.aborted) this.forwarding.skipSilent(answers);
+    if (!signal.aborted) this.#noteAnswers(answers);
     // Where all given addresses lead to other clusters, a silent forwarding address is no reason to wait.
     const allStrange = answers.slice(0, given.length).every(isStranger);
     return allStrange ? answers.filter((one) => one.answered || one.stranger) : answers;
@@ -141,7 +152,7 @@ export class Sequencers {
   check(url: string): Promise<Probed> {
     const running = this.#checks.get(url);
     if (running) return running;
-    const access = { ...this.access, agents: this.#watchAgents };
+    const access = { ...this.access, agents: this.#pools.probes };
     const probe = this.probes.ask(url, access, this.statusMs).finally(() => this.#checks.delete(url));
     this.#checks.set(url, probe);
     return probe;
@@ -158,43 +169,30 @@ export class Sequencers {
 
   /** The best sequencer to send to. A leader is chosen as soon as it answers. */
   async search(signal: AbortSignal): Promise<{ target?: Target; answers: StatusAnswer[] }> {
-    this.#readCredentialsAgain();
+    this.#transport.readCredentialsAgain();
     const urls = this.forwarding.besides(await this.options.urls());
     this.#lastUrls = urls;
     setMaxListeners(0, signal);
     const { target, answers } = await chooseSequencer(urls, this.access, this.statusMs, signal, async (url) =>
       this.#unlessStranger(await this.#probeBeforeRequest(url, signal)),
     );
-    if (!signal.aborted) this.forwarding.skipSilent(answers);
+    if (!signal.aborted) this.#noteAnswers(answers);
     // Another call may have pinned another cluster meanwhile.
     return target && this.#admit({ ...target, answered: true }).answered ? { target, answers } : { answers };
   }
 
   /** Reads the credentials again. True when they differ from `used`, also if another call has read them first. */
   hasNewerCredentials({ token, tls }: Credentials): boolean {
-    this.#readCredentialsAgain();
+    this.#transport.readCredentialsAgain();
     return !isDeepStrictEqual({ token, tls }, this.#credentials);
   }
 
-  /** Files that cannot be used change nothing. */
-  #readCredentialsAgain(): void {
-    let read: Credentials | undefined;
-    try {
-      read = this.options.readProofs?.();
-    } catch (error) {
-      if (!(error instanceof SeqError)) throw error;
-    }
-    if (read === undefined) return;
-    const before = this.#credentials;
-    this.#credentials = { token: read.token, tls: read.tls };
-    if (isDeepStrictEqual(read.tls, before.tls)) return;
-    // Kept connections have the old certificates.
-    this.close();
-    this.#agents = new Agents(read.tls, MAX_SOCKETS);
-    this.#watchAgents = new Agents(read.tls);
+  #noteAnswers(answers: readonly StatusAnswer[]): void {
+    this.forwarding.skipSilent(answers);
+    this.#isLaneMissing = answers.length > 0 && answers.every((one) => !one.answered && one.code === 'LANE_NOT_FOUND');
   }
 
-  /** Why waiting is useless: the lane is removed, or the addresses are of another cluster or refuse this caller. */
+  /** Why waiting is useless: the lane is removed or unknown, or the addresses are of another cluster or refuse us. */
   hopeless(answers: readonly StatusAnswer[]): Fault | undefined {
     const silent = answers.filter((answer) => !answer.answered);
     if (silent.length === 0 || silent.length < answers.length) return undefined;
@@ -212,6 +210,8 @@ export class Sequencers {
       return undefined;
     const removed = silent.find(({ code }) => code === 'LANE_REMOVED');
     if (removed) return laneRemovedFault(removed.url);
+    const unregistered = silent.find((answer) => answer.unregistered);
+    if (unregistered) return unknownLaneFault(this.#wanted.lane!, unregistered.url);
     const noOthersCome = this.onlyThese || this.#pinned;
     if ((noOthersCome && silent.every(isStranger)) || silent.some(({ stranger }) => this.#succeedsOurs(stranger)))
       return wrongClusterFault(whyNobody(answers), this.statusSteps);
@@ -250,6 +250,7 @@ export class Sequencers {
     const { status } = answer;
     this.#wanted = { cluster: status.cluster, lane: status.lane };
     this.#pinned = true;
+    this.#transport.clusterId ??= clusterIdOf(status.cluster);
     this.#lossless = status.lossless;
     return answer;
   }
@@ -265,6 +266,9 @@ export class Sequencers {
     const wanted = this.#wanted;
     if (wanted.lane !== undefined && wanted.lane !== lane)
       return `${id} serves lane ${JSON.stringify(lane)}, not ${JSON.stringify(wanted.lane)}`;
+    const { clusterId } = this.#transport;
+    if (this.options.isHandle && clusterId !== undefined && clusterId !== clusterIdOf(cluster))
+      return `${id} belongs to cluster ${cluster}, but the client's other lanes belong to ${clusterId}`;
     return wanted.cluster === undefined || continues({ cluster, lossless }, wanted.cluster)
       ? ''
       : `${id} belongs to cluster ${cluster}, not ${wanted.cluster}`;

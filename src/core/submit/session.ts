@@ -18,6 +18,7 @@ import { Batcher, type Batch, type BatchSize, type Part } from './batch.js';
 import { Call, type Caller, type CallOptions, type Outgoing, type Sequenced } from './call.js';
 import { givingUpFault, interruptedFault, isAccessCode, laneNotFoundFault, type Fault } from './faults.js';
 import { Flight } from './flight.js';
+import type { MemoryShares } from './memory-shares.js';
 import { unwatchAbort, watchAbort } from './on-abort.js';
 import { whyNobody, type Sequencers, type Target } from './sequencers.js';
 import { faultOf, isReceipt, verdictsOf, type Miss, type Verdict } from './verdicts.js';
@@ -32,6 +33,8 @@ export interface SessionOptions {
   /** A call fails at the first failed attempt after this time without a receipt for any call. */
   giveUpMs: number;
   timing?: Partial<SessionTiming> | undefined;
+  /** For a lane that shares its memory bound with others. */
+  shares?: MemoryShares | undefined;
 }
 
 /** The sequencer that gets the batches. */
@@ -64,7 +67,7 @@ const MOST_FLYING_BYTES = 4 * 1024 * 1024;
 
 export class Session {
   readonly #timing: SessionTiming;
-  readonly #batcher = new Batcher();
+  readonly #batcher: Batcher;
   readonly #name = randomBytes(9).toString('base64url');
   /** In the order in which they were made. */
   readonly #calls = new Set<Call>();
@@ -85,6 +88,15 @@ export class Session {
     private readonly options: SessionOptions,
   ) {
     this.#timing = { ...TIMING, ...options.timing };
+    this.#batcher = new Batcher(options.shares);
+  }
+
+  get shares(): MemoryShares | undefined {
+    return this.options.shares;
+  }
+
+  get isIdle(): boolean {
+    return !this.#isRunning;
   }
 
   /** The address that was used last. */
@@ -131,6 +143,7 @@ export class Session {
 
   async #run(): Promise<void> {
     this.#isRunning = true;
+    this.shares?.join();
     this.#failures = 0;
     try {
       while (this.#calls.size > 0 || this.#flights.length > 0) {
@@ -142,6 +155,7 @@ export class Session {
       for (const call of [...this.#calls]) this.#reject(call, error);
       this.#rewind();
     }
+    this.shares?.leave();
     this.#isRunning = false;
     if (this.#calls.size > 0) void this.#run();
   }

@@ -3,12 +3,13 @@
 import type { FastifyInstance } from 'fastify';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { EXIT, SeqError } from '../../base/errors.js';
+import { isLaneName } from '../../base/lane-name.js';
 import { continues } from '../../format/generation.js';
 import { presentBody } from '../../format/http/present-body.js';
 import { LANE_PREFIX } from '../../format/http/routes.js';
-import type { LaneActor, LaneAdmin, LaneDirectory } from '../../host/directory.js';
+import type { LaneActor, LaneAdmin, LaneCatalog, LaneDirectory } from '../../host/directory.js';
 import { failureFrom, HttpError, unavailable, type HttpFailure } from '../../routing/envelope.js';
-import { laneInPath } from './lanes.js';
+import { laneInPath, laneRemoved } from './lanes.js';
 import { RequestParameters } from './request-parameters.js';
 import { routeOf } from './route-lookup.js';
 import type { TokenAccess } from './token-access.js';
@@ -60,7 +61,35 @@ export function laneAdminRoutes(app: FastifyInstance, directory: LaneDirectory, 
     );
     return presentBody('RemovedLane', { lane, changed, pendingStores, warnings });
   });
+  if (directory.admin?.catalog) rejectUnregisteredLanes(app, directory, directory.admin.catalog);
   if (directory.only === undefined) awaitNewLanes(app, directory);
+}
+
+/** The usual 404 leaves open whether another process runs the lane. This hook runs after the access checks. */
+function rejectUnregisteredLanes(app: FastifyInstance, directory: LaneDirectory, catalog: LaneCatalog): void {
+  app.addHook('onRequest', (request, _reply, done) => {
+    if (routeOf(request)?.id !== 'getStatus' || !new RequestParameters(request, 'getStatus').get('registry'))
+      return done();
+    const lane = laneInPath(request) ?? '';
+    if (!isLaneName(lane) || directory.entries?.()?.has(lane) || directory.isClosed(lane)) return done();
+    catalog.lookUp(lane).then(
+      (state) =>
+        done(state === 'absent' ? laneUnregistered(lane) : state === 'removed' ? laneRemoved(lane) : undefined),
+      (error: Error) => done(error instanceof SeqError ? undefined : error),
+    );
+  });
+}
+
+function laneUnregistered(lane: string): HttpError {
+  return new HttpError({
+    status: 404,
+    code: 'LANE_NOT_FOUND',
+    message: `lane ${lane} does not exist`,
+    why: 'the lane registry has no such lane',
+    next: ['GET /v1/lanes?scope=cluster lists the lanes', `if the lane is new, PUT /v1/lanes/${lane} creates it`],
+    retryable: false,
+    facts: { exists: false },
+  });
 }
 
 /** A lane that another process has just added may not run here yet. This hook runs after the access checks. */

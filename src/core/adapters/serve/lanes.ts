@@ -1,9 +1,8 @@
 // A process that runs many lanes answers for each of them under `/v1/lanes/LANE/…` (docs/HTTP.md). A lane's address is
 // `http://HOST:PORT/lanes/LANE`: a caller appends `/v1/submit` to it, as to the address of any sequencer. So clients,
 // other sequencers and feeds need no other code for it.
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { FastifyRequest } from 'fastify';
 import type { Body } from '../../format/http/bodies.js';
-import { presentBody } from '../../format/http/present-body.js';
 import type { LaneDirectory } from '../../host/directory.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { SequencerApi } from '../../base/ports.js';
@@ -11,10 +10,9 @@ import { stepLine } from '../../base/step-lines.js';
 import { seq } from '../../base/steps.js';
 import { HELD_LANE } from '../../format/process-lane.js';
 import { REPLICATION_HEADER } from '../../nodes/peer-feed.js';
-import { HttpError, malformed, unavailable } from '../../routing/envelope.js';
+import { HttpError, unavailable } from '../../routing/envelope.js';
 import { RELAY_HEADER } from '../../routing/leader-port.js';
 import { refuseMoved } from './moved.js';
-import { RequestParameters } from './request-parameters.js';
 import { presentProvenance } from './status-body.js';
 
 const ADDRESS = /^\/lanes\/([^/?]+)\/v1(?=[/?]|$)/;
@@ -39,18 +37,7 @@ export function laneOf(directory: LaneDirectory) {
     const { lane } = request.params as { lane: string };
     const name = laneInPath(request)!;
     // First, because `seq lane rm` does not wait for a sequencer that is stopping, and its STOPPING invites a retry.
-    if (directory.isClosed(lane))
-      throw new HttpError({
-        status: 404,
-        code: 'LANE_REMOVED',
-        message: `lane ${lane} is closed or removed`,
-        why: 'seq lane rm closed the lane, so no sequencer runs it',
-        next: [
-          stepLine(seq('lane ls')).text,
-          `unless it was purged, GET /v1/lanes/${lane}/items?removed=true reads its items at a process that ran it`,
-        ],
-        retryable: false,
-      });
+    if (directory.isClosed(lane)) throw laneRemoved(lane);
     // A fleet only holds the default lane: it can be read, and takes no items.
     const isHeld = name === DEFAULT_LANE && request.method === 'POST' && !directory.only;
     // A relay tries its next target, instead of waiting for a copy that is arriving or leaving.
@@ -75,6 +62,20 @@ export function laneOf(directory: LaneDirectory) {
       retryable: true,
     });
   };
+}
+
+export function laneRemoved(lane: string): HttpError {
+  return new HttpError({
+    status: 404,
+    code: 'LANE_REMOVED',
+    message: `lane ${lane} is closed or removed`,
+    why: 'seq lane rm closed the lane, so no sequencer runs it',
+    next: [
+      stepLine(seq('lane ls')).text,
+      `unless it was purged, GET /v1/lanes/${lane}/items?removed=true reads its items at a process that ran it`,
+    ],
+    retryable: false,
+  });
 }
 
 /** Behind a load balancer, 404 would say that the lane does not exist. A process without a group keeps that status. */
@@ -107,35 +108,6 @@ export function laneNeeded(): never {
     next: ['GET /v1/lanes', 'POST /v1/lanes/LANE/submit'],
     retryable: false,
   });
-}
-
-export function lanesRoute(app: FastifyInstance, directory: LaneDirectory, readable: ReadableLanes): void {
-  app.get('/v1/lanes', async (request) => {
-    const fits = readable(request);
-    const scope = new RequestParameters(request, 'listLanes').get('scope');
-    const shown = directory.list().filter(({ name }) => fits?.(name) ?? true);
-    return presentBody('Lanes', {
-      wanted: directory.wanted(fits),
-      lanes: shown.map(({ name, api }) => {
-        const { role, epoch, fence, height, leader, ready, why } = api.status();
-        return { lane: name, role, epoch, fence, height, leader: leader?.id ?? null, ready, why };
-      }),
-      // A part of them would pass for all that the store has.
-      stored: fits === undefined ? storedRows(directory) : undefined,
-      cluster: scope === 'cluster' ? clusterRows(directory, fits) : undefined,
-    });
-  });
-}
-
-function clusterRows(directory: LaneDirectory, fits: ReturnType<ReadableLanes>): Body<'Lanes'>['cluster'] {
-  if (directory.only) throw malformed('this process runs one lane', 'only a process with --lanes lists all lanes');
-  const entries = directory.isListed() ? directory.entries?.() : undefined;
-  if (entries === undefined)
-    throw unavailable('STATE_NOT_READY', 'the list of lanes is unknown', 'this process has not read the lane registry');
-  return [...entries.values()]
-    .filter(({ name, state }) => state === 'open' && (fits?.(name) ?? true))
-    .sort((a, b) => (a.name < b.name ? -1 : 1))
-    .map(({ name, group = null, movingFrom }) => ({ lane: name, group, movingFrom }));
 }
 
 export function storedRows(directory: LaneDirectory): Body<'Lanes'>['stored'] {

@@ -30,7 +30,8 @@ import { readIndexes } from '../../routing/read-index.js';
 import { routeAt } from './route-lookup.js';
 import { TokenAccess } from './token-access.js';
 import { laneAdminRoutes } from './lane-admin-routes.js';
-import { heldAddress, laneNeeded, laneOf, lanesRoute } from './lanes.js';
+import { laneListRoute } from './lane-list-route.js';
+import { heldAddress, laneNeeded, laneOf } from './lanes.js';
 import { FleetMetrics } from './metrics/fleet-metrics.js';
 import { Metrics } from './metrics/metrics.js';
 import type { MetricsOptions, ProcessMetrics } from './metrics/process-metrics.js';
@@ -219,7 +220,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       ...outgoing,
     });
   }
-  lanesRoute(app, directory, readable);
+  laneListRoute(app, directory, readable);
   laneAdminRoutes(app, directory, access);
   let description: Buffer | undefined;
   app.get('/v1/openapi.json', async (_request, reply) =>

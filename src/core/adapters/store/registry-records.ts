@@ -67,6 +67,12 @@ export class RegistryRecords implements TombstoneReader {
     return [...new Map(logged.map(({ tombstone }) => [tombstone.name, tombstone])).values()];
   }
 
+  namesAfter(name: string, count: number): string[] {
+    const prefix = indexKey('');
+    const keys = this.file.meta.entries(Buffer.from(indexKey(name)), count).map(({ key }) => String(key));
+    return keys.filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
+  }
+
   /** Whether a purge mark covers the store's records of this lane. It does not cover another chain of the same name. */
   isPurged(lane: string): boolean {
     const purge = lane === DEFAULT_LANE ? undefined : this.get(lane)?.purge;

@@ -47,6 +47,7 @@ const errorFacts = {
   firstTimestamp: long.describe('BLOCK_TRIMMED for `since`: the timestamp of that block.'),
   leader: text.describe('LANE_MOVED: the new leader of the lane.'),
   url: text.describe('LANE_MOVED: the new address of the lane, or an empty string.'),
+  exists: boolean.describe('LANE_NOT_FOUND: false if the registry has confirmed that there is no such lane.'),
 };
 
 const status = fields(
@@ -243,7 +244,18 @@ export const BODIES = {
       ),
     },
     {
-      cluster: list(fields({ lane: text, group: text.nullable() }, { movingFrom: texts })),
+      cluster: list(
+        fields(
+          { lane: text, group: text.nullable() },
+          {
+            movingFrom: texts,
+            removed: boolean,
+            purged: boolean,
+            finalHeight: long.describe('The last height of a removed lane, if it is known.'),
+          },
+        ),
+      ),
+      next: text.nullable().describe('In a page, the value of `after` for the next page, or null in the last one.'),
       stored: list(fields({ lane: text, cluster: text, height: long, hash: text }, { provenance })),
     },
   ),

@@ -282,6 +282,12 @@ const TABLE = {
     ofLane: true,
     needs: 'token',
     summary: 'Get the status of this sequencer and its view of the nodes',
+    parameters: {
+      registry: {
+        ...flag('If a fleet does not run the lane, look it up in the registry. The 404 may then have `exists: false`.'),
+        isLenient: true,
+      },
+    },
     responses: ok('The status and limits of this sequencer.', 'Status'),
   },
   listTerms: {
@@ -359,7 +365,12 @@ const TABLE = {
     needs: 'read',
     kind: 'costly',
     summary: 'List the named lanes that this process runs',
-    parameters: { scope: { ...oneOf(['cluster'], 'Also list the lanes of all groups.'), isLenient: true } },
+    parameters: {
+      scope: { ...oneOf(['cluster'], 'Also list the lanes of all groups.'), isLenient: true },
+      match: text('List the lanes of all groups that match this pattern, in pages.'),
+      removed: { ...flag('List the lanes of all groups, including removed ones, in pages.'), isLenient: true },
+      after: text('The `next` of the previous page.'),
+    },
     responses: ok('The lanes that the token may read.', 'Lanes'),
     errors: [400, 503],
   },

@@ -14,7 +14,7 @@ import { findLane, memberViews, type LaneAccess } from '../../nodes/find-lane.js
 import { pause } from '../../nodes/pause.js';
 import { withSettings } from '../../protocol/configuration.js';
 import { closing } from '../../protocol/open-settings.js';
-import type { LaneActor, LaneAdmin, LaneRemoval } from '../directory.js';
+import type { LaneActor, LaneAdmin, LaneCatalog, LaneRemoval } from '../directory.js';
 import type { HostSettings } from '../ports.js';
 
 /** Applications cannot add lanes beyond this number. `seq lane add` has no limit. */
@@ -48,7 +48,10 @@ export class FleetAdmin implements LaneAdmin {
   private readonly adding = new Set<string>();
   private readonly pendingGroups = new Map<string, string>();
 
-  constructor(private readonly parts: AdminParts) {}
+  constructor(
+    private readonly parts: AdminParts,
+    readonly catalog?: LaneCatalog,
+  ) {}
 
   add(lane: string, actor: LaneActor): ReturnType<LaneAdmin['add']> {
     return this.change(lane, async () => {
