@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { seq } from '../core/base/steps.js';
 import { SeqError } from '../core/base/errors.js';
 import { checkTiming, DEFAULT_TIMING } from '../core/base/config.js';
+import { lanePattern } from '../core/fleet/pattern.js';
 import type { ProcessSpec } from './processes.js';
 import type { Persistence } from './redis-server.js';
 
@@ -20,6 +21,16 @@ export interface LabSettings {
   lanes?: number;
   /** With `lanes`, the sequencers are divided in their order into this many groups. */
   groups?: number;
+  /** Instead of `lanes`: the sequencers run the lanes that match, which the application creates with the lab's token. */
+  pattern?: string;
+  application?: LabApplication;
+}
+
+export interface LabApplication {
+  /** The last arguments of `seq run`: the flags for the child, `--` and its command. */
+  runArgs: string[];
+  /** Where `seq lab up` was run. The command may have relative paths. */
+  cwd: string;
 }
 
 export const DEFAULT_SETTINGS: LabSettings = {
@@ -76,7 +87,17 @@ export function checkSettings(settings: LabSettings): void {
   checkCount('nodes', settings.nodes, MOST_NODES);
   checkCount('sequencers', settings.sequencers, MOST_SEQUENCERS);
   if (settings.lanes !== undefined) checkCount('lanes', settings.lanes, MOST_LANES);
+  if (settings.pattern !== undefined) lanePattern(settings.pattern);
   checkTiming({ ...DEFAULT_TIMING, ttlMs: settings.ttlMs, blockTimeMs: settings.blockTimeMs });
+}
+
+/** The `--lanes` of the sequencers. Undefined if they run the default lane. */
+export function lanesOf({ lanes, pattern }: LabSettings): string | undefined {
+  return lanes === undefined ? pattern : LAB_LANES;
+}
+
+export function tokenFileOf(directory: string, { pattern }: LabSettings): string | undefined {
+  return pattern === undefined ? undefined : join(directory, 'token');
 }
 
 export function urlOf(place: Place): string {
@@ -147,17 +168,20 @@ export function sequencerSpec(plan: SequencerPlan): ProcessSpec {
   for (const peer of places.filter((other) => other.kind === 'sequencer' && other.name !== place.name))
     args.push('--peer', urlOf(peer));
   if (settings.eager) args.push('--eager');
-  if (settings.lanes !== undefined) args.push('--lanes', LAB_LANES);
+  const lanes = lanesOf(settings);
+  const tokenFile = tokenFileOf(directory, settings);
+  if (lanes !== undefined) args.push('--lanes', lanes);
+  if (tokenFile !== undefined) args.push('--http-token-file', tokenFile);
   if (settings.groups !== undefined) {
     const index = sequencerNames(settings.sequencers).indexOf(place.name);
     args.push('--group', groupNames(settings.groups)[Math.floor((index * settings.groups) / settings.sequencers)]!);
   }
-  args.push(...(plan.extraArgs ?? []));
+  args.push(...(plan.extraArgs ?? []), ...(settings.application?.runArgs ?? []));
   return {
     name: place.name,
     command: process.execPath,
     args,
-    cwd: paths.home,
+    cwd: settings.application?.cwd ?? paths.home,
     logFile: paths.log,
     env: { ...cleanEnvironment(directory), ...plan.env },
   };

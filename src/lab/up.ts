@@ -3,10 +3,12 @@
 // started, and sequencers that a recovery of their cluster ended. Any other process that is dead now was killed by
 // somebody; it stays dead until `lab start`. A kept lab, and one of which nothing lives any more, is like one after a
 // power cut: all of it is started, and a recovery gives it a new generation before anything is written.
+import { isDeepStrictEqual } from 'node:util';
 import { advice, seq } from '../core/base/steps.js';
-import { SeqError } from '../core/base/errors.js';
+import { amended, SeqError } from '../core/base/errors.js';
 import { makeFolder } from '../core/base/home.js';
 import { isPortTaken } from './answering.js';
+import { ensureTokenFile } from './application.js';
 import { fleetLimitMs, waitForLeaders } from './fleet/leaders.js';
 import { freePort } from './free-port.js';
 import {
@@ -14,9 +16,11 @@ import {
   DEFAULT_SETTINGS,
   FLEET_SETTINGS,
   laneNames,
+  lanesOf,
   nodeNames,
   pathsOf,
   sequencerNames,
+  tokenFileOf,
   urlOf,
   type LabSettings,
   type ProcessKind,
@@ -38,7 +42,7 @@ export interface LabOutside {
   /** Whether the nodes show a leader of the default lane. */
   isLed(state: LabState): Promise<boolean>;
   /** Makes `seq … -c lab` find these nodes and sequencers. */
-  writeContext(nodes: { id: string; url: string }[], sequencerUrls: string[]): Promise<void>;
+  writeContext(nodes: { id: string; url: string }[], sequencerUrls: string[], tokenFile?: string): Promise<void>;
   /**
    * The same recovery as `seq cluster recover`, confirmed, on all nodes of a kept lab. Throws when it is not confirmed.
    */
@@ -92,6 +96,7 @@ async function up(options: UpOptions): Promise<UpResult> {
     makeFolder(directory, 0o700);
   }
   writeState(directory, state);
+  ensureTokenFile(directory, state.settings);
   const started = await startMissing(options, state, 'redis');
 
   const nodes = state.processes
@@ -119,9 +124,11 @@ async function up(options: UpOptions): Promise<UpResult> {
   if (state.phase === 'bootstrapped' && lanes.length > 0)
     report(`added ${await options.outside.addLanes(state, lanes)} lanes`);
   started.push(...(await startMissing(options, state, 'sequencer')));
-  await options.outside.writeContext(nodes, state.processes.filter((record) => record.kind === 'sequencer').map(urlOf));
+  const urls = state.processes.filter((record) => record.kind === 'sequencer').map(urlOf);
+  await options.outside.writeContext(nodes, urls, tokenFileOf(directory, state.settings));
   if (recovered !== null || state.phase === 'bootstrapped') {
-    report(await (lanes.length > 0 ? untilAllLed(options, state, lanes) : untilCommit(options, state, recovered)));
+    const isFleet = lanesOf(state.settings) !== undefined;
+    report(await (isFleet ? untilAllLed(options, state, lanes) : untilCommit(options, state, recovered)));
     const { kept: _over, ...rest } = state;
     writeState(directory, { ...rest, phase: 'committed' });
   }
@@ -129,7 +136,11 @@ async function up(options: UpOptions): Promise<UpResult> {
 }
 
 async function untilCommit({ directory, signal }: UpOptions, state: LabState, from: Recovered | null): Promise<string> {
-  const height = await commitAbove(from?.head ?? 0, directory, state, signal);
+  const height = await commitAbove(from?.head ?? 0, directory, state, signal).catch((error: unknown) => {
+    if (!state.settings.application || !(error instanceof SeqError) || error.code !== 'WAIT_TIMED_OUT') throw error;
+    const why = 'a sequencer leads only after its child process has started; the log shows what the child has printed';
+    throw amended(error, { why, next: [seq('lab logs', 'seq-a'), seq('lab down')] });
+  });
   return `${from === null ? 'first' : 'next'} commit: height ${height}`;
 }
 
@@ -138,7 +149,7 @@ async function untilAllLed({ outside, signal }: UpOptions, state: LabState, lane
   await waitForLeaders(state, lanes, signal);
   const wait = { what: 'a leader of the default lane', timeoutMs: fleetLimitMs(state), everyMs: 250 };
   await waitUntil({ ...wait, signal }, async () => (await outside.isLed(state)) || undefined);
-  return `all ${lanes.length} lanes have a leader`;
+  return lanes.length > 0 ? `all ${lanes.length} lanes have a leader` : 'the lab is ready for new lanes';
 }
 
 /**
@@ -157,27 +168,32 @@ function afterRestart(there: LabState | null): LabState | null {
  */
 function agree(there: LabState | null, wanted: Partial<LabSettings>): LabState {
   if (there === null) {
-    const settings = { ...(wanted.lanes === undefined ? DEFAULT_SETTINGS : FLEET_SETTINGS), ...wanted };
+    const settings = {
+      ...((wanted.lanes ?? wanted.pattern) === undefined ? DEFAULT_SETTINGS : FLEET_SETTINGS),
+      ...wanted,
+    };
     checkSettings(settings);
     return withPlaces({ version: 1, settings, phase: 'starting', processes: [] });
   }
   const differing = (Object.keys(wanted) as (keyof LabSettings)[]).filter(
-    (name) => wanted[name] !== undefined && wanted[name] !== there.settings[name],
+    (name) => wanted[name] !== undefined && !isDeepStrictEqual(wanted[name], there.settings[name]),
   );
   const settings = { ...there.settings, ...wanted };
   const grows = (name: keyof LabSettings): boolean =>
     (name === 'sequencers' || name === 'lanes') && wanted[name]! > (there.settings[name] ?? Infinity);
   const refused = differing.filter((name) => !grows(name));
   if (refused.length > 0) {
-    const differences = refused.map(
-      (name) => `${name} is ${String(there.settings[name] ?? 0)}, not ${String(wanted[name])}`,
+    const differences = refused.map((name) =>
+      name === 'application'
+        ? 'the child process, its flags or its working directory differ'
+        : `${name} is ${String(there.settings[name] ?? (name === 'pattern' ? 'not set' : 0))}, not ${String(wanted[name])}`,
     );
     throw new SeqError({
       code: 'LAB_DIFFERS',
       message: `the ${there.kept ? 'kept' : 'running'} lab has different settings: ` + differences.join('; '),
       why:
         'the only possible changes to an existing lab are more sequencers, and more lanes if it was ' +
-        'started with --lanes',
+        'started with --lanes N',
       changed: 'nothing',
       next: there.kept
         ? [seq('lab up'), advice('or remove the kept data with seq lab down')]

@@ -3,10 +3,19 @@ import { configPath, readConfig, updateConfig } from './file.js';
 
 export const LAB_CONTEXT = 'lab';
 
-export async function writeLabContext(nodes: { id: string; url: string }[], sequencers: string[]): Promise<void> {
+export async function writeLabContext(
+  nodes: { id: string; url: string }[],
+  sequencers: string[],
+  httpTokenFile?: string,
+): Promise<void> {
+  const context = {
+    nodes: nodes.map(({ id, url }) => ({ id, url })),
+    sequencers,
+    ...(httpTokenFile && { settings: { httpTokenFile } }),
+  };
   await updateConfig(configPath(), (config) => ({
     ...config,
-    contexts: { ...config.contexts, [LAB_CONTEXT]: { nodes: nodes.map(({ id, url }) => ({ id, url })), sequencers } },
+    contexts: { ...config.contexts, [LAB_CONTEXT]: context },
   }));
 }
 

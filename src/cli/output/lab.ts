@@ -36,6 +36,7 @@ const labSettings = fields(
         'Every sequencer runs this many lanes, tile-0001 and so on. Absent: the sequencers run the default lane.',
       ),
     groups: number.describe('With `lanes`, the sequencers are divided in their order into this many groups.'),
+    pattern: text.describe('Instead of `lanes`: the sequencers run the lanes that match, which callers create.'),
   },
 ).describe('The settings with which the lab was created.');
 
@@ -131,14 +132,20 @@ export const LAB_OUTPUTS = {
   'lab.up': {
     draft: 2020,
     title: 'The lab as it is now, and what was started: `data` of kind lab.up (null on failure)',
-    data: fields({
-      directory: text,
-      context: text,
-      settings: labSettings,
-      started: texts,
-      recovered: fields({ cluster: text, head: digits, warnings: texts }).nullable(),
-      processes: list(labProcess),
-    }).nullable(),
+    data: fields(
+      {
+        directory: text,
+        context: text,
+        settings: labSettings,
+        started: texts,
+        recovered: fields({ cluster: text, head: digits, warnings: texts }).nullable(),
+        processes: list(labProcess),
+      },
+      {
+        urls: texts.describe('The addresses of the sequencers.'),
+        tokenFile: text.describe('With a pattern of lanes, the file of a token that may also create and remove lanes.'),
+      },
+    ).nullable(),
   },
   'lab.status': {
     draft: 2020,

@@ -9,6 +9,7 @@ import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { completes } from '../../cli/support/completes.js';
 import { positiveFlag } from '../../cli/support/flags.js';
 import { EXIT } from '../../core/base/errors.js';
+import { rejectApplicationLab } from '../../lab/application.js';
 import { chooseDemoFile } from '../../lab/demo-file.js';
 import { demoHolds, labDemo } from '../../lab/demo.js';
 import { fleetDemo, labWithLanes } from '../../lab/fleet/demo.js';
@@ -42,6 +43,7 @@ export default class LabDemo extends SeqCommand<'lab.demo'> {
     const { args, flags } = await this.parse(LabDemo);
     const directory = labDirectory();
     const state = flags.lanes === undefined ? openState(directory) : labWithLanes(directory, flags.lanes);
+    rejectApplicationLab(state.settings, 'the demo');
     const file = chooseDemoFile(args.file);
     const cluster = await openLabCluster(directory, state, this.signal);
     this.onClose(() => cluster.close());

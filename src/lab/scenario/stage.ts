@@ -1,6 +1,7 @@
 // `seq lab scenario NAME`: checks that the lab can show the scenario, and stages it under the lab's lock.
-import { advice, seq } from '../../core/base/steps.js';
+import { seq } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
+import { rejectApplicationLab, REPLACE_LAB } from '../application.js';
 import { openState, withLabLock, type LabState } from '../state.js';
 import { SCENARIOS, type Scenario, type ScenarioName, type Staged } from './catalog.js';
 import type { RunningLab } from './running-lab.js';
@@ -31,6 +32,7 @@ function requireSuitable(name: ScenarioName, { settings, phase, kept, processes 
       changed: 'nothing',
       next: [seq('lab up')],
     });
+  rejectApplicationLab(settings, `the scenario ${name}`);
   const unsuitable = (needs: string, why: string, step = REPLACE_LAB): SeqError =>
     new SeqError({
       code: 'LAB_DIFFERS',
@@ -58,5 +60,3 @@ function requireSuitable(name: ScenarioName, { settings, phase, kept, processes 
       seq('lab up', { sequencers: minSequencers }),
     );
 }
-
-const REPLACE_LAB = advice('to replace this lab and its data with a default lab, run seq lab down and seq lab up');

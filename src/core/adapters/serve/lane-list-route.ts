@@ -31,7 +31,8 @@ export function laneListRoute(app: FastifyInstance, directory: LaneDirectory, re
 }
 
 function pageRequestOf(parameters: RequestParameters<'listLanes'>, readable: Fits): LanePageRequest | undefined {
-  const [match, after] = [parameters.get('match'), parameters.get('after')];
+  const match = parameters.get('match');
+  const after = parameters.get('after');
   const includesRemoved = parameters.get('removed') ?? false;
   if (match === undefined && after === undefined && !includesRemoved) return undefined;
   try {
