@@ -55,7 +55,9 @@ export class RegistryCatalog implements LaneCatalog {
       votersOf(registry).every((node) => !hasRemovalsAfter(node, stored.progress.cursors[node.port.id] ?? ''));
     if (isCopied()) return;
     followRemovals();
-    const limits = { everyMs: COPY_POLL_MS, endAt: clock.now() + COPY_TIMEOUT_MS };
+    // A node that is still building its index has given no position to wait for.
+    const timeoutMs = votersOf(registry).some(({ last, size }) => last === '' && size > 0) ? 0 : COPY_TIMEOUT_MS;
+    const limits = { everyMs: COPY_POLL_MS, endAt: clock.now() + timeoutMs };
     if (await poll({ clock }, limits, async () => isCopied() || undefined)) return;
     throw new SeqError({
       code: 'STATE_NOT_READY',
