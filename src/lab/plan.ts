@@ -21,7 +21,7 @@ export interface LabSettings {
   lanes?: number;
   /** With `lanes`, the sequencers are divided in their order into this many groups. */
   groups?: number;
-  /** Instead of `lanes`: the sequencers run the lanes that match, which the application creates with the lab's token. */
+  /** Instead of `lanes`: the sequencers run the lanes that match, which callers create with the lab's token. */
   pattern?: string;
   application?: LabApplication;
 }

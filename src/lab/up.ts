@@ -183,11 +183,7 @@ function agree(there: LabState | null, wanted: Partial<LabSettings>): LabState {
     (name === 'sequencers' || name === 'lanes') && wanted[name]! > (there.settings[name] ?? Infinity);
   const refused = differing.filter((name) => !grows(name));
   if (refused.length > 0) {
-    const differences = refused.map((name) =>
-      name === 'application'
-        ? 'the child process, its flags or its working directory differ'
-        : `${name} is ${String(there.settings[name] ?? (name === 'pattern' ? 'not set' : 0))}, not ${String(wanted[name])}`,
-    );
+    const differences = refused.map((name) => describeDifference(name, there.settings, settings));
     throw new SeqError({
       code: 'LAB_DIFFERS',
       message: `the ${there.kept ? 'kept' : 'running'} lab has different settings: ` + differences.join('; '),
@@ -202,6 +198,12 @@ function agree(there: LabState | null, wanted: Partial<LabSettings>): LabState {
   }
   checkSettings(settings);
   return withPlaces({ ...there, settings });
+}
+
+/** The child's command is not shown, because it may contain a secret. */
+function describeDifference(name: keyof LabSettings, present: LabSettings, wanted: LabSettings): string {
+  if (name === 'application') return 'the child process, its flags or its working directory differ';
+  return `${name} is ${String(present[name] ?? (name === 'pattern' ? 'not set' : 0))}, not ${String(wanted[name])}`;
 }
 
 function withPlaces(state: LabState): LabState {
