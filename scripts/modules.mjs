@@ -93,7 +93,7 @@ export const DEPENDENCIES = {
     cli/present cli/run cli/start cli/stream cli/submit cli/support core/adapters/backup core/adapters/bundle
     core/adapters/log core/adapters/serve core/backup core/bench core/change core/fleet core/fuel core/inspect
     core/inspect/stream core/inspect/view core/lock core/nodes core/read core/replay core/submit lab tui`,
-  client: 'core/nodes core/submit',
+  client: 'core/fleet core/nodes core/submit',
   'index.ts': 'client',
   app: '',
 };
@@ -145,11 +145,11 @@ export const PUBLIC_FILES = {
   'core/lock': 'await-lease errors lease lock-nodes readmit',
   'core/submit': `
     batch call checkpoint faults item-stream on-abort query sequencers session source state-files submit text-form
-    turns`,
+    memory-shares transport turns`,
   'core/fuel': 'check describe diff matrix probe types verify view',
   client: 'client items types',
   lab: `
-    act chaos/faults/index chaos/report chaos/run demo demo-file down environment fleet/demo plan processes
+    act application chaos/faults/index chaos/report chaos/run demo demo-file down environment fleet/demo plan processes
     scenario/catalog scenario/running-lab scenario/stage self state status up`,
   tui: `
     event-feed lines once session sources/fleet-source sources/lane-source sources/other-lanes sources/poller
