@@ -100,6 +100,8 @@ describe('memory', () => {
     await lab.pause('seq-a');
     try {
       for (const client of [r1, r2]) await client.del('seq:lanes');
+      // The refusals below show that this one has not adopted the list.
+      expect((await seq('lane', 'add', 'gone', '--list-was-lost')).error).toBe('LANE_REMOVED');
       for (const args of [
         ['lane', 'ls'],
         ['lane', 'add', 'gone'],

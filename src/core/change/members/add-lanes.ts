@@ -8,7 +8,7 @@ import { hasEnded, lostListEntry, nextVersion, refuseNewerEntries, type LaneEntr
 import { adoptRegistry, keepRegistry } from '../../fleet/keep-registry.js';
 import { GROUP_LEVEL } from '../../fleet/groups.js';
 import { prepareAssignment } from './assign-lanes.js';
-import { laneRemoved, makeLane, type MadeLane, type MakeOptions } from './make-lane.js';
+import { checkLane, laneRemoved, makeLane, type MadeLane, type MakeOptions } from './make-lane.js';
 import { generationOf } from '../../format/generation.js';
 import { levelOf } from '../../format/level.js';
 import { withSettings, type Configuration } from '../../protocol/configuration.js';
@@ -70,17 +70,12 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
   const { names, random, operator, clock, command } = options;
   options.step('reading the lanes of the cluster');
   const registry = await registryFor(options);
-  const { lanes: known, possible } = registry;
-  refuseNewerEntries(registry, names);
-  const isEnded = (entry: LaneEntry | undefined): boolean =>
-    options.refusesClosed ? hasEnded(entry) : entry?.state === 'removed';
-  const removed = names.filter((name) => isEnded(known.get(name)) || isEnded(possible.get(name)));
-  if (removed.length > 0) throw laneRemoved(removed);
+  const { lanes: known } = registry;
+  const rest = namesToMake(registry, options);
+  // Lanes are made side by side, so one that is refused would leave the others made and not registered.
+  if (rest.length > 1 && !options.dryRun) await checkLanes(rest, registry, options);
   const isListed = (name: string): boolean => known.get(name)?.state === 'open';
-  const done = new Map<string, Added>();
-  for (const name of names) if (isListed(name) && !options.anew) done.set(name, 'listed');
-  const rest = names.filter((name) => !done.has(name));
-  rest.forEach(requireNewName);
+  const done = new Map<string, Added>(names.map((name) => [name, 'listed']));
   const mayHaveGroups = rest.length > 0 && (options.settings.level ?? 1) >= GROUP_LEVEL;
   const assign = mayHaveGroups ? await prepareAssignment(options, options.pendingGroups) : undefined;
   // A lane that is opened again stays with the stores that have its blocks.
@@ -125,6 +120,23 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
   return { lanes, warnings };
 }
 
+/** The names that are not listed yet. Throws for one that the registry rules out. */
+function namesToMake(registry: Registry, { names, refusesClosed, anew }: AddLanesOptions): string[] {
+  const { lanes, possible } = registry;
+  refuseNewerEntries(registry, names);
+  const isEnded = (entry: LaneEntry | undefined): boolean =>
+    refusesClosed ? hasEnded(entry) : entry?.state === 'removed';
+  const removed = names.filter((name) => isEnded(lanes.get(name)) || isEnded(possible.get(name)));
+  if (removed.length > 0) throw laneRemoved(removed);
+  const rest = names.filter((name) => anew || lanes.get(name)?.state !== 'open');
+  rest.forEach(requireNewName);
+  return rest;
+}
+
+async function checkLanes(names: readonly string[], registry: Registry, options: AddLanesOptions): Promise<void> {
+  await inTurns(names, AT_ONCE, async (name) => void (await checkLane(name, registry, options)));
+}
+
 /** No recovery of a lane that was made anew waits for blocks of the chain that it replaces. */
 async function forgetPredecessors(names: readonly string[], options: AddLanesOptions): Promise<void> {
   const former = names.filter((name) => options.roster?.least.has(name));
@@ -153,10 +165,14 @@ async function registryFor(options: AddLanesOptions): Promise<Registry> {
   const { dryRun, listWasLost, random, operator, clock } = options;
   const scope = { part: 'named', names: options.names } as const;
   if (dryRun) return readRegistry(options, scope);
-  if (!listWasLost || !isForgotten(await surveyRegistry(options, scope)))
+  const remains = listWasLost ? await surveyRegistry(options, scope) : undefined;
+  if (remains === undefined || !isForgotten(remains))
     return (await keepRegistry(options, new Map(), scope, { isUrgent: true })).registry;
-  options.changing('unknown', []);
   const mark = lostListEntry({ writer: random.hex(8), by: operator.by, atMs: Math.floor(clock.wall()) });
+  // The adoption cannot be undone, so the names are first checked against its result.
+  const adopted = { ...remains, lanes: remains.highest, highest: new Map([...remains.highest, [mark.name, mark]]) };
+  await checkLanes(namesToMake(adopted, options), adopted, options);
+  options.changing('unknown', []);
   await adoptRegistry(options, [mark]);
   return readRegistry(options, scope);
 }
