@@ -46,7 +46,10 @@ test("watch times a group's outage from its start, although a returning process 
   const node = { memory: 'admitted', lock: 'running', holder: 'seq-a', head: 9, block: 'x', epoch: 3 } as const;
   const made: Made = {
     nodes: [node, node, node],
-    sequencers: [{ id: 'seq-a', state: 'alive' }],
+    sequencers: [
+      { id: 'seq-a', state: 'alive' },
+      { id: 'seq-b', state: 'alive' },
+    ],
     held: false,
     stray: -1,
   };

@@ -17,7 +17,15 @@ import { describeWork, workSteps, type UnfinishedWork } from '../../src/core/ins
 import { portOf, stillClock, type Made } from '../support/made-states.js';
 
 const NODE = { memory: 'admitted', lock: 'running', holder: 'seq-a', head: 9, block: 'x', epoch: 3 } as const;
-const MADE: Made = { nodes: [NODE, NODE, NODE], sequencers: [{ id: 'seq-a', state: 'alive' }], held: false, stray: -1 };
+const MADE: Made = {
+  nodes: [NODE, NODE, NODE],
+  sequencers: [
+    { id: 'seq-a', state: 'alive' },
+    { id: 'seq-b', state: 'alive' },
+  ],
+  held: false,
+  stray: -1,
+};
 const nodes = MADE.nodes.map((one, at) => portOf(one, at, MADE));
 const HEALTHY = await inspectCluster({ nodes, limitMs: 100, clock: stillClock });
 const CORDON = { by: 'ann@ops', reason: 'disk', atMs: 1000 };
@@ -85,6 +93,14 @@ test.each<[string, string, string, string, string[] | undefined]>([
   const found = findPartialChanges([layout('m', ofLane), layout('', ofDefault)], auditOf, new Set(['redis://dead']));
   expect(found.map(stepsOf)).toEqual(steps ? [steps] : []);
   if (changed) expect(found[0]).toMatchObject({ by: 'ann', reason: 'disk', sinceMs: 7 });
+});
+
+test('a replacement that was interrupted after it had retired the old server', () => {
+  const { unfinished } = buildReport(
+    ['a', 'b'].map((lane) => laneFindings(lane, { ...HEALTHY, replacements: [{ id: 'r3', to: 'redis://new' }] })),
+  );
+  expect(unfinished).toMatchObject([{ lanes: ['a', 'b'] }]);
+  expect(stepsOf(unfinished[0]!)).toEqual([`${REPLACE} --dry-run`]);
 });
 
 test('an upgrade that has not reached a lane', () => {

@@ -57,7 +57,7 @@ export const STATUS_STORIES: ScriptedStory<CordonSite>[] = [
       site.start(site.processesOf('a')[0]!);
       await site.stage.sleep(20_000);
       for (const line of ['status', 'status --lanes *', 'lane ls'])
-        assert.match(await screen(site, line), /the recovery waits for [^;]*\bb\b/);
+        assert.match(await screen(site, line), /the recovery waits for [^;]*\bb\b.*advice: +start b on/s);
     },
   ],
   [

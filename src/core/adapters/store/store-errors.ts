@@ -25,8 +25,10 @@ export function unreadable(dir: string, why: string, cause?: unknown): SeqError 
 }
 
 /** How the names of a store's own files begin. */
-const OWN_FILE =
-  /^(chain\.mdb|lanes\.mdb|journal|accept-journal-loss|recent-history|last-run\.|restore\.|writer\.lock|snapshots$)/;
+const OWN_FILE = new RegExp(
+  /^(chain\.mdb|lanes\.mdb|journal|accept-journal-loss|recent-history)/.source +
+    /|^(last-run\.|backup-mark\.|restore\.|writer\.lock|snapshots$)/.source,
+);
 
 /** A directory that also holds other files is not renamed, because their owners would lose them. */
 function setAsideSteps(dir: string): NextStep[] {

@@ -166,6 +166,8 @@ export interface ClusterView extends Diagnosis {
   settings: ReportedSettings | null;
   /** Undefined unless the lane is frozen. */
   freeze?: ReportedFreeze | undefined;
+  /** The members whose server `node replace` has retired, and whose new address no leader has recorded yet. */
+  replacements?: { id: string; to: string }[];
   /** Also those of sequencers that are down. */
   cordons?: ReportedCordon[] | undefined;
   /** Whether the lane has automatic recovery turned on. */

@@ -123,6 +123,9 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       own.map((a) => a.view),
       leader,
     ),
+    replacements: answers.flatMap(({ id, view: { movedTo: to = '' } }) =>
+      to.includes('://') && configuration?.members.some((one) => one.id === id && one.url !== to) ? { id, to } : [],
+    ),
     cordons: reportCordons({ sequencers, absent }, marksIn(own.map((a) => a.view)), options.fleetCordons),
     autoRecover: configuration?.settings.autoRecover === true,
     powerCut: powerCutOf({

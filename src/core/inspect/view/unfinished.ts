@@ -53,7 +53,20 @@ export const UNATTRIBUTED = { by: null, reason: '', sinceMs: null } as const;
 export const MAX_LANES_IN_STEP = 12;
 
 export function workInLane(lane: string, view: ClusterView): UnfinishedWork[] {
-  return [...cordonWork(lane, view), ...freezeWork(lane, view), ...holdWork(lane, view)];
+  return [...cordonWork(lane, view), ...freezeWork(lane, view), ...holdWork(lane, view), ...replaceWork(lane, view)];
+}
+
+/** The command writes its audit record last, so the author is unknown. */
+function replaceWork(lane: string, { replacements = [] }: ClusterView): UnfinishedWork[] {
+  return replacements.map(({ id, to }) => ({
+    kind: 'replace',
+    key: `retire ${id}`,
+    subject: { kind: 'node', id },
+    lanes: [lane],
+    text: `the old server of ${id} is retired, but ${to} has not taken its place yet; a replacement cannot be undone`,
+    ...UNATTRIBUTED,
+    continueWith: { ...seq('node replace', { on: id, to, 'dry-run': true }), lane: DEFAULT_LANE },
+  }));
 }
 
 function cordonWork(lane: string, { cordons = [], leader }: ClusterView): UnfinishedWork[] {
@@ -130,8 +143,8 @@ export function mergeWork(all: readonly UnfinishedWork[]): UnfinishedWork[] {
   }
   return [...groups].map(([key, group]) => {
     const work = { ...(group.find(({ continueWith }) => continueWith) ?? group[0]!), key };
-    if (work.kind !== 'freeze') return work;
     const lanes = [...new Set(group.flatMap((one) => one.lanes))];
+    if (work.kind !== 'freeze') return { ...work, lanes };
     const sinceMs = Math.min(...group.map((one) => one.sinceMs!));
     return { ...work, sinceMs, ...describeFrozen(lanes, Math.max(...group.map((one) => one.untilMs!))) };
   });

@@ -123,6 +123,6 @@ function startsNewChain(step: NextStep): boolean {
   const inner = step.kind === 'advice' ? step.command : step;
   if (!isSeq(inner)) return false;
   return inner.command === 'run'
-    ? !isBlank(inner.flags['store'])
+    ? !isBlank(inner.flags['store']) && inner.flags['again'] !== true
     : ['cluster init', 'lane add'].includes(inner.command);
 }
