@@ -1,7 +1,7 @@
 -- note_summary: write the summary of one sequencer's settings. `inspect` reads the summaries.
 -- KEYS 1 admission · 2 summaries
 -- ARGV 1 cluster · 2 node · 3 name · 4 text
--- accepted: incarnation
+-- accepted: incarnation · time_ms
 -- refused: WRONG_CLUSTER (why: cluster, node; actual) · BAD_ARGUMENT (why) · WRONG_TYPE (why)
 -- A summary is the field `name`, with the value `<written at> <text>` in the server's ms. Like the index of heartbeats,
 -- the hash keeps the newest 64 for 24 h. No safety rule depends on a summary, so the node need not be admitted.
@@ -40,4 +40,4 @@ local first = redis.pcall('HDEL', summaries_key, unpack(deleted))
 if type(first) == 'table' then return first end
 must('HSET', summaries_key, name, string.format('%d ', now) .. text)
 must('PEXPIRE', summaries_key, string.format('%d', DAY_MS))
-return { 'accepted', incarnation }
+return { 'accepted', incarnation, string.format('%d', now) }

@@ -14,6 +14,7 @@ const MODES = {
   '--cordons': 'scenarios/cordons/stories',
   '--refusals': 'scenarios/refusals/stories',
   '--everyday': 'rehearsal/everyday/stories',
+  '--settings': 'scenarios/settings/stories',
 };
 const stories = Object.entries(MODES).find(([flag]) => process.argv.includes(flag))?.[1] ?? 'rehearsal/run';
 const contents = [

@@ -31,6 +31,7 @@ const SEARCH = 'a search: how much it finds depends on how long it runs';
 const DETAILS = 'covers one feature in depth, which does not fit the five minutes of npm test';
 export const LONG = {
   'test/scenarios/cordons.test.ts': DETAILS,
+  'test/scenarios/settings.test.ts': DETAILS,
   'test/sim/broken.test.ts': SEARCH,
   'test/scenarios/deploys-from-snapshots.test.ts': COMBINATIONS,
   'test/integration/check-scope.test.ts': COMMANDS,
@@ -136,6 +137,7 @@ export const LONG = {
   'test/integration/readyz.test.ts': LEASES,
   'test/integration/recover.test.ts': LEASES,
   'test/integration/groups.test.ts': COMMANDS,
+  'test/integration/host-settings.test.ts': COMMANDS,
   'test/integration/recover-lanes.test.ts': COMMANDS,
   'test/integration/change-lanes.test.ts': COMMANDS,
   'test/integration/repair-leader.test.ts': LEASES,

@@ -4,10 +4,12 @@ import { distinct, isSeq, type NextStep } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { stepLine } from '../core/base/step-lines.js';
 import { BUNDLE_FLAG, LANES_FLAG } from '../cli/support/flags.js';
+import { PER_HOST_SETTINGS } from '../cli/support/settings-table.js';
 import { onlyDefaultLane, type Scope } from '../core/inspect/survey/scope.js';
 import { checkNode, rulesWithoutNodes, type Cluster } from '../cli/compose/open-cluster.js';
 import { nodeFreeBytes } from '../cli/support/disk-room.js';
 import { aclResult, doctorResult, type DoctorData } from '../cli/present/cluster/doctor.js';
+import { compareSettings } from '../cli/present/cluster/setting-differences.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { retentionFindings, statusFindings } from '../core/inspect/report/doctor-lanes.js';
 import { diagnose, factsOf } from '../core/inspect/report/doctor.js';
@@ -22,7 +24,8 @@ export default class Doctor extends SeqCommand<'doctor'> {
     'Reports everything that `seq status` finds, and also checks persistence, eviction, memory, disk ' +
       'space, permissions, clocks and latency. Nothing is changed; permissions are tested with ACL ' +
       'DRYRUN. -o wide shows the fix beside each finding, including INFO findings. --lanes also checks ' +
-      'the matching lanes, and lists each kind of finding once.',
+      'the matching lanes, and lists each kind of finding once. A table shows the settings on which the ' +
+      'running sequencers differ.',
     '--acl prints the ACL rule that gives a user exactly the permissions that seq needs, and works without a server. ' +
       'The rule replaces all other rights, so it is only for a dedicated user. ' +
       'In an ACL file, replace "ACL SETUSER" with "user".',
@@ -94,7 +97,14 @@ export default class Doctor extends SeqCommand<'doctor'> {
     const asJudged = verdict === said?.verdict;
     const nodesChecked = checked.filter(({ checkup }) => checkup.outcome === 'accepted').length;
     const causes = judged.filter(({ code }) => code !== 'EVICTION');
-    const data = { verdict, findings, nodes: factsOf(checked), nodesChecked, aclRules };
+    const data = {
+      verdict,
+      findings,
+      nodes: factsOf(checked),
+      nodesChecked,
+      aclRules,
+      settings: compareSettings(own.view.sequencers, PER_HOST_SETTINGS),
+    };
     return {
       ...doctorResult(data, cluster.asked.length),
       verdict: {

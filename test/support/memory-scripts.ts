@@ -986,7 +986,7 @@ function noteSummary(s: MemoryNodeState, { name, text }: Call<'note_summary'>, n
   if (name === '') return refused('BAD_ARGUMENT', { why: 'name' });
   if (Buffer.byteLength(text) > 16_384) return refused('BAD_ARGUMENT', { why: 'text' });
   s.summaries = [...s.summaries.filter((one) => one.name !== name).slice(-63), { name, text, atMs: Math.floor(now) }];
-  return accepted(s, {});
+  return accepted(s, { timeMs: Math.floor(now) });
 }
 
 function reportPurges(s: MemoryNodeState, call: Call<'report_purges'>): Reply<'report_purges'> {

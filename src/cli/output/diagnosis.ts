@@ -66,6 +66,16 @@ const doctorFinding = fields(
   { code: text.describe('`seq explain CODE` describes it') },
 ).describe('A risk in the configuration or the state of the cluster.');
 
+const settingComparison = fields({
+  differences: list(
+    fields({
+      setting: text.describe('The name of a flag of `seq run`, or `child`.'),
+      values: list(fields({ value: text.nullable().describe('Null when it is not set.'), sequencers: texts })),
+    }),
+  ),
+  unknown: texts.describe('The sequencers that publish no settings, such as those of an older release.'),
+}).describe('The settings on which the running sequencers differ.');
+
 const term = fields(
   {
     epoch: uint64,
@@ -188,7 +198,7 @@ export const DIAGNOSIS_OUTPUTS = {
         aclRules: texts,
         findings: list(doctorFinding),
       },
-      { next: derived(steps), reason: derived(text), reasonCode: derived(text) },
+      { settings: settingComparison, next: derived(steps), reason: derived(text), reasonCode: derived(text) },
     ),
     line: doctorFinding,
   },

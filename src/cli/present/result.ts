@@ -28,6 +28,8 @@ export interface Table {
   isRoutine?: boolean;
   /** The same table with one row less, for a summary that is too long for the terminal. */
   shorter?: () => Table;
+  /** `plain` leaves it out, because scripts read the tables that a release printed. */
+  audience?: 'people';
   title?: string;
   columns: Column[];
   rows: Record<string, Cell>[];

@@ -360,7 +360,7 @@ function plain(result: AnyResult, style: TextStyle): string[] {
     lines.splice(result.isVerdictAfterFacts ? lines.length : 0, 0, line);
   }
   for (const table of only ? (result.tables ?? []).slice(0, 1) : (result.tables ?? [])) {
-    if (table.rows.length === 0 && table !== main) continue;
+    if ((table.rows.length === 0 && table !== main) || table.audience === 'people') continue;
     const columns = chosen(table, style);
     if (!style.quiet) lines.push(columns.map(heading).join('\t'));
     lines.push(...table.rows.map((row) => columns.map((column) => flat(row[column.key])).join('\t')));

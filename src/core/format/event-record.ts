@@ -1,11 +1,13 @@
-// The records of a lane's event log (docs/PROTOCOL.md section 2): findings that began or ended, and re-admissions. The
-// log is merged like the term log, but has its own key, so that a burst of events evicts no term. Pure.
+// The records of a lane's event log (docs/PROTOCOL.md section 2): findings that began or ended, re-admissions, and
+// restarts with other settings. The log is merged like the term log, but has its own key, so that a burst of events
+// evicts no term. Pure.
 import { parseObject } from '../base/http-answer.js';
 import type { Subject, Verdict } from '../base/verdicts.js';
 import { clusterIdOf, generationOf } from './generation.js';
 import { mergeTermLogs, READ_TERM_LOG, recordKey } from './term-record.js';
 
-const PHASES = ['began', 'ended', 'readmitted'] as const;
+/** Releases before 0.7.0 keep a record of a restart, and do not show it. */
+const PHASES = ['began', 'ended', 'readmitted', 'restarted'] as const;
 const SEVERITIES: readonly Verdict[] = ['OK', 'WARN', 'CRIT', 'UNKNOWN'];
 const MAX_MESSAGE_LENGTH = 240;
 /** The highest time that the key of a record can hold. */
@@ -18,7 +20,7 @@ export interface EventRecord {
   /** The sequencer that saw the change. */
   by: string;
   phase: (typeof PHASES)[number];
-  /** The code of the finding, possibly of a later release. '' for a re-admission. */
+  /** The code of the finding, possibly of a later release. '' for a re-admission or a restart. */
   code: string;
   /** '' unless the event concerns exactly one node. */
   node: string;
@@ -27,7 +29,7 @@ export interface EventRecord {
   /** The finding was there at the sequencer's first look, so it may have begun earlier. Releases before 0.7.0 omit it. */
   wasOngoing?: true;
   severity: Verdict;
-  /** The reason of a finding that began. */
+  /** The reason of a finding that began, or what a restart has changed. */
   message: string;
 }
 
@@ -48,7 +50,7 @@ const SERVER_CODES: ReadonlySet<string> = new Set([
 
 /** The fault of a server, a backup or a start affects every lane, so a fleet records it only in the default lane. */
 export function concernsAllLanes({ phase, code }: Pick<EventRecord, 'phase' | 'code'>): boolean {
-  return phase === 'readmitted' || SERVER_CODES.has(code);
+  return phase === 'readmitted' || phase === 'restarted' || SERVER_CODES.has(code);
 }
 
 /** The same for the beginning and the end of a finding. */

@@ -63,6 +63,15 @@ export interface ConsumerRow {
   lagMs: number;
 }
 
+/** A group of which a relay reaches no process. `id`, `url` and `why` describe the first of them. */
+export interface UnreachedGroup {
+  group: string;
+  id: string;
+  /** '' if that process has no address. */
+  url: string;
+  why: string;
+}
+
 /** The value of `CallerRow.lane` for items that went to these lanes. */
 export function onlyLane([first = '', ...others]: readonly string[]): string {
   return others.every((lane) => lane === first) ? first : '';
@@ -108,6 +117,10 @@ export function readCallers(text: string): CallerRow[] | undefined {
 
 export function readConsumers(text: string): ConsumerRow[] | undefined {
   return readRows(text, { name: '', address: '', lane: '', feeds: 0, blocksPerSecond: 0, lagBlocks: 0, lagMs: 0 });
+}
+
+export function readUnreachedGroups(text: string): UnreachedGroup[] | undefined {
+  return readRows(text, { group: '', id: '', url: '', why: '' });
 }
 
 /** Keeps only rows with the fields and types of `shape`, because anyone with access to a node can write a heartbeat. */

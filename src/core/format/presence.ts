@@ -7,7 +7,7 @@ import { FLAPPING } from '../base/flapping.js';
 import { readChildReport } from './child-report.js';
 import type { ChildReport } from '../base/child-report.js';
 import { readCordon, writeCordon, type Cordon } from './cordon.js';
-import { readCallers, readConsumers, readHttpErrors, readLinks } from './host-reports.js';
+import { readCallers, readConsumers, readHttpErrors, readLinks, readUnreachedGroups } from './host-reports.js';
 import { readLoad, writeLoad, type PublishedLoad } from './load-summary.js';
 import { readNodeProblems, writeNodeProblems, type NodeProblem } from './node-problems.js';
 import { readStateRecord, writeStateRecord, type StateRecord } from './state-record.js';
@@ -104,6 +104,7 @@ const HOST = {
   httpErrors: rows(readHttpErrors),
   callers: rows(readCallers),
   consumers: rows(readConsumers),
+  unreachedGroups: rows(readUnreachedGroups),
   /** Why the latest backup run failed. */
   backupFailure: text,
   /** What the store holds, and its growth once that is measured. */

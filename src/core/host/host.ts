@@ -194,7 +194,12 @@ export class Host {
     const { id, hostname: host, lanes, timing } = this.settings;
     void publishSummary(
       { id, instance, host, isFleet: lanes !== '', startedAtMs, ...summary },
-      { clock, limitMs: timing.nodeTimeoutMs, members: () => this.source.members() },
+      {
+        clock,
+        identity: this.ports.cluster.identity,
+        limitMs: timing.nodeTimeoutMs,
+        members: () => this.source.members(),
+      },
       signal,
     );
   }

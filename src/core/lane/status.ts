@@ -145,6 +145,7 @@ function processReports({ facts, hostFacts, identity }: SequencerOptions): Seque
     httpErrors: own?.httpErrors,
     callers: own?.callers,
     consumers: own?.consumers,
+    unreachedGroups: own?.unreachedGroups,
     backupFailure: own?.backupFailure,
   };
 }

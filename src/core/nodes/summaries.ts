@@ -1,14 +1,17 @@
-// Reads the summaries of a fleet's processes, which the default lane keeps for all lanes.
+// Reads summaries of settings for a caller whose own probes are brief, or are of another lane.
 import { DEFAULT_LANE } from '../base/default-lane.js';
 import { summariesIn, type SettingsSummary } from '../format/settings-summary.js';
 import { askAll } from './ask-all.js';
 import { withLanePorts, type LaneNodes } from './mistaken-init.js';
 
-/** `at.nodes` may be open in any lane. The result includes the processes that have ended within a day. */
+/** The default lane keeps them for all lanes. `at.nodes` may be open in any lane. */
 export async function readFleetSummaries(at: LaneNodes): Promise<SettingsSummary[]> {
-  const replies = await withLanePorts(at, DEFAULT_LANE, (ports) =>
-    askAll(ports, (port) => port.call({ script: 'inspect' }, at.limitMs), at),
-  );
-  const views = replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value : []));
-  return summariesIn(views).filter(({ isFleet }) => isFleet);
+  const summaries = await withLanePorts(at, DEFAULT_LANE, (nodes) => readSummaries({ ...at, nodes }));
+  return summaries.filter(({ isFleet }) => isFleet);
+}
+
+/** Those that the lane of `at.nodes` keeps. */
+export async function readSummaries(at: LaneNodes): Promise<SettingsSummary[]> {
+  const replies = await askAll(at.nodes, (node) => node.call({ script: 'inspect' }, at.limitMs), at);
+  return summariesIn(replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value : [])));
 }

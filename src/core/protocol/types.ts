@@ -360,7 +360,7 @@ export interface CallResult {
     next: string;
   };
   note_cordon: { mark: string };
-  note_summary: Record<string, never>;
+  note_summary: { timeMs: number };
   report_purges: { reports: { id: string; text: string }[] };
   post_roster: { founding: string; posts: { id: string; digest: string; ageMs: number; text: string }[] };
   forget_lane: Record<string, never>;

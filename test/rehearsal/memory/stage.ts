@@ -4,6 +4,7 @@ import type { RunMachine } from '../../../src/cli/compose/run-machine.js';
 import { Interrupted } from '../../../src/cli/support/interrupt.js';
 import { lineOf } from '../../../src/core/adapters/log/lines.js';
 import type { SeqLog } from '../../../src/core/adapters/log/log.js';
+import type { StoredRunRecord } from '../../../src/core/adapters/store/run-record-file.js';
 import type { SeqEvent } from '../../../src/core/base/events.js';
 import type { Item, NodePort, Receipt } from '../../../src/core/base/ports.js';
 import { Prng } from '../../sim/random.js';
@@ -26,6 +27,7 @@ export class MemoryStage implements Stage {
   private readonly web = new Web(this.world);
   private readonly disks = new Disks();
   private readonly servers = new Map<string, Server>();
+  private readonly runRecords = new Map<string, StoredRunRecord>();
   private readonly lives = new Set<Life>();
   private readonly random: Prng;
   private ports = 7070;
@@ -165,6 +167,7 @@ export class MemoryStage implements Stage {
 
   removeStore(dir: string): void {
     this.disks.remove(dir);
+    this.runRecords.delete(dir);
   }
 
   private machineOf(life: Life): RunMachine {
@@ -174,10 +177,15 @@ export class MemoryStage implements Stage {
       nodeOpener: async () => (options) => new ServerPort(options, this.servers, life),
       storeReader: async () => (dir) => this.disks.read(dir),
       openStores: (dir) => this.disks.open(dir, life),
-      serve: async ({ listen, lanes }) => {
+      runRecords: {
+        read: (dir) => (this.disks.has(dir) ? this.runRecords.get(dir) : undefined),
+        write: (dir, record) =>
+          void this.runRecords.set(dir, { content: JSON.parse(JSON.stringify(record)), distrust: undefined }),
+      },
+      serve: async ({ settings, listen, lanes }) => {
         const close = this.web.listen(listen, lanes, life);
         return {
-          url: `http://${listen.host}:${listen.port}`,
+          url: settings.advertise || `http://${listen.host}:${listen.port}`,
           port: listen.port,
           adminUrl: '',
           useCertificate: () => undefined,

@@ -1,9 +1,10 @@
-// The answer of `seq doctor`: the findings, worst first, and below them each server in numbers.
+// The answer of `seq doctor`: the findings, worst first, each server in numbers, and the settings that differ.
 import { duration } from '../../../core/base/duration.js';
 import { mib } from '../../../core/inspect/report/doctor-memory.js';
 import type { DoctorFinding, Severity } from '../../../core/inspect/report/doctor-finding.js';
 import type { CheckedFacts } from '../../../core/inspect/report/doctor.js';
 import type { ResultOf, Table } from '../result.js';
+import { differenceTable, type SettingComparison } from './setting-differences.js';
 
 export interface DoctorData {
   verdict: Exclude<Severity, 'INFO'> | 'OK';
@@ -11,6 +12,7 @@ export interface DoctorData {
   nodes: readonly CheckedFacts[];
   nodesChecked: number;
   aclRules: readonly string[];
+  settings: SettingComparison | undefined;
 }
 
 export function doctorResult(data: DoctorData, asked: number): ResultOf<'doctor'> {
@@ -35,6 +37,7 @@ export function doctorResult(data: DoctorData, asked: number): ResultOf<'doctor'
         rows: findings.map((one) => ({ ...one, node: one.node === '' ? 'cluster' : one.node })),
       },
       serverTable(nodes),
+      ...(data.settings ? [differenceTable(data.settings)] : []),
     ],
     items: [...findings],
     meta: { nodesAnswered: nodesChecked },
@@ -44,7 +47,14 @@ export function doctorResult(data: DoctorData, asked: number): ResultOf<'doctor'
 /** `--acl`: the rules alone, as they are given to Redis. Nothing was judged. */
 export function aclResult(aclRules: readonly string[]): ResultOf<'doctor'> {
   const text = aclRules.map((rule) => `${rule}\n`).join('');
-  const data: DoctorData = { verdict: 'UNKNOWN', findings: [], nodes: [], nodesChecked: 0, aclRules };
+  const data: DoctorData = {
+    verdict: 'UNKNOWN',
+    findings: [],
+    nodes: [],
+    nodesChecked: 0,
+    aclRules,
+    settings: undefined,
+  };
   return { data, texts: { table: text, wide: text, plain: text } };
 }
 

@@ -367,7 +367,7 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     keys: ['admission', 'summaries'],
     args: ['name', 'text'],
     build: (call) => [call.name, call.text],
-    parse: nothing,
+    parse: ([time]) => ({ timeMs: whole(time) }),
   },
   report_purges: {
     keys: ['admission', 'purges'],

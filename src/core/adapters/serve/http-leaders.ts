@@ -10,7 +10,13 @@ import { formatTarget, ROUTES } from '../../format/http/routes.js';
 import { sendToRoute } from '../../nodes/call-route.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import { CLIENT_ROUTES } from '../../nodes/sequencer-routes.js';
-import { HOP_HEADER, type ForwardRequest, type HeadRequest, type LeaderPort } from '../../routing/leader-port.js';
+import {
+  HOP_HEADER,
+  ID_HEADER,
+  type ForwardRequest,
+  type HeadRequest,
+  type LeaderPort,
+} from '../../routing/leader-port.js';
 
 /** Connections on which the reads of all lanes ask one leader for its head. */
 const HEAD_CONNECTIONS = 64;
@@ -123,9 +129,21 @@ export class HttpLeaders implements LeaderPort {
 
   /** Whether the process at this address responds at all. */
   async isAlive(url: string, timeoutMs: number): Promise<boolean> {
-    const call = { ...this.access(), url, headers: { [HOP_HEADER]: '1' }, agents: this.submitPool };
-    const answer = await sendToRoute('isLive', { ...call, timeoutMs, sliding: true });
+    const answer = await this.probe(url, timeoutMs);
     return answer.outcome === 'answered' && answer.status < 500;
+  }
+
+  /** The id of the sequencer that responds at this address, or why none does. */
+  async identify(url: string, timeoutMs: number): Promise<{ id: string } | { why: string }> {
+    const answer = await this.probe(url, timeoutMs);
+    if (answer.outcome !== 'answered') return { why: answer.why };
+    const id = answer.headers[ID_HEADER];
+    return typeof id === 'string' ? { id } : { why: `something other than a sequencer answers with ${answer.status}` };
+  }
+
+  private probe(url: string, timeoutMs: number): Promise<HttpAnswer> {
+    const call = { ...this.access(), url, headers: { [HOP_HEADER]: '1' }, agents: this.submitPool };
+    return sendToRoute('isLive', { ...call, timeoutMs, sliding: true });
   }
 
   close(): void {

@@ -15,7 +15,7 @@ export interface TimelineEntry {
   /** Only in the timeline of many lanes. */
   lane?: string;
   kind: 'term' | 'node' | 'finding' | 'change';
-  phase: EventRecord['phase'] | 'applied';
+  phase: Exclude<EventRecord['phase'], 'restarted'> | 'applied';
   severity: Verdict;
   /** The code of a finding or of a term's end, or ''. */
   code: string;
@@ -87,6 +87,10 @@ function eventEntries(records: readonly EventRecord[]): TimelineEntry[] {
     .toSorted((a, b) => a.at - b.at)
     .flatMap((record): TimelineEntry[] => {
       const { at, phase, severity, code, node, about, by } = record;
+      if (phase === 'restarted') {
+        const text = eventText(record, undefined);
+        return [{ at, kind: 'change', phase: 'applied', severity, code, subject: 'restart', about, text, by }];
+      }
       const previous = latest.get(findingKey(record));
       if (previous !== undefined && isDuplicate(record, previous)) return [];
       const isStillOpen = phase === 'began' && previous?.phase === 'began';
@@ -128,6 +132,8 @@ export function eventText(
       return `${code} ended after ${began.wasOngoing ? 'at least ' : ''}${duration(at - began.at)} (was: ${began.message.split(/; | \(/)[0]})`;
     case 'readmitted':
       return `${node} was re-admitted`;
+    case 'restarted':
+      return message;
   }
 }
 

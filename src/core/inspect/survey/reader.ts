@@ -25,6 +25,8 @@ import { HangingServers } from './hanging.js';
 import type { LaneSet, ReadLane, Survey } from './survey.js';
 import { processFindings } from './scoped-report.js';
 import { RosterPosts, type Posts } from '../../nodes/roster-posts.js';
+import type { SettingsSummary } from '../../format/settings-summary.js';
+import { readFleetSummaries } from '../../nodes/summaries.js';
 import { readStartFacts } from '../view/start-facts.js';
 
 export interface LaneReaderOptions extends RegistryNodes, StartCommands {
@@ -73,6 +75,7 @@ export class LaneReader {
   private readonly infos = new Map<string, Promise<NodeReply<NodeView>>>();
   private members: Promise<FleetMember[]> | undefined;
   private defaultViews: Promise<NodeView[]> | undefined;
+  private summaries: Promise<SettingsSummary[]> | undefined;
   private roster: Promise<Posts> | undefined;
   /** A fault has outlasted its grace period in this reading. It may affect too many lanes to wait for each. */
   private hasLastingFault = false;
@@ -210,6 +213,7 @@ export class LaneReader {
   each<R>(entries: readonly LaneEntry[], take: (lane: ListedLane) => R | Promise<R>, atOnce = AT_ONCE): Promise<R[]> {
     this.infos.clear();
     this.roster = undefined;
+    this.summaries = undefined;
     this.members = undefined;
     this.defaultViews = undefined;
     this.hasLastingFault = false;
@@ -243,6 +247,7 @@ export class LaneReader {
       brief: true,
       settle: !this.hasLastingFault,
       hosts: this.hosts,
+      summaries: isListed ? await this.readSummaries() : undefined,
       infoOf,
       isListed,
       ...(isListed && { entry, readProcesses, readDefaultLane, readSharedRoster: this.readRoster }),
@@ -258,6 +263,12 @@ export class LaneReader {
   private readonly readProcesses = (): Promise<FleetMember[]> => (this.members ??= this.processes());
 
   private readonly readDefaultLane = (): Promise<NodeView[]> => (this.defaultViews ??= this.viewsIn(DEFAULT_LANE));
+
+  private readSummaries(): Promise<SettingsSummary[]> {
+    const { options, hanging } = this;
+    this.summaries ??= readFleetSummaries({ ...options, nodes: options.openLane(DEFAULT_LANE, '').map(hanging.guard) });
+    return this.summaries;
+  }
 
   private readonly readRoster = (): Promise<Posts> => {
     const { options, cluster, hanging } = this;

@@ -12,6 +12,7 @@ import type { CordonMarks, ReportedCordon } from './cordons.js';
 import type { ReportedFreeze } from './freeze.js';
 import type { PowerCut } from './power-cut.js';
 import type { MissingService } from '../../fleet/move-needs.js';
+import type { SettingsSummary } from '../../format/settings-summary.js';
 import type { StartFacts } from '../../format/start-report.js';
 
 /**
@@ -242,6 +243,8 @@ export interface SummarizeOptions {
   fleetCordons?: CordonMarks;
   /** The sequencers of the default lane, when this is one of many lanes. */
   hosts?: readonly SequencerRow[];
+  /** The summaries of settings that the lane's own probes lack: those of a fleet, and all after brief probes. */
+  summaries?: readonly SettingsSummary[] | undefined;
   /** The start reports, with what other lanes add to them. Without it, only the lane's own nodes count. */
   start?: StartFacts;
   /** The id to suggest where no sequencer is known. */

@@ -8,6 +8,7 @@ import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
 import { readViews } from '../../nodes/mistaken-init.js';
+import { readFleetSummaries, readSummaries } from '../../nodes/summaries.js';
 import type { NodeView } from '../../protocol/types.js';
 import type { ClusterView, SummarizeOptions } from './cluster-view.js';
 import { isRunning, marksIn } from './cordons.js';
@@ -20,7 +21,7 @@ export interface SurveyedLane {
   readDefaultLane?: () => Promise<NodeView[]>;
 }
 
-interface Asking extends SurveyedLane {
+interface Asking extends SurveyedLane, Pick<SummarizeOptions, 'summaries'> {
   nodes: readonly NodePort[];
   lane: string;
   isListed?: boolean;
@@ -38,6 +39,7 @@ type FleetFacts = Pick<
   | 'isHomeLost'
   | 'waiting'
   | 'start'
+  | 'summaries'
   | 'group'
   | 'blockedMove'
   | 'fleetCordons'
@@ -46,6 +48,23 @@ type FleetFacts = Pick<
 
 /** Undefined: there is nothing to add. */
 export async function fleetFacts(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
+  const [facts, summaries] = await Promise.all([faultFacts(view, asking), missingSummaries(view, asking)]);
+  return summaries.length === 0 ? facts : { ...facts, summaries };
+}
+
+/** A survey reads those of the fleet once for all lanes, but its brief probes lack those of a lane's own processes. */
+async function missingSummaries(view: ClusterView, asking: Asking): Promise<NonNullable<FleetFacts['summaries']>> {
+  const { lane, brief, isListed, summaries = [] } = asking;
+  const known = [...view.sequencers, ...view.absent];
+  const isNeeded = brief
+    ? isListed !== undefined && known.some(({ lanes }) => lanes === undefined)
+    : lane !== DEFAULT_LANE && known.some(({ lanes }) => lanes === 'many');
+  if (!isNeeded) return [];
+  const at = { ...asking, nodes: answeringNodes(view, asking) };
+  return brief ? [...summaries, ...(await readSummaries(at))] : readFleetSummaries(at);
+}
+
+async function faultFacts(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
   const group = await groupOf(view, asking);
   const ofProcesses = await processFacts(view, asking, group?.runners);
   const ofMove = await blockedMove(view, asking);

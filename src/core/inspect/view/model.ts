@@ -3,6 +3,7 @@
 // counts are over the members of the cluster's configuration (membership.ts). A node without an answer has a row and
 // counts as lost. It never counts as a "no", or as empty. docs/PROTOCOL.md sections 1, 7, 8 and 9.
 import { levelOf } from '../../format/level.js';
+import { summariesIn } from '../../format/settings-summary.js';
 import { releasesOf } from '../../format/skew.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { quorumOf } from '../../base/config.js';
@@ -23,6 +24,7 @@ import { absentSequencers, mergePresence, withWaiting, type SequencerRow } from 
 import { connectionProblem } from './leader-view.js';
 import { isForeign, nodeRow, otherAtHead, strangerRow } from './node-row.js';
 import { proveCommitted, withForks, type Pending } from './proof.js';
+import { withSummaries } from './summaries.js';
 import { judge } from './verdict.js';
 import { canVote } from './write-refusal.js';
 import { powerCutOf, withReplacedChain } from './power-cut.js';
@@ -51,9 +53,13 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       })),
     configured,
   );
+  const ownSummaries = summariesIn(own.map((a) => a.view));
+  const summaries =
+    ownSummaries.length === 0 ? (options.summaries ?? []) : [...ownSummaries, ...(options.summaries ?? [])];
   const sequencers = mergePresence(
     own.map((a) => a.view),
     proof.committed?.height ?? null,
+    summaries,
   );
   // Nobody renews a stuck lock, so its holder does not lead.
   const running = admitted.filter((a) => whyStuck(a.view.lock, sequencers) === '');
@@ -80,7 +86,8 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       options.lane ?? DEFAULT_LANE,
       answers.map((a) => a.view),
     );
-  const absent = withWaiting(withForeignStores(absentSequencers(own.map((a) => a.view)), start, sequencers), options);
+  const remembered = withSummaries(absentSequencers(own.map((a) => a.view)), summaries, options);
+  const absent = withWaiting(withForeignStores(remembered, start, sequencers), options);
   const producer = configuration?.settings.producer ?? '';
   // Every sequencer's term begins with a block, so one that has ever led is never forgotten.
   const hadSequencer = producer !== '' || sequencers.length + absent.length > 0 || own.some((a) => a.view.head > 0);

@@ -6,11 +6,12 @@ import type { ChildReport } from '../../base/child-report.js';
 import type { Launch } from '../../base/launch.js';
 import type { LoadSummary } from '../../base/load.js';
 import type { Cordon } from '../../format/cordon.js';
-import type { CallerRow, ConsumerRow, HttpErrorCount, NodeLink } from '../../format/host-reports.js';
+import type { CallerRow, ConsumerRow, HttpErrorCount, NodeLink, UnreachedGroup } from '../../format/host-reports.js';
 import { currentLoad } from '../../format/load-summary.js';
 import { levelKnownBy, levelOf, releasesFor } from '../../format/level.js';
 import type { NodeProblem } from '../../format/node-problems.js';
 import { factOf, runsManyLanes } from '../../format/presence.js';
+import { summaryOf, type SettingsSummary } from '../../format/settings-summary.js';
 import { saysUnconfigured } from '../../format/unready-words.js';
 import { expiresAsRecordsDo, recordTtl } from '../../nodes/announced.js';
 import type { Dispute } from '../../protocol/divergence.js';
@@ -35,7 +36,9 @@ export interface SequencerRow {
   cordoned?: Cordon;
   host: string;
   /** How its process was started. Absent for an older release. */
-  launch?: Launch;
+  launch?: Launch | undefined;
+  /** Its settings. Absent for an older release. */
+  summary?: SettingsSummary;
   /** The reason of a leader that keeps fewer blocks on the nodes than its configuration says. '' otherwise. */
   retentionWhy: string;
   /** The heights at which its own store is damaged and not repaired yet. '' when there are none. */
@@ -73,6 +76,8 @@ export interface SequencerRow {
   callers?: readonly CallerRow[];
   /** The slowest connected consumers of the process. */
   consumers?: readonly ConsumerRow[];
+  /** The groups to which its process cannot relay. */
+  unreachedGroups?: readonly UnreachedGroup[];
   /** Why its latest backup run failed. */
   backupFailure?: string;
   /** The leaders to which it cannot forward. Absent when there are none. */
@@ -116,7 +121,11 @@ export interface AbsentSequencer {
   /** How long ago it was last seen, by the nodes' clocks. */
   seenMs: number;
   /** How its process was started. Absent for an older release. */
-  launch?: Launch;
+  launch?: Launch | undefined;
+  /** The settings of its last process. Absent for an older release. */
+  summary?: SettingsSummary;
+  /** Its process is running, and this flag with its value keeps it out of the lane. */
+  runsWith?: string;
   /** `CODE: reason`, when it ended on a failure and could still say so. */
   lastWord?: string;
   /** Present for a process of a fleet. That may run on without this lane. */
@@ -141,7 +150,11 @@ export function withWaiting(
   return absent.map((one) => (ids.includes(one.id) && !one.lastWord ? { ...one, waiting: true } : one));
 }
 
-export function mergePresence(views: readonly NodeView[], committed: Height | null): SequencerRow[] {
+export function mergePresence(
+  views: readonly NodeView[],
+  committed: Height | null,
+  summaries: readonly SettingsSummary[] = [],
+): SequencerRow[] {
   const newest = new Map<string, { presence: Presence; timeMs: number }>();
   const alive = new Set<string>();
   for (const view of views) {
@@ -173,6 +186,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       const readmit = factOf(presence, 'readmit');
       const nodeProblems = factOf(presence, 'nodeProblems');
       const unable = unsaidObstacle(presence, level);
+      const summary = summaryOf(summaries, { id: presence.id, instance: factOf(presence, 'instance') });
       return {
         id: presence.id,
         role: presence.role,
@@ -212,6 +226,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         blockTimeMs: factOf(presence, 'blockTimeMs') ?? null,
         ...(restMs === undefined ? {} : { restMs }),
         ...(runsManyLanes(presence) && { lanes: 'many' as const }),
+        ...(summary && { summary, launch: summary.launch }),
       };
     })
     .sort((a, b) => (a.id < b.id ? -1 : 1));
@@ -240,6 +255,7 @@ function incidentFacts(presence: Presence): Partial<SequencerRow> {
   const httpErrors = factOf(presence, 'httpErrors');
   const callers = factOf(presence, 'callers');
   const consumers = factOf(presence, 'consumers');
+  const unreachedGroups = factOf(presence, 'unreachedGroups');
   const backupFailure = factOf(presence, 'backupFailure');
   const cordoned = factOf(presence, 'cordoned');
   const cause = factOf(presence, 'failoverCause');
@@ -250,6 +266,7 @@ function incidentFacts(presence: Presence): Partial<SequencerRow> {
     ...(httpErrors && { httpErrors }),
     ...(callers && { callers }),
     ...(consumers && { consumers }),
+    ...(unreachedGroups && { unreachedGroups }),
     ...(backupFailure && { backupFailure }),
     ...(cause && { lastFailover: { code: factOf(presence, 'failoverCode') ?? '', cause } }),
   };

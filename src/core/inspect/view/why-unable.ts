@@ -17,7 +17,8 @@ export function whyUnable({ id, role, alive, seenMs, why, child }: SequencerRow)
   return `${id} is not ready (${withLastWords(why || 'no reason given', lastingFailure(child))})`;
 }
 
-export function lastSeen({ id, seenMs, lastWord, lanes }: AbsentSequencer): string {
+export function lastSeen({ id, seenMs, lastWord, lanes, runsWith }: AbsentSequencer): string {
+  if (runsWith !== undefined) return `${id} runs with ${runsWith}`;
   const ago = `${inWords(seenMs)} ago`;
   // A fleet's process goes on in its other lanes.
   const ended = lanes === undefined ? 'exited' : 'left this lane';

@@ -12,7 +12,7 @@ import { ConsumerLags, type Consumer } from './consumer-lags.js';
 import { callerOf } from './identity.js';
 import { PERIOD_MS, Rejections } from './rejections.js';
 
-export type CallerFacts = Pick<HostFacts, 'callers' | 'consumers' | 'httpErrors'>;
+export type CallerFacts = Pick<HostFacts, 'callers' | 'consumers' | 'httpErrors' | 'unreachedGroups'>;
 
 /** The start of an error envelope, which is a whole response or a line in the response to a batch. */
 const ERROR_LINE = /^\{"error":\{"code":"([A-Z_]{1,40})"/m;

@@ -32,6 +32,7 @@ import type { RequestParameters } from '../request-parameters.js';
 import type { Shares } from '../shares.js';
 import { describeSubmission } from '../submission-request.js';
 import { resultDeadlineOf } from '../submit-results.js';
+import { GroupReach } from './group-reach.js';
 import { Liveness } from './liveness.js';
 import { copyHead, leaderOf, toOutgoing, toRelayStatus, type Outgoing } from './message.js';
 import { copyStream, openStream } from './stream.js';
@@ -77,10 +78,12 @@ interface Exchange extends Outgoing {
 const TIMEOUT_FACTOR = 1.5;
 /** A feed of blocks has no heartbeat, so only the probes of `Liveness` end the wait. This is the longest timer. */
 const NO_IDLE_TIMEOUT_MS = 2 ** 31 - 1;
+const REACH_TIMEOUT_MS = 3000;
 
 export class Relay {
   readonly #liveness: Liveness;
   readonly #targets: RelayTargets;
+  readonly #reach: GroupReach;
   /** Apart from the local lanes' memory, because only the target knows the lane's block size. */
   readonly #bodies: BodyReader;
   readonly #limits: HttpLimits;
@@ -96,6 +99,13 @@ export class Relay {
     this.#clusterId = clusterIdOf(cluster);
     this.#liveness = new Liveness((url, timeoutMs) => options.leaders.isAlive(url, timeoutMs));
     this.#targets = new RelayTargets(id, groups, this.#liveness);
+    this.#reach = new GroupReach({
+      groups,
+      facts: options.callers.facts,
+      clock: systemClock,
+      closing: options.closing,
+      probe: (url) => options.leaders.identify(url, REACH_TIMEOUT_MS),
+    });
     this.#bodies = new BodyReader(options.bodyPace);
     this.#limits = options.limitsFor(MAX_BLOCK_BYTES);
   }
@@ -271,7 +281,12 @@ export class Relay {
     const targets = (): RelayTarget[] => this.#targetsOf(call);
     const isAbandoned = (): boolean => request.raw.socket.destroyed || closing.aborted || performance.now() >= endAt;
     const selfId = this.#id;
-    return relayRequest({ selfId, lane, submission, isRemoved, holdMs, targets, send, isAbandoned }, systemClock);
+    const relayed = relayRequest(
+      { selfId, lane, submission, isRemoved, holdMs, targets, send, isAbandoned },
+      systemClock,
+    );
+    relayed.catch(() => this.#reach.suspect(lane));
+    return relayed;
   }
 
   #targetsOf({ lane, isRemoved }: RelayCall): RelayTarget[] {

@@ -256,7 +256,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
 
 /** `details`: what is known about each sequencer. It is left out if all of them simply went silent. */
 function whyNoSequencer({ sequencers, absent }: Facts, details: string): string {
-  if (absent.length === 0 || sequencers.length > 0 || absent.some(({ lastWord }) => lastWord !== undefined))
+  if (absent.length === 0 || sequencers.length > 0 || absent.some((one) => one.lastWord ?? one.runsWith))
     return `no sequencer is sending heartbeats${details}`;
   const ids = absent.map(({ id }) => id).sort();
   return `no heartbeat from ${ids.join(' or ')} for ${inWords(Math.min(...absent.map(({ seenMs }) => seenMs)))}`;

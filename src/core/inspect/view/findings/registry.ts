@@ -10,6 +10,7 @@ import { FORK } from './fork.js';
 import { FREEZE } from './freeze.js';
 import { GROUPS } from './groups.js';
 import { HALF_APPLIED } from './half-applied.js';
+import { HOST_SETTINGS } from './host-settings.js';
 import { LEADER } from './leader.js';
 import { LINKS } from './links.js';
 import { NODES } from './nodes.js';
@@ -43,6 +44,7 @@ export const TOPICS = [
   GROUPS,
   CREDENTIALS,
   HALF_APPLIED,
+  HOST_SETTINGS,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 

@@ -1,0 +1,276 @@
+// The harm that the flags of one host do to a lane. A difference alone is no finding, because rolling changes and a
+// single backup host are normal. A sequencer without a summary is unknown, and is never blamed. Pure.
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
+import { duration } from '../../../base/duration.js';
+import { advice, seq, type NextStep } from '../../../base/steps.js';
+import { hasBackup, hasChild, type SettingsSummary } from '../../../format/settings-summary.js';
+import type { SummarizeOptions } from '../cluster-view.js';
+import type { AbsentSequencer, SequencerRow } from '../presence.js';
+import { isFresh } from '../summaries.js';
+import { list, type Facts } from './facts.js';
+import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
+
+const SERVICE = { kind: 'service', severity: 'WARN', check: 'leader', alert: { next: seq('doctor') } } as const;
+
+const FINDINGS = {
+  BACKUP_DROPPED: {
+    ...SERVICE,
+    check: 'lag',
+    explanation: {
+      meaning: 'A lane was backed up by a sequencer, and no sequencer backs it up now.',
+      causes: ['the backup host was restarted without `--backup`, left the lane, or has been down for an hour'],
+      todo: ['start a sequencer of the lane with `--backup`', 'or restart one with `--intended backup`'],
+    },
+  },
+  CHILD_MISSING: {
+    ...SERVICE,
+    impact: 'callers',
+    explanation: {
+      meaning: 'A sequencer lacks the child process of its lanes, and leads them without results or rejects queries.',
+      causes: ['it was started without `--apply -- CMD`'],
+      todo: ['restart it with the child process', 'or restart it with `--intended child`'],
+    },
+  },
+  ADDRESS_LOST: {
+    ...SERVICE,
+    impact: 'callers',
+    explanation: {
+      meaning: 'A leader no longer listens at the address that callers used.',
+      causes: ['it was restarted without `--http`'],
+      todo: ['restart it with the earlier `--http`', 'or restart it with `--intended http`'],
+    },
+  },
+  GROUP_MEMBER_LOST: {
+    ...SERVICE,
+    explanation: {
+      meaning: 'A process has left a group that has lanes, and runs in another group.',
+      causes: ['`--group` was mistyped'],
+      todo: ['restart it with the earlier `--group`', 'or restart it with `--intended group`'],
+    },
+  },
+  RELAY_FAILING: {
+    ...SERVICE,
+    impact: 'callers',
+    explanation: {
+      meaning: "A process reaches no process of another group, so it fails the requests for that group's lanes.",
+      causes: ['`--http`, `--advertise` or `--http-ca` is wrong', 'a firewall blocks the connection'],
+      todo: ['correct the flag or the firewall; the finding ends when one process responds'],
+    },
+  },
+  SETTING_DROPPED: {
+    kind: 'notice',
+    explanation: {
+      meaning: 'A sequencer lacks a guard, an address, a bound or a child process that an earlier start had.',
+      causes: ['a flag was forgotten at a restart'],
+      todo: ['restart it with that flag', 'or restart it with `--intended NAME`'],
+    },
+  },
+} satisfies Declarations;
+
+export const HOST_SETTINGS: Topic<typeof FINDINGS> = {
+  findings: FINDINGS,
+  rule: ({ facts, options }) => {
+    const running = facts.sequencers.filter(({ alive, role }) => alive && role !== 'stopping');
+    const serving = running.filter((one) => serves(one, facts));
+    const harms = [
+      ...droppedBackup(facts),
+      ...serving.flatMap((one) => missingChild(one, serving, facts, options)),
+      ...serving.flatMap((one) => (one.id === facts.leader?.id ? lostAddress(one) : [])),
+      ...lostMembers(serving, facts, options),
+      ...running.flatMap(failingRelay),
+    ];
+    return [
+      ...harms,
+      ...running.flatMap((one) => [...droppedSettings(one, serving, facts, harms), ...changedPort(one)]),
+    ];
+  },
+};
+
+/** A backup host that is patched or rebooted is back within this time. */
+const BACKUP_HOST_AWAY_MS = 3_600_000;
+const GUARDS = ['http-token-file', 'http-cert', 'http-client-ca', 'http-ca'];
+/** Their loss does no harm yet. It is noticed while another sequencer of the lane still has them. */
+const SHARED_SETTINGS = ['child', 'http', 'admin', 'keep'];
+
+/** A fleet only holds the default lane, without a child or an address. */
+function serves({ lanes }: { lanes?: 'many' }, { lane }: Facts): boolean {
+  return lane !== DEFAULT_LANE || lanes === undefined;
+}
+
+function nameOf({ id, host }: SettingsSummary): string {
+  return id === host ? id : `${id} on ${host}`;
+}
+
+function lossOf({ lost }: SettingsSummary, name: string): SettingsSummary['lost'][number] | undefined {
+  return lost.find((one) => one.name === name);
+}
+
+function flagOf(name: string): string {
+  return name === 'child' ? '--apply -- CMD' : `--${name}`;
+}
+
+/** Both steps are advice, because they belong on that host and need its process stopped. */
+function restartWith(summary: SettingsSummary, name: string, value?: string): NextStep[] {
+  const { launch } = summary;
+  const again = (flags: Record<string, string>) =>
+    launch?.by === 'command' ? seq('run', { again: true, store: launch.store, ...flags }) : undefined;
+  const restart = `restart ${nameOf(summary)} with`;
+  return [
+    value === undefined
+      ? advice(`${restart} ${flagOf(name)}`)
+      : advice(`${restart} ${flagOf(name)} ${value}`, again({ [name]: value })),
+    advice(`if the change is intended, ${restart} --intended ${name}`, again({ intended: name })),
+  ];
+}
+
+interface BackupLoss {
+  summary: SettingsSummary;
+  atMs: number;
+  what: string;
+  next: NextStep[];
+}
+
+function droppedBackup(facts: Facts): Observation[] {
+  const present = facts.sequencers.filter((one) => serves(one, facts));
+  const absent = facts.absent.filter((one) => serves(one, facts));
+  if (present.length === 0 || present.some(({ summary }) => summary === undefined || hasBackup(summary))) return [];
+  if (absent.some(isBackupHostAway)) return [];
+  const known = [...present, ...absent];
+  const [latest] = known.flatMap(backupLossOf).sort((a, b) => b.atMs - a.atMs);
+  const isIntended = ({ name, atMs }: { name: string; atMs: number }): boolean =>
+    name === 'backup' && atMs >= latest!.atMs;
+  if (latest === undefined || known.some(({ summary }) => summary?.intended.some(isIntended))) return [];
+  const reason = `no backup is made, because ${nameOf(latest.summary)} ${latest.what}`;
+  return [
+    { subject: { kind: 'backup', id: latest.summary.id }, ...observed('BACKUP_DROPPED', reason, [], latest.next) },
+  ];
+}
+
+function isBackupHostAway({ summary, runsWith, seenMs }: AbsentSequencer): boolean {
+  return summary !== undefined && hasBackup(summary) && runsWith === undefined && seenMs < BACKUP_HOST_AWAY_MS;
+}
+
+function backupLossOf(sequencer: SequencerRow | AbsentSequencer): BackupLoss[] {
+  const { summary, seenMs } = sequencer;
+  if (summary === undefined) return [];
+  if (!hasBackup(summary)) {
+    const { atMs, value } = lossOf(summary, 'backup') ?? {};
+    if (atMs === undefined) return [];
+    return [{ summary, atMs, what: 'was restarted without --backup', next: restartWith(summary, 'backup', value) }];
+  }
+  const runsWith = 'runsWith' in sequencer ? sequencer.runsWith : undefined;
+  const state = runsWith ? `now runs with ${runsWith}` : `was last seen ${duration(seenMs ?? 0)} ago`;
+  const next = [
+    advice(`bring ${nameOf(summary)} back, or restart another sequencer of the lane with --backup TARGET`),
+    advice('if the lane needs no backup, restart one of its sequencers with --intended backup'),
+  ];
+  return [{ summary, atMs: summary.startedAtMs, what: `had the only --backup and ${state}`, next }];
+}
+
+function missingChild(
+  row: SequencerRow,
+  serving: readonly SequencerRow[],
+  { leader }: Facts,
+  { hosts = [] }: SummarizeOptions,
+): Observation[] {
+  const { id, summary } = row;
+  if (summary === undefined || hasChild(summary) || summary.intended.some(({ name }) => name === 'child')) return [];
+  const hadChild = lossOf(summary, 'child')?.value === 'apply';
+  const holders = serving.filter((other) => isEstablishedChild(other, summary));
+  if (!hadChild && holders.length === 0) return [];
+  const isRejecting = rejectsQueries(hosts.find((one) => one.id === id && row.lanes) ?? row);
+  if (!isRejecting && id !== leader?.id) return [];
+  const harm = isRejecting ? 'rejects queries' : 'leads';
+  const whose = hadChild
+    ? 'it had before'
+    : `${list(holders.map((one) => one.id))} ${holders.length > 1 ? 'have' : 'has'}`;
+  const reason =
+    `${nameOf(summary)} ${harm} without the child process (--apply) that ${whose}; ` +
+    'it returns no results and answers no queries';
+  return [aboutSequencer(id, observed('CHILD_MISSING', reason, [], restartWith(summary, 'child')))];
+}
+
+/** Not so for a child that a rolling restart is adding, or for one of another group, which a move has checked. */
+function isEstablishedChild({ summary, child, producer }: SequencerRow, lacking: SettingsSummary): boolean {
+  if (summary === undefined) return child !== undefined && !producer.startsWith('exec');
+  const isNew = summary.changes.some(({ name, from }) => name === 'child' && from === '');
+  if (isNew && summary.startedAtMs > lacking.startedAtMs) return false;
+  return summary.settings['child'] === 'apply' && summary.settings['group'] === lacking.settings['group'];
+}
+
+function rejectsQueries({ httpErrors = [], callers = [] }: SequencerRow): boolean {
+  const codes = [...httpErrors.map(({ code }) => code), ...callers.map(({ errorCode }) => errorCode)];
+  return codes.includes('NO_STATE_MACHINE');
+}
+
+function lostAddress({ id, summary }: SequencerRow): Observation[] {
+  const before = summary && lossOf(summary, 'http')?.value;
+  if (summary === undefined || before === undefined || summary.settings['http'] !== undefined) return [];
+  const reason = `the leader ${nameOf(summary)} was restarted without --http; it no longer listens at ${before}`;
+  const found = observed('ADDRESS_LOST', reason, [], restartWith(summary, 'http', before));
+  return [aboutSequencer(id, { ...found, explains: ['LEADER_UNREACHED'] })];
+}
+
+/** Only a notice, because nothing shows whether callers still use the old port. A host name may change by itself. */
+function changedPort({ id, summary }: SequencerRow): Observation[] {
+  const now = summary?.settings['http'];
+  const before = summary && lossOf(summary, 'http')?.value;
+  if (summary === undefined || now === undefined || before === undefined) return [];
+  const portOf = (address: string): string => address.slice(address.lastIndexOf(':') + 1);
+  if (portOf(before) === '0' || portOf(before) === portOf(now)) return [];
+  const reason = `${nameOf(summary)} was restarted with --http ${now}, and no longer listens at ${before}`;
+  return [aboutSequencer(id, observed('SETTING_DROPPED', reason, [], restartWith(summary, 'http', before)))];
+}
+
+function lostMembers(serving: readonly SequencerRow[], facts: Facts, options: SummarizeOptions): Observation[] {
+  const ofLeader = serving.find(({ id }) => id === facts.leader?.id)?.summary?.settings['group'];
+  const group = options.group?.name ?? ofLeader;
+  if (group === undefined) return [];
+  return (options.summaries ?? []).flatMap((summary): Observation[] => {
+    const now = summary.settings['group'];
+    const hasLeft = summary.lost.some(({ name, value }) => name === 'group' && value === group);
+    if (!hasLeft || now === undefined || !isFresh(summary) || serving.some(({ id }) => id === summary.id)) return [];
+    const reason = `group ${group} has lost ${nameOf(summary)}, which was restarted with --group ${now}`;
+    const found = observed('GROUP_MEMBER_LOST', reason, [], restartWith(summary, 'group', group));
+    // A process that has stopped since is reported as absent.
+    const absent = facts.absent.find(({ id }) => id === summary.id);
+    if (absent !== undefined && absent.seenMs <= summary.ageMs) return [];
+    return [aboutSequencer(summary.id, { ...found, explains: ['NO_STANDBY', 'GROUP_NO_STANDBY', 'NO_LEADER'] })];
+  });
+}
+
+function failingRelay({ id, host, unreachedGroups = [] }: SequencerRow): Observation[] {
+  return unreachedGroups.map(({ group, id: target, url, why }) => {
+    const detail = url === '' ? `${target} runs without --http` : `${target} advertises ${url} (${why})`;
+    const reason = `${id} on ${host} cannot relay requests to group ${group}; ${detail}`;
+    const fix =
+      url === ''
+        ? `restart ${target} with --http HOST:PORT`
+        : `check --advertise and --http of ${target}, and that ${host} can connect to that address`;
+    return aboutSequencer(id, observed('RELAY_FAILING', reason, [], [advice(fix)]));
+  });
+}
+
+function droppedSettings(
+  row: SequencerRow,
+  serving: readonly SequencerRow[],
+  facts: Facts,
+  harms: readonly Observation[],
+): Observation[] {
+  const { id, summary } = row;
+  if (summary === undefined || summary.lost.length === 0) return [];
+  const isReported = (name: string): boolean =>
+    harms.some(
+      ({ code, subject }) => subject?.id === id && code === { child: 'CHILD_MISSING', http: 'ADDRESS_LOST' }[name],
+    );
+  const isShared = (name: string): boolean =>
+    serves(row, facts) && serving.some((other) => other.summary?.settings[name] !== undefined);
+  const dropped = [...GUARDS, ...SHARED_SETTINGS.filter(isShared)].filter(
+    (name) => summary.settings[name] === undefined && lossOf(summary, name) !== undefined && !isReported(name),
+  );
+  if (dropped.length === 0) return [];
+  const flags = list(dropped.map(flagOf));
+  const reason = `${nameOf(summary)} was restarted without ${flags}`;
+  const next = [advice(`restart ${nameOf(summary)} with ${flags}, or with --intended ${dropped.join()}`)];
+  return [aboutSequencer(id, observed('SETTING_DROPPED', reason, [], next))];
+}

@@ -1,0 +1,130 @@
+// Wrong flags on one host, with the shipped commands and hosts in virtual time. `npm run rehearse -- --settings [TEXT]`
+// plays the stories whose names contain TEXT. The stage starts neither a child process nor a backup process.
+import assert from 'node:assert/strict';
+import { HOST_SETTINGS } from '../../../src/core/inspect/view/findings/host-settings.js';
+import type { Commands } from '../../rehearsal/memory/commands.js';
+import { playStories, type ScriptedStory } from '../../rehearsal/scripted.js';
+import { PEER_URL, ROWS, type Outcome, type Row } from './rows.js';
+import { CHILD_ARGUMENT, SettingsSite, TOKEN } from './site.js';
+
+type Play = (site: SettingsSite) => Promise<void>;
+
+const ONE_LANE = { autoRecover: false, sequencers: [{ lane: '' }, { lane: '' }] };
+const GROUPS = {
+  autoRecover: false,
+  lanes: ['l1', 'l2'],
+  sequencers: Array.from({ length: 4 }, () => ({ lanes: 'l*' })),
+};
+
+async function tryRow(site: SettingsSite, name: string, value: Row[0], outcome: Outcome): Promise<void> {
+  const host = site.host('a');
+  await site.restart('a', { [name]: value === PEER_URL ? `http://${site.host('b').address}` : value });
+  if (outcome === 'refused') return site.until('the start is refused', () => (host.last?.exit ?? 0) > 0);
+  await site.makeLeader('a');
+  if (outcome !== 'harmless') return assert.match(await site.expectReported(outcome), /\ba\b/);
+  await site.expectQuiet();
+  for (const lane of site.servedLanes()) await site.commit(lane);
+  assert.equal(host.last, undefined);
+}
+
+async function tryEveryRow(site: SettingsSite): Promise<void> {
+  for (const [name, rows] of Object.entries(ROWS))
+    for (const [value, oneLane, groups = oneLane] of rows) {
+      const outcome = site.isFleet ? groups : oneLane;
+      try {
+        await tryRow(site, name, value, outcome);
+        // The usual flags end every finding, without a further one about the mistaken value.
+        if (outcome === 'harmless' || outcome === 'refused') continue;
+        await site.restart('a');
+        await site.expectQuiet();
+      } catch (error) {
+        assert.fail(`--${name} ${value} (${outcome}): ${(error as Error).message} ${site.host('a').last?.code}`);
+      }
+    }
+}
+
+const INTENDED = [
+  ['backup', { backup: null }, 'BACKUP_DROPPED'],
+  ['child', { apply: null }, 'CHILD_MISSING'],
+  ['http', { http: null }, 'ADDRESS_LOST'],
+  ['group', { group: 'oen' }, 'GROUP_MEMBER_LOST'],
+] as const;
+
+const STORIES: [name: string, play: Play][] = [
+  ['every setting is harmless, refused or named', tryEveryRow],
+  [
+    'a finding survives a restart, changes neither wait nor a check, and --intended ends it for good',
+    async (site) => {
+      for (const [name, flags, code] of INTENDED.slice(0, site.isFleet ? 4 : 3)) {
+        await site.restart('a');
+        for (const [start, intended] of [null, null, name, null].entries()) {
+          await site.restart('a', { ...flags, intended });
+          await site.makeLeader('a');
+          await site.stage.sleep(1000);
+          const views = site.isFleet ? [[], ['--lanes', '*'], ['--lane', 'l1']] : [[]];
+          for (const view of start < 2 ? views : []) assert.match(await site.expectReported(code, ...view), /host-a/);
+          const { reported } = await site.status();
+          assert.equal(
+            reported.some((one) => one.code === code),
+            start < 2,
+            `${code} after start ${start}`,
+          );
+          // Released findings report the other two mistakes as well.
+          if (name !== 'backup' && name !== 'child') continue;
+          await site.succeed('wait', '--for', 'healthy', '--timeout', '2s');
+          await site.succeed('check', 'leader');
+        }
+      }
+    },
+  ],
+  [
+    'rolling restarts, a host that is patched, a backup that changes hosts and a new host raise no new finding',
+    async (site) => {
+      const codes = await site.codesDuring(async () => {
+        for (const { id } of site.services) await site.restart(id, { ttl: '4s', keep: '30d' });
+        await site.succeed('cordon', 'a', '--yes');
+        await site.end(site.host('a'), 'SIGTERM');
+        await site.stage.sleep(8000);
+        await site.restart('a');
+        await site.succeed('cordon', 'a', '--undo', '--yes');
+        await site.restart('b', { backup: '/mnt/b' });
+        await site.restart('a', { backup: null });
+        await site.restart('b', { backup: null, intended: 'backup' });
+        await site.restart('b', { backup: null });
+        site.start(await site.add(site.deployment.sequencers[0]!));
+        await site.expectQuiet();
+      });
+      assert.deepEqual(
+        codes.filter((code) => code in HOST_SETTINGS.findings),
+        [],
+      );
+    },
+  ],
+  [
+    'the timeline has what a restart changed, and the nodes have no secret',
+    async (site) => {
+      await site.restart('a', { backup: null, ttl: '4s' });
+      await site.restart('b');
+      const { data } = await site.succeed('history', '--since', '1h', ...(site.isFleet ? ['--lane', 'l1'] : []));
+      const entries = (data!['timeline'] as { subject: string; text: string }[]).filter(
+        (one) => one.subject === 'restart',
+      );
+      assert.deepEqual(
+        entries.map(({ text }) => text),
+        ['a on host-a restarted with other settings: dropped --backup /mnt/a; added --ttl 4s'],
+      );
+      const published = JSON.stringify(await site.views(''));
+      assert.match(published, /http-token-file/);
+      for (const secret of [TOKEN, CHILD_ARGUMENT, 'ledger', 'seq.key']) assert(!published.includes(secret), secret);
+    },
+  ],
+];
+
+/** Returns the exit code. */
+export function rehearse(args: string[], commands: Commands): Promise<number> {
+  const stories = STORIES.flatMap(([name, play]): ScriptedStory<SettingsSite>[] => [
+    [`one lane: ${name}`, ONE_LANE, play],
+    [`groups: ${name}`, GROUPS, play],
+  ]);
+  return playStories(stories, SettingsSite, args, commands);
+}

@@ -1,0 +1,91 @@
+// The findings about one host's flags, in states that the stories of test/scenarios/settings cannot stage.
+import { expect, test } from 'vitest';
+import { compareSettings } from '../../src/cli/present/cluster/setting-differences.js';
+import { ownSummary } from '../../src/cli/run/own-summary.js';
+import { PER_HOST_SETTINGS } from '../../src/cli/support/settings-table.js';
+import { GroupReach } from '../../src/core/adapters/serve/relay/group-reach.js';
+import { nextHistory } from '../../src/core/base/run-history.js';
+import type { FleetMember } from '../../src/core/fleet/processes.js';
+import type { HostFacts } from '../../src/core/format/presence.js';
+import type { SettingsSummary } from '../../src/core/format/settings-summary.js';
+import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
+import { HOST_SETTINGS } from '../../src/core/inspect/view/findings/host-settings.js';
+import type { SequencerRow } from '../../src/core/inspect/view/presence.js';
+import { SimClock } from '../sim/sim-clock.js';
+
+type Settings = Record<string, string>;
+
+/** A sequencer after these starts, of which the last one was at `startedAtMs`. */
+function host(id: string, starts: Settings[], more: object = {}, startedAtMs = 100): SequencerRow {
+  const [first, ...later] = starts;
+  const history = later.reduce(
+    (before, one) => nextHistory(before, one, startedAtMs),
+    nextHistory(undefined, first!, 0),
+  );
+  const own = ownSummary(history, { host: 'h', by: 'lab' });
+  const summary: SettingsSummary = { id, instance: id, host: 'h', isFleet: false, startedAtMs, ageMs: 0, ...own };
+  return { id, alive: true, role: 'follower', producer: 'batch:1', summary, ...more } as SequencerRow;
+}
+
+const older = (id: string, more: object = {}): SequencerRow => host(id, [{}], { summary: undefined, ...more });
+const BACKUP = { backup: '/b' };
+const CHILD = { child: 'apply' };
+const REJECTING = { httpErrors: [{ route: 'query', code: 'NO_STATE_MACHINE', requests: 9 }] };
+
+// prettier-ignore
+test.each<[string, running: SequencerRow[], absent: SequencerRow[], codes: string[]]>([
+  ['an older release may make the backup', [host('a', [BACKUP, {}]), older('b')], [], []],
+  ['the backup host reboots', [host('a', [{}])], [host('b', [BACKUP], { seenMs: 600_000 })], []],
+  ['the backup host stays down', [host('a', [{}])], [host('b', [BACKUP], { seenMs: 3_700_000 })], ['BACKUP_DROPPED']],
+  ['the backup host left the lane', [host('a', [{}])], [host('b', [BACKUP], { seenMs: 9, runsWith: '--lanes x' })], ['BACKUP_DROPPED']],
+  ['the leader never had the child', [host('a', [{}]), host('b', [CHILD])], [], ['CHILD_MISSING']],
+  ['an older release has the child', [host('a', [{}]), older('b', { child: {} })], [], ['CHILD_MISSING']],
+  ['an older leader lacks the child', [older('a'), host('b', [CHILD])], [], []],
+  ['a rolling restart adds the child', [host('a', [{}]), host('b', [{}, CHILD], {}, 200)], [], []],
+  ['a follower without the child gets no query', [host('a', [CHILD]), host('b', [{}])], [], []],
+  ['that follower had the child', [host('a', [CHILD]), host('b', [CHILD, {}])], [], ['SETTING_DROPPED']],
+  ['that follower rejects queries', [host('a', [CHILD]), host('b', [CHILD, {}], REJECTING)], [], ['CHILD_MISSING']],
+  ['no sequencer has a child', [host('a', [{}], REJECTING), host('b', [{}])], [], []],
+  ['the producer was switched', [host('a', [{ child: 'exec' }, {}])], [], []],
+  ['a random port became a fixed one', [host('a', [{ http: 'h:0' }, { http: 'h:80' }])], [], []],
+  ['the host got a new address', [host('a', [{ http: 'h:80' }, { http: 'i:80' }])], [], []],
+])('host settings: a leads, and %s', (_, sequencers, absent, codes) => {
+  const facts = { lane: '', leader: { id: 'a' }, sequencers, absent } as unknown as Facts;
+  expect(HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined }).map(({ code }) => code)).toEqual(codes);
+});
+
+test('doctor: addresses, file names and explicit defaults are no difference, and an older release is unknown', () => {
+  const a = host('a', [{ id: 'a', http: 'a:80', 'http-token-file': '/a', ttl: '3s', admin: 'a:81', keep: '9d' }]);
+  const b = host('b', [{ id: 'b', http: 'b:80', 'http-token-file': '/b', keep: '1d' }]);
+  const of = (first: string, second: string | null) => [
+    { value: first, sequencers: ['a'] },
+    { value: second, sequencers: ['b'] },
+  ];
+  expect(compareSettings([a, b, older('c')], PER_HOST_SETTINGS)).toEqual({
+    differences: [
+      { setting: 'admin', values: of('set', null) },
+      { setting: 'keep', values: of('9d', '1d') },
+    ],
+    unknown: ['c'],
+  });
+});
+
+test.each<[string, Record<string, string>, why: string | undefined]>([
+  ['one of two responds', { 'http://b': 'b' }, undefined],
+  ['none responds', {}, 'refused'],
+  ['the addresses lead to another group', { 'http://a': 'c', 'http://b': 'c' }, 'that address leads to c'],
+])('relay: a request has failed, and %s', async (_, responding, why) => {
+  const clock = new SimClock();
+  const facts: HostFacts = {};
+  let members = ['a', 'b'].map((id) => ({ id, group: 'one', record: { url: `http://${id}` } }) as FleetMember);
+  const groups = { name: 'two', runners: () => members, processes: () => members };
+  const probe = async (url: string) => (responding[url] ? { id: responding[url] } : { why: 'refused' });
+  new GroupReach({ groups, facts, clock, closing: new AbortController().signal, probe }).suspect('lane');
+  await clock.runUntil(2000);
+  expect(facts.unreachedGroups).toBeUndefined();
+  await clock.runUntil(10_000);
+  expect(facts.unreachedGroups).toEqual(why && [{ group: 'one', id: 'a', url: 'http://a', why }]);
+  members = [];
+  await clock.runUntil(12_000);
+  expect(facts.unreachedGroups).toBeUndefined();
+});
