@@ -63,7 +63,7 @@ export const DEPENDENCIES = {
   'cli/present': `
     cli/output core/adapters/bundle core/backup core/bench core/change core/fleet core/fuel core/inspect
     core/inspect/stream core/inspect/view core/read core/submit lab`,
-  'cli/stream': 'cli/output cli/present cli/support',
+  'cli/stream': 'cli/output cli/present cli/support client',
   'cli/submit': 'cli/output cli/present cli/support core/nodes core/submit',
   'cli/cluster': 'cli/config cli/support core/nodes',
   'cli/run': `
@@ -74,7 +74,7 @@ export const DEPENDENCIES = {
     cli/support core/adapters/backup core/adapters/bundle core/adapters/lock core/adapters/log core/adapters/produce
     core/adapters/serve core/adapters/service core/adapters/snapshot core/adapters/store core/backup core/change
     core/fleet core/fuel core/host core/inspect/view core/lane core/lock core/nodes core/produce core/read core/replay
-    lab`,
+    client core/submit lab`,
   'cli/compose/open-cluster.ts': `
     cli/cluster cli/compose/machine.ts cli/config core/adapters/redis core/fuel core/nodes`,
   'cli/compose/machine.ts': 'core/adapters/redis core/adapters/store core/nodes',
@@ -147,7 +147,7 @@ export const PUBLIC_FILES = {
     batch call checkpoint faults item-stream on-abort query sequencers session source state-files submit text-form
     memory-shares transport turns`,
   'core/fuel': 'check describe diff matrix probe types verify view',
-  client: 'client items types',
+  client: 'client items lane-events lane-feed types',
   lab: `
     act application chaos/faults/index chaos/report chaos/run demo demo-file down environment fleet/demo plan processes
     scenario/catalog scenario/running-lab scenario/stage self state status up`,

@@ -3,6 +3,14 @@
 export { SequencerClient } from './client/client.js';
 export { childDataOf, itemsOf } from './client/items.js';
 export type {
+  FollowLanesOptions,
+  LaneCheckpoint,
+  LaneComplete,
+  LaneEvent,
+  LaneItem,
+  LaneProblem,
+} from './client/lane-events.js';
+export type {
   CallOptions,
   ChainItem,
   ClientOptions,

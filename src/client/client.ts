@@ -6,8 +6,11 @@ import { onAbort } from '../core/submit/on-abort.js';
 import { Sequencers } from '../core/submit/sequencers.js';
 import { Transport } from '../core/submit/transport.js';
 import { booleanOf, laneNameOf, patternOf, settingsOf, signalOf } from './arguments.js';
+import { followLanes } from './follow-lanes.js';
 import { headerSourceOf } from './headers.js';
 import { LaneCalls, type ClientParts } from './lane-calls.js';
+import type { FollowLanesOptions, LaneEvent } from './lane-events.js';
+import type { LaneFeedSources } from './lane-feed.js';
 import { LaneHandles } from './lane-handles.js';
 import { LaneRegistry } from './lanes.js';
 import type {
@@ -42,6 +45,7 @@ import type {
 export class SequencerClient {
   readonly #sequencers: Sequencers;
   readonly #own: LaneCalls;
+  readonly #feedSources: LaneFeedSources;
   readonly #handles: LaneHandles;
   readonly #registry: LaneRegistry;
   /** The calls that `close` ends, besides those of the session. */
@@ -62,6 +66,7 @@ export class SequencerClient {
       closable: (given, work) => this.#closable(given, work),
     };
     this.#sequencers = new Sequencers({ urls: () => Promise.resolve(urls), onlyThese: true, wanted, transport });
+    this.#feedSources = { urls: () => Promise.resolve(urls), sequencers: this.#sequencers, giveUpMs };
     this.#own = new LaneCalls(urls, this.#sequencers, parts);
     this.#handles = new LaneHandles({ urls, cluster: wanted.cluster }, transport, parts);
     this.#registry = new LaneRegistry(urls, this.#sequencers, giveUpMs);
@@ -97,6 +102,19 @@ export class SequencerClient {
       yield* page.lanes.filter(({ lane }) => fits(lane) && lane > (after ?? ''));
       after = page.next;
     } while (after !== undefined);
+  }
+
+  /**
+   * The items of all lanes that match the pattern and that the token may read, each once and in its lane's order, on
+   * one connection. It covers lanes that are added, moved or removed, also while the consumer is down. Save each event's
+   * `cursor` under its `lane`, and pass them all as `cursors` at the next start. A lane that cannot be delivered is a
+   * `problem` event, and the others continue. Every chain is verified as in `follow`.
+   *
+   * Rejects with CHAIN_MISMATCH, BLOCK_UNREADABLE, NO_SEQUENCER (gave up), LANE_NOT_SERVED (no fleet), NO_ROUTE (before
+   * 0.7.0), WRONG_CLUSTER, TOKEN_NEEDED, TOKEN_SCOPE, USAGE.
+   */
+  followLanes(pattern: string, options?: FollowLanesOptions): AsyncGenerator<LaneEvent, void, undefined> {
+    return followLanes(this.#feedSources, pattern, options);
   }
 
   /**

@@ -123,23 +123,29 @@ const exportedNode = fields({ id: text, answered: boolean, copies: integer, dama
   'What the bundle holds of one node.',
 );
 
-const tailBlock = fields({
-  height: uint64,
-  epoch: uint64,
-  hash: sha256,
-  parent: sha256,
-  timestamp: integer,
-  items: integer,
-  bytes: integer,
-  data: base64,
-}).describe('A committed block.');
+const tailLane = { lane: text.describe('With --lanes.') };
 
-const tailItem = fields({ height: uint64, index: integer }, { key: text, data: text, cursor: text, base64: text }).meta(
+const tailBlock = fields(
   {
-    description: 'An item of a committed block. It has `data` if it is printable text, and `base64` otherwise.',
-    oneOf: [{ required: ['data'] }, { required: ['base64'] }],
+    height: uint64,
+    epoch: uint64,
+    hash: sha256,
+    parent: sha256,
+    timestamp: integer,
+    items: integer,
+    bytes: integer,
+    data: base64,
   },
-);
+  tailLane,
+).describe('A committed block.');
+
+const tailItem = fields(
+  { height: uint64, index: integer },
+  { key: text, data: text, cursor: text, base64: text, ...tailLane },
+).meta({
+  description: 'An item of a committed block. It has `data` if it is printable text, and `base64` otherwise.',
+  oneOf: [{ required: ['data'] }, { required: ['base64'] }],
+});
 
 export const STREAMS_OUTPUTS = {
   'stream.inspect': {

@@ -30,6 +30,8 @@ export interface TailWriterOptions {
   format: OutputFormat;
   items: boolean;
   raw: boolean;
+  /** Each line begins with its lane. */
+  hasLanes?: boolean;
   fields: string[];
   quiet: boolean;
   /** Lines at most. */
@@ -51,7 +53,7 @@ export class TailWriter {
   constructor(private readonly options: TailWriterOptions) {
     const { format, items, raw, fields, quiet } = options;
     this.document = !raw && (format === 'json' || format === 'yaml');
-    const all = items ? ITEM_COLUMNS : BLOCK_COLUMNS;
+    const all: Column[] = [...(options.hasLanes ? [{ key: 'lane' }] : []), ...(items ? ITEM_COLUMNS : BLOCK_COLUMNS)];
     this.columns =
       fields.length > 0
         ? all.filter((c) => fields.includes(c.key))
@@ -69,18 +71,18 @@ export class TailWriter {
   }
 
   /** `skip`: how many items of the block the reader has already. */
-  async take(block: CommittedBlock, skip = 0): Promise<void> {
+  async take(block: CommittedBlock, skip = 0, lane?: string): Promise<void> {
     if (this.options.items || this.options.raw) {
       for (const item of itemsOf(block)) {
         if (this.full) return;
         if (item.index < skip) continue;
         this.count += 1;
-        this.takeItem(block, item);
+        this.takeItem(block, item, lane);
         if (this.text.length >= PIECE || this.pieceBytes >= PIECE) await this.flush();
       }
     } else if (!this.full) {
       this.count += 1;
-      this.takeBlock(block);
+      this.takeBlock(block, lane);
       if (this.text.length >= PIECE) await this.flush();
     }
   }
@@ -99,25 +101,25 @@ export class TailWriter {
     }
   }
 
-  private takeItem(block: CommittedBlock, item: ShownItem): void {
+  private takeItem(block: CommittedBlock, item: ShownItem, lane: string | undefined): void {
     const { height } = block;
     const { raw, format, fields } = this.options;
     if (raw) {
       this.pieces.push(item.bytes, NEWLINE);
       this.pieceBytes += item.bytes.length + 1;
-    } else if (this.document) this.collect(this.collected.items, itemWithCursor(block, item), item.bytes.length);
-    else if (format === 'ndjson') this.text += this.json(itemWithCursor(block, item));
-    else if (format === 'plain' && fields.length === 0) this.text += itemLine(height, item);
-    else this.text += this.row({ height, index: item.index, item: itemText(item.bytes) });
+    } else if (this.document) this.collect(this.collected.items, itemWithCursor(block, item, lane), item.bytes.length);
+    else if (format === 'ndjson') this.text += this.json(itemWithCursor(block, item, lane));
+    else if (format === 'plain' && fields.length === 0) this.text += (lane ? `${lane}\t` : '') + itemLine(height, item);
+    else this.text += this.row({ lane, height, index: item.index, item: itemText(item.bytes) });
   }
 
-  private takeBlock(block: CommittedBlock): void {
-    if (this.document) this.collect(this.collected.blocks, blockData(block), block.data.length);
-    else if (this.options.format === 'ndjson') this.text += this.json(blockData(block));
-    else this.text += this.row(blockCells(block));
+  private takeBlock(block: CommittedBlock, lane: string | undefined): void {
+    if (this.document) this.collect(this.collected.blocks, blockData(block, lane), block.data.length);
+    else if (this.options.format === 'ndjson') this.text += this.json(blockData(block, lane));
+    else this.text += this.row({ ...blockCells(block), lane });
   }
 
-  private row(cells: Record<string, string | number>): string {
+  private row(cells: Record<string, string | number | undefined>): string {
     const values = this.columns.map((c) => String(cells[c.key]));
     if (this.options.format === 'csv') return `${values.map(csvQuoted).join(',')}\n`;
     if (this.options.format === 'plain') return `${values.join('\t')}\n`;
@@ -149,8 +151,8 @@ export class TailWriter {
   }
 }
 
-function itemWithCursor(block: CommittedBlock, item: ShownItem): ItemData {
-  return itemData(block.height, item, cursorText(block, item.index));
+function itemWithCursor(block: CommittedBlock, item: ShownItem, lane: string | undefined): ItemData {
+  return itemData(block.height, item, cursorText(block, item.index), lane);
 }
 
 const NEWLINE = Buffer.from('\n');

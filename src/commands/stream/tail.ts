@@ -4,7 +4,7 @@ import type { SeqError } from '../../core/base/errors.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { usageError } from '../../cli/support/failure.js';
-import { BUNDLE_FLAG, heightFlag, positiveFlag } from '../../cli/support/flags.js';
+import { BUNDLE_FLAG, heightFlag, LANES_FLAG, positiveFlag } from '../../cli/support/flags.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { parseTimeWindow } from '../../cli/support/time-window.js';
 import { parseCount } from '../../cli/support/units.js';
@@ -12,6 +12,7 @@ import { openArchives, readOffline } from '../../cli/compose/archives.js';
 import { warnOfAcceptedLoss } from '../../cli/compose/stores.js';
 import { nodesAfterRecovery } from '../../core/read/tail-recovered.js';
 import { TailWriter } from '../../cli/stream/tail-writer.js';
+import type { TailLanesOptions } from '../../cli/stream/tail-lanes.js';
 import { parseCursor } from '../../core/format/cursor.js';
 import { tailBlocks, tailFromCursor, tailSince, type TailOptions } from '../../core/read/tail.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
@@ -32,6 +33,10 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
     '--since and --until select blocks by their timestamps, and include both ends. A --since before the available ' +
       'history exits with 66 (BLOCK_TRIMMED), and names the earliest time. With --follow, an --until in the future ' +
       'ends the command at the first later block.',
+    "--lanes reads every matching lane from a fleet's processes, including removed lanes and, with --follow, " +
+      'new ones. Each line has its lane, and only the lines of one lane are in order. --from head starts at the ' +
+      'present time. A lane that cannot be read is named on stderr, and the others continue. Without --follow, ' +
+      'the command then fails, unless the blocks were trimmed or purged and no start was given.',
     'There is no --timeout unless you give one, because the output may be piped into a pager. Each single read still ' +
       'has a time limit.',
   ].join('\n');
@@ -40,10 +45,15 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
     '<%= config.bin %> stream tail --items --from 1 -o plain',
     '<%= config.bin %> stream tail --raw --from 1 --to 100 > items.txt',
     '<%= config.bin %> stream tail --items --since 2h --until 1h',
+    "<%= config.bin %> stream tail --lanes 'tile-*' --items --from head --follow",
   ];
   static override deadline = false;
   static override flags = {
     ...BUNDLE_FLAG,
+    lanes: {
+      ...LANES_FLAG.lanes,
+      exclusive: [...LANES_FLAG.lanes.exclusive!, 'after', 'to', 'store', 'backup', 'offline'],
+    },
     from: Flags.string({ helpValue: 'HEIGHT|floor|head', default: 'floor', description: 'where to start' }),
     after: Flags.string({ helpValue: 'CURSOR', description: 'start after the item with this cursor' }),
     since: Flags.string({
@@ -70,7 +80,8 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
       multiple: true,
       multipleNonGreedy: true,
       helpValue: 'URL',
-      description: "a sequencer's HTTP address, for blocks that the nodes no longer keep (default: all known ones)",
+      description:
+        "a sequencer's HTTP address, for --lanes or blocks that the nodes no longer keep (default: all known ones)",
     }),
     ...CALLER_FLAGS,
   };
@@ -105,6 +116,42 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
       ]);
     if (typeof from === 'number' && flags.to !== undefined && flags.to < from)
       throw usageError(`--to ${flags.to} is below --from ${from}`, [advice('give the lower height as --from')]);
+    const writer = new TailWriter({
+      write: (text) => this.write(text),
+      format,
+      items: items || flags.raw,
+      raw: flags.raw,
+      hasLanes: flags.lanes !== undefined,
+      fields: flags.fields ?? [],
+      quiet: flags.quiet,
+      limit: flags.limit ?? Infinity,
+    });
+    const finish = async (): Promise<ResultOf<'stream.tail'> | null> => {
+      await writer.flush();
+      this.signal.throwIfAborted();
+      if (!asDocument) return null;
+      return { data: items ? { items: writer.collected.items } : { blocks: writer.collected.blocks } };
+    };
+    if (flags.lanes !== undefined) {
+      const { lanes: pattern, follow = false, peer: peers = [] } = flags;
+      const window = windowAt?.(Date.now());
+      const sinceMs = from === 'head' ? Date.now() : start === 'since' ? window?.since : undefined;
+      if (follow ? flags.until !== undefined : from === 'head')
+        throw usageError(`with --lanes, ${follow ? '--until cannot be combined with' : '--from head needs'} --follow`, [
+          advice(follow ? 'omit --until or --follow' : 'add --follow, or use --since'),
+        ]);
+      await this.tailLanes(writer, peers, {
+        pattern,
+        follow,
+        start:
+          sinceMs === undefined
+            ? { kind: 'height', height: typeof from === 'number' ? Math.max(1, from) : 1 }
+            : { kind: 'time', sinceMs },
+        isAtFloor: from === 'floor' && sinceMs === undefined,
+        untilMs: window?.until ?? Infinity,
+      });
+      return finish();
+    }
     const { store, backup } = flags;
     const isLocal = store !== undefined || backup !== undefined;
     if (flags.offline && !isLocal) throw usageError('--offline needs --store or --backup', []);
@@ -120,15 +167,6 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
     const sinceMs = start === 'since' ? since : undefined;
     const lane = cluster?.identity.lane ?? (await this.setting('lane')).value;
     const local = { lane, store, backup, signal: this.signal, onClose: this.onClose.bind(this) };
-    const writer = new TailWriter({
-      write: (text) => this.write(text),
-      format,
-      items: items || flags.raw,
-      raw: flags.raw,
-      fields: flags.fields ?? [],
-      quiet: flags.quiet,
-      limit: flags.limit ?? Infinity,
-    });
     this.step('reading committed blocks');
     const onFailover = (message: string): void => this.note(`warning: ${message}`);
     const tail = (options: TailOptions) => {
@@ -172,10 +210,28 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
       if (flags.follow && !asDocument) await writer.flush();
       if (writer.full) break;
     }
+    return finish();
+  }
+
+  private async tailLanes(
+    writer: TailWriter,
+    peers: readonly string[],
+    range: Omit<TailLanesOptions, 'signal' | 'warn'>,
+  ): Promise<void> {
+    const fleet = await this.fleet(range.pattern);
+    const [{ fleetFeedSources }, { tailLanes }] = await Promise.all([
+      import('../../cli/compose/fleet-feed.js'),
+      import('../../cli/stream/tail-lanes.js'),
+    ]);
+    const sources = await fleetFeedSources(fleet.cluster, await this.callerAccess(), { peers, ...range });
+    this.step('reading committed blocks');
+    const warn = (text: string): void => this.note(`warning: ${text}`);
+    const { hasLanes, error } = await tailLanes(sources, writer, { ...range, signal: this.signal, warn });
     await writer.flush();
     this.signal.throwIfAborted();
-    if (!asDocument) return null;
-    return { data: items ? { items: writer.collected.items } : { blocks: writer.collected.blocks } };
+    if (error) throw error;
+    // It throws for a pattern that matches no lane.
+    if (!hasLanes) await fleet.list('closed too');
   }
 }
 

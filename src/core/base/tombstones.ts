@@ -11,8 +11,11 @@ export interface Tombstone extends LaneText {
 
 export interface TombstoneReader {
   get(name: string): Tombstone | undefined;
-  /** In the order in which they were written. Positions begin at 1. A tombstone that has changed appears again. */
-  after(position: number): Iterable<{ position: number; tombstone: Tombstone }>;
+  /**
+   * In the order in which they were written. Positions begin at 1. A tombstone that has changed appears again, with
+   * `isRepeat` unless a release before 0.7.0 wrote it.
+   */
+  after(position: number): Iterable<{ position: number; tombstone: Tombstone; isRepeat?: true }>;
   /** Up to `count` of those that were written last. */
   newest(count: number): Tombstone[];
   /** Up to `count` names in ascending order, beginning behind `name`. */

@@ -28,6 +28,8 @@ export interface LaneEntry {
   place?: { on: string; pinned: boolean };
   /** The purge mark of a removed lane, which names the chain that stores must delete (purge-mark.ts). */
   purge?: string;
+  /** When the lane was removed, if a later purge has changed `atMs`. Releases before 0.7.0 drop it. */
+  removedAtMs?: number;
   /** Of a removed lane. Absent if that is unknown. Releases before 0.6.0 ignore it, and drop it when they copy it. */
   finalBlock?: FinalBlock;
   /** The group that stores and executes the lane, or to which it is moving. Absent if it is unassigned (groups.ts). */
@@ -54,7 +56,7 @@ const ENTRY = new RegExp(
     / by=([!-~]+)(?: (pin|moved)=([!-~]+))?(?: purge=([!-~]+))?/.source +
     /(?: final=(\d{1,15})-([0-9a-f]+))?/.source +
     /(?: group=([a-z0-9-]+)(?: from=([a-z0-9*,-]+)( standby)?)?)?/.source +
-    /(?: needs=([a-z,]+))?(?: accepts=([a-z,]+))?(?: [ -~]*)?$/.source,
+    /(?: needs=([a-z,]+))?(?: accepts=([a-z,]+))?(?: removed=(\d{1,15}))?(?: [ -~]*)?$/.source,
 );
 const MOST_BYTES = 512;
 
@@ -69,14 +71,15 @@ export function entryText(entry: LaneEntry): string {
   const placed = place ? ` ${place.pinned ? 'pin' : 'moved'}=${place.on}` : '';
   const author = by.replace(/[^!-~]/g, '_').slice(0, 200 - assigned.length) || '-';
   const mark = purge ? ` purge=${purge}` : '';
-  return `${version} ${state} ${writer} at=${atMs} by=${author}${placed}${mark}${final}${assigned}`;
+  const removed = entry.removedAtMs === undefined ? '' : ` removed=${entry.removedAtMs}`;
+  return `${version} ${state} ${writer} at=${atMs} by=${author}${placed}${mark}${final}${assigned}${removed}`;
 }
 
 /** Null for a text that this release cannot read. */
 export function parseEntry({ name, text }: LaneText): LaneEntry | null {
   const [, digits, state, writer = '', at, by = '', how, on, purge, height, hashPrefix, ...assignment] =
     ENTRY.exec(text) ?? [];
-  const [group, from, standby, needs, accepts] = assignment;
+  const [group, from, standby, needs, accepts, removedAt] = assignment;
   if (digits === undefined || text.length > MOST_BYTES || !isLaneName(name)) return null;
   const version = Number(digits);
   const atMs = Number(at);
@@ -91,6 +94,7 @@ export function parseEntry({ name, text }: LaneText): LaneEntry | null {
     ...(on === undefined ? {} : { place: { on, pinned: how === 'pin' } }),
     ...(purge !== undefined && state === 'removed' && { purge }),
     ...(hashPrefix !== undefined && state === 'removed' && { finalBlock: { height: Number(height), hashPrefix } }),
+    ...(removedAt !== undefined && state === 'removed' && { removedAtMs: Number(removedAt) }),
     ...(group !== undefined && { group }),
     ...(from !== undefined && { movingFrom: from.split(',') }),
     ...(standby !== undefined && { needsStandby: true }),
@@ -223,6 +227,11 @@ export function nextVersion({ lanes, highest }: Judged, name: string): number {
 export function missingFrom(lanes: Lanes, merged: Lanes): LaneEntry[] {
   if (lanes === merged) return [];
   return [...merged.values()].filter((entry) => isNewer(entry, lanes.get(entry.name)));
+}
+
+/** Of a removed lane. A purge does not change it, because consumers' checkpoints order removals by it. */
+export function removalTimeOf({ removedAtMs, atMs }: LaneEntry): number {
+  return removedAtMs ?? atMs;
 }
 
 /** `seq lane rm` has closed or removed the lane. */

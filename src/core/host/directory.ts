@@ -3,6 +3,7 @@ import type { CommittedBlock, SequencerApi } from '../base/ports.js';
 import type { SnapshotSource } from '../base/snapshots.js';
 import type { LaneEntry, Lanes, LaneState } from '../fleet/entries.js';
 import type { FleetMember } from '../fleet/processes.js';
+import type { RemovalLog } from '../fleet/removal-ledger.js';
 import type { Head } from '../protocol/roster.js';
 import type { Height } from '../protocol/types.js';
 
@@ -53,6 +54,7 @@ export interface LaneCatalog {
 /** Adds and removes lanes for applications. Both calls are idempotent, and any process can repeat them. */
 export interface LaneAdmin {
   readonly catalog?: LaneCatalog | undefined;
+  readonly fleet?: FleetDirectory | undefined;
   /** Throws BAD_LANE, LANE_NOT_SERVED, LANE_REMOVED, LANE_LIMIT, or an error of `seq lane add`. */
   add(lane: string, actor: LaneActor): Promise<{ created: boolean; warnings: string[] }>;
   /** Throws BAD_LANE, LANE_NOT_SERVED, LANE_NOT_FOUND, FORMAT_TOO_LOW, or an error of `seq lane rm`. */
@@ -89,6 +91,17 @@ export interface GroupDirectory {
   runners(lane: string): FleetMember[];
   /** False for another group's lane, even if it still runs here, and for a lane that is still being copied here. */
   servesLocally(lane: string): boolean;
+}
+
+/** What a process with `--lanes` knows of the whole fleet, for the feed of many lanes. */
+export interface FleetDirectory {
+  readonly removals: RemovalLog;
+  /** The live processes, including this one. */
+  processes(): readonly FleetMember[];
+  /** The time since `removals` was last known to be complete. */
+  registryAgeMs(): number;
+  /** Resolves with whether `entries` and `removals` have every change from before the call. The wait is bounded. */
+  syncRegistry(): Promise<boolean>;
 }
 
 export interface LaneDirectory {

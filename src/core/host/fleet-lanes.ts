@@ -23,12 +23,14 @@ import { fatalError } from '../lane/fatal-error.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import { HOST_TIMES } from '../base/times.js';
 import { DefaultLaneHold } from './default-lane-hold.js';
+import type { FleetDirectory } from './directory.js';
 import { Drain } from './drain.js';
 import type { LaneSeat } from './hosted-lane.js';
 import type { HostParts, LaneSource } from './lane-source.js';
 import type { LaneSet, RunningLane } from './lane-set.js';
 import { FleetAdmin } from './registry/lane-admin.js';
 import { RegistryCatalog } from './registry/lane-catalog.js';
+import { HostRemovalLog } from './registry/removal-log.js';
 import { keepAndTell } from './registry-turns.js';
 import { requireMade } from './require-made.js';
 
@@ -97,6 +99,13 @@ export class FleetLanes implements LaneSource {
     const groupParts = { ...host, known: this.process.known, home: () => this.home.now };
     this.groups = settings.group === undefined ? undefined : new GroupLanes(settings.group, this.fits, groupParts);
     this.drain = new Drain(host, this.process);
+    const log = { instance, stored: host.stored, tombstones: ports.removals?.tombstones, listed: () => this.entries() };
+    const fleet: FleetDirectory = {
+      removals: new HostRemovalLog(log),
+      processes: () => this.process.known.all,
+      registryAgeMs: () => clock.now() - host.removalsAsOf(),
+      syncRegistry: () => this.syncRegistry(),
+    };
     const catalog = new RegistryCatalog({
       home: () => this.home.now,
       stored: host.stored,
@@ -112,6 +121,7 @@ export class FleetLanes implements LaneSource {
         awaitLane: (lane) => this.awaitLane(lane),
       },
       catalog,
+      fleet,
     );
   }
 
@@ -237,6 +247,17 @@ export class FleetLanes implements LaneSource {
   private isEmpty(): boolean {
     if (this.host.lanes.size > 0) return false;
     return ![...(this.listed?.values() ?? [])].some(({ name, state }) => state === 'open' && this.fits(name));
+  }
+
+  private async syncRegistry(): Promise<boolean> {
+    const { ports, removalsAsOf } = this.host;
+    const reading = this.readings.begun + 1;
+    const calledAt = ports.clock.now();
+    this.requestReading();
+    const limits = { everyMs: NEW_LANE_POLL_MS, endAt: calledAt + NEW_LANE_TIMEOUT_MS };
+    const isSynced = async (): Promise<true | undefined> =>
+      (this.readings.ended >= reading && removalsAsOf() >= calledAt) || undefined;
+    return (await poll(ports, limits, isSynced)) ?? false;
   }
 
   private requestReading(): void {

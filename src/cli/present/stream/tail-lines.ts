@@ -76,15 +76,15 @@ export type ItemData = Extract<TailLine, { index: number }>;
 export type BlockData = Exclude<TailLine, ItemData>;
 
 /** This and `blockData` have the printed form already, so that a long stream needs no conversion. */
-export function itemData(height: number, { index, key, bytes }: ShownItem, cursor?: string): ItemData {
+export function itemData(height: number, { index, key, bytes }: ShownItem, cursor?: string, lane?: string): ItemData {
   const data = printable(bytes) ?? undefined;
   const base64 = data === undefined ? bytes.toString('base64') : undefined;
-  return { height: String(height), index, key, data, base64, cursor };
+  return { height: String(height), index, key, data, base64, cursor, lane };
 }
 
 export function blockCells(
   block: CommittedBlock,
-): Omit<BlockData, 'height' | 'epoch' | 'data'> & Record<'height' | 'epoch', number> {
+): Omit<BlockData, 'height' | 'epoch' | 'data' | 'lane'> & Record<'height' | 'epoch', number> {
   const content = decodeBlockData(block.data);
   const items =
     content.format === 'items' ? content.items.length : content.format === 'exec' ? content.taken.length : 0;
@@ -99,7 +99,7 @@ export function blockCells(
   };
 }
 
-export function blockData(block: CommittedBlock): BlockData {
+export function blockData(block: CommittedBlock, lane?: string): BlockData {
   const { height, epoch, ...rest } = blockCells(block);
-  return { height: String(height), epoch: String(epoch), ...rest, data: asBuffer(block.data).toString('base64') };
+  return { height: String(height), epoch: String(epoch), ...rest, data: asBuffer(block.data).toString('base64'), lane };
 }

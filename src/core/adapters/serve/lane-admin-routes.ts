@@ -110,7 +110,7 @@ function awaitNewLanes(app: FastifyInstance, directory: LaneDirectory): void {
 }
 
 /** The generation counts, because a drill has production's cluster id. A client may have it from any of the lanes. */
-function requireCluster(directory: LaneDirectory, expected: string | undefined): void {
+export function requireCluster(directory: LaneDirectory, expected: string | undefined): void {
   const { id, cluster } = directory.status();
   if (expected === undefined || expected === cluster) return;
   const lanes = [directory.get(DEFAULT_LANE), ...directory.list().map(({ api }) => api)];

@@ -31,6 +31,7 @@ import { routeAt } from './route-lookup.js';
 import { TokenAccess } from './token-access.js';
 import { laneAdminRoutes } from './lane-admin-routes.js';
 import { laneListRoute } from './lane-list-route.js';
+import { laneFeedRoute } from './lane-feed/route.js';
 import { heldAddress, laneNeeded, laneOf } from './lanes.js';
 import { FleetMetrics } from './metrics/fleet-metrics.js';
 import { Metrics } from './metrics/metrics.js';
@@ -222,6 +223,19 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   }
   laneListRoute(app, directory, readable);
   laneAdminRoutes(app, directory, access);
+  laneFeedRoute(app, {
+    directory,
+    access,
+    leaders,
+    callers,
+    feeds,
+    limitsFor,
+    indexOf,
+    bounds,
+    authorize: checkFeed,
+    consumerPace: consumers.consumerPace,
+    closing: closing.signal,
+  });
   let description: Buffer | undefined;
   app.get('/v1/openapi.json', async (_request, reply) =>
     reply.type('application/json').send((description ??= await readOpenApi())),
@@ -281,7 +295,7 @@ function countAnswers(app: FastifyInstance, metrics: ProcessMetrics): void {
       route,
       method: route === 'none' ? '' : method,
       status: reply.raw.statusCode,
-      ms: method === 'GET' && routeAt(method, route)?.kind === 'feed' ? null : reply.elapsedTime,
+      ms: method !== 'HEAD' && routeAt(method, route)?.kind === 'feed' ? null : reply.elapsedTime,
     });
     done();
   });

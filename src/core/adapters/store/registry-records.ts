@@ -14,6 +14,7 @@ const BATCH_SIZE = 250;
 interface LogEntry {
   position: number;
   tombstone: Tombstone;
+  isRepeat?: true;
 }
 
 type BatchListener = (changed: readonly Tombstone[]) => void;
@@ -26,10 +27,14 @@ function readObject(table: Table, key: Buffer | string): Record<string, unknown>
   return (bytes && parseObject(bytes)) ?? {};
 }
 
-/** Undefined for a log entry that a later one has replaced. Such an entry keeps only its name. */
+/** Undefined for a log entry that a later one has replaced. Such an entry keeps its name and `isRepeat`. */
 function asTombstone({ name, text, purge }: Record<string, unknown>): Tombstone | undefined {
   if (typeof name !== 'string' || typeof text !== 'string') return undefined;
   return typeof purge === 'string' ? { name, text, purge } : { name, text };
+}
+
+function repeatMarkOf({ isRepeat }: Record<string, unknown>): Pick<LogEntry, 'isRepeat'> {
+  return isRepeat === true ? { isRepeat } : {};
 }
 
 export class RegistryRecords implements TombstoneReader {
@@ -57,7 +62,7 @@ export class RegistryRecords implements TombstoneReader {
         position = heightOfKey(key.subarray(-8));
         const entry = parseObject(value) ?? {};
         const tombstone = asTombstone(entry) ?? this.get(String(entry['name']));
-        if (tombstone) yield { position, tombstone };
+        if (tombstone) yield { position, tombstone, ...repeatMarkOf(entry) };
       }
     }
   }
@@ -121,8 +126,12 @@ export class RegistryRecords implements TombstoneReader {
       const transaction = root.batch(() => {
         for (const { name, text, purge } of changed) {
           const replaced = this.find(name)?.position;
-          if (replaced !== undefined) void meta.put(logKey(replaced), Buffer.from(JSON.stringify({ name })));
-          void meta.put(logKey(++length), Buffer.from(JSON.stringify({ name, text, purge })));
+          if (replaced !== undefined) {
+            const stub = { name, ...repeatMarkOf(readObject(meta, logKey(replaced))) };
+            void meta.put(logKey(replaced), Buffer.from(JSON.stringify(stub)));
+          }
+          const isRepeat = replaced !== undefined || undefined;
+          void meta.put(logKey(++length), Buffer.from(JSON.stringify({ name, text, purge, isRepeat })));
           void meta.put(indexKey(name), heightKey(length));
         }
         if (changed.length > 0) void meta.put(META.tombstoneCount, Buffer.from(String(length)));

@@ -14,6 +14,7 @@ import { sleep } from '../../nodes/pause.js';
 import {
   nextVersion,
   refuseNewerEntries,
+  removalTimeOf,
   type FinalBlock,
   type LaneEntry,
   type LaneState,
@@ -148,7 +149,16 @@ async function setState(
     if (state === 'closed') return [entry];
     // This entry outranks the mark of a concurrent purge, and must not erase it.
     const purge = marks.get(name) ?? registry.highest.get(name)?.purge;
-    if (purge) return [{ ...entry, purge, version: entry.version + MARK_VERSION_STEP }];
+    const removedAtMs = known?.state === 'removed' ? removalTimeOf(known) : undefined;
+    if (purge)
+      return [
+        {
+          ...entry,
+          purge,
+          ...(removedAtMs !== undefined && { removedAtMs }),
+          version: entry.version + MARK_VERSION_STEP,
+        },
+      ];
     const finalBlock = finalBlocks.get(name) ?? registry.highest.get(name)?.finalBlock;
     return [{ ...entry, ...(finalBlock && { finalBlock }) }];
   });

@@ -6,6 +6,7 @@ import {
   boolean,
   count,
   deprecated,
+  dictionary,
   fields,
   list,
   number,
@@ -126,20 +127,74 @@ const trace = fields(
   { queued: boolean.describe('The item waits for its commit on this sequencer, even if its caller has timed out.') },
 );
 
+const item = fields(
+  {
+    height: long,
+    index: count,
+    key: text.nullable(),
+    timestamp: time,
+    cursor: text.describe(
+      'The position of the item, as an opaque string that is not sortable. Save it atomically with ' +
+        'your processing of the item, and resume with `after`.',
+    ),
+  },
+  {
+    data: text.describe('The content of the item, if it is valid UTF-8.'),
+    base64: base64.describe('The content of the item, if it is not valid UTF-8.'),
+    digest: sha256.describe('With --producer exec: the SHA-256 of the item, in place of its content.'),
+  },
+);
+
+const block = fields({
+  height: long,
+  hash: sha256,
+  parent: sha256,
+  timestamp: time,
+  epoch: long.describe('The epoch in which this copy of the block was written. Do not use it as a fencing token.'),
+  data: base64.describe('The data of the block.'),
+});
+
+const error = fields(
+  {
+    code: text.describe('`seq explain CODE` describes it.'),
+    message: text,
+    why: text,
+    next: texts,
+    retryable: boolean.describe('The same request may be sent again.'),
+  },
+  errorFacts,
+);
+
+const feedRequest = fields(
+  { lanes: text.describe('A pattern, as for --lanes.') },
+  {
+    cursors: dictionary(text).describe('The `cursor` that was last saved for each `lane`.'),
+    from: long.describe('The first height of each lane without a cursor. The default is 1.'),
+    since: text.describe('Instead of `from`: a time with a zone, or an age such as 8h.'),
+    follow: boolean.describe('If false, the feed ends once each lane is at its confirmed head, complete or reported.'),
+    blocks: boolean.describe("If true, the feed has blocks instead of items, beginning with each cursor's block."),
+  },
+);
+
+const feedEvent = fields(
+  { type: text.describe('item, block, complete, checkpoint, problem or end. Ignore other types.') },
+  {
+    lane: text.describe('The lane, or * for a checkpoint.'),
+    ...block.shape,
+    ...item.shape,
+    data: text.describe('As in Item or Block.'),
+    cluster: text.describe("With block 1: the lane's cluster, from which its parent is computed."),
+    forget: texts.describe('With a checkpoint: the lanes whose cursors are no longer needed once it is saved.'),
+    error,
+    acknowledge: text.describe("With a problem: saving this as the lane's cursor gives up the missing items."),
+  },
+);
+
 /** By their names in the OpenAPI document. */
 export const BODIES = {
   Error: fields(
     {
-      error: fields(
-        {
-          code: text.describe('`seq explain CODE` describes it.'),
-          message: text,
-          why: text,
-          next: texts,
-          retryable: boolean.describe('The same request may be sent again.'),
-        },
-        errorFacts,
-      ),
+      error,
     },
     { moved: fields({ leader: text, url: text, from: long }) },
   ),
@@ -158,31 +213,10 @@ export const BODIES = {
       askAgain: boolean.describe('True if submitting the item again with the same key may return the result.'),
     },
   ),
-  Item: fields(
-    {
-      height: long,
-      index: count,
-      key: text.nullable(),
-      timestamp: time,
-      cursor: text.describe(
-        'The position of the item, as an opaque string that is not sortable. Save it atomically with ' +
-          'your processing of the item, and resume with `after`.',
-      ),
-    },
-    {
-      data: text.describe('The content of the item, if it is valid UTF-8.'),
-      base64: base64.describe('The content of the item, if it is not valid UTF-8.'),
-      digest: sha256.describe('With --producer exec: the SHA-256 of the item, in place of its content.'),
-    },
-  ),
-  Block: fields({
-    height: long,
-    hash: sha256,
-    parent: sha256,
-    timestamp: time,
-    epoch: long.describe('The epoch in which this copy of the block was written. Do not use it as a fencing token.'),
-    data: base64.describe('The data of the block.'),
-  }),
+  Item: item,
+  Block: block,
+  FeedRequest: feedRequest,
+  FeedEvent: feedEvent,
   Head: fields({ height: long, hash: sha256, epoch: long }),
   Synced: fields({ height: long, hash: sha256 }),
   Answer: fields({

@@ -374,6 +374,24 @@ const TABLE = {
     responses: ok('The lanes that the token may read.', 'Lanes'),
     errors: [400, 503],
   },
+  followLanes: {
+    method: 'POST',
+    path: '/v1/feed',
+    needs: 'read',
+    kind: 'feed',
+    summary: 'Read all lanes that match a pattern, each in its own order',
+    parameters: { cluster: LANE_PARAMETERS.cluster },
+    body: json('FeedRequest'),
+    responses: {
+      200: {
+        description: 'One event per line. An empty line is a heartbeat. An error, if any, is the last line.',
+        headers: { 'seq-cluster': string('The ID.GENERATION of this process.') },
+        content: lines('FeedEvent'),
+      },
+      409: { description: 'LANE_NOT_SERVED: the process runs without --lanes.', content: json('Error') },
+    },
+    errors: [400, 408, 413, 421, 503],
+  },
   addLane: {
     method: 'PUT',
     path: LANE_PREFIX,

@@ -51,6 +51,7 @@ export class FleetAdmin implements LaneAdmin {
   constructor(
     private readonly parts: AdminParts,
     readonly catalog?: LaneCatalog,
+    readonly fleet?: LaneAdmin['fleet'],
   ) {}
 
   add(lane: string, actor: LaneActor): ReturnType<LaneAdmin['add']> {
