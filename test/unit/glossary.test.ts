@@ -58,7 +58,7 @@ test('glossary: every name and alias → its own term, and no other term', () =>
 /** Headings that mean what the English word means. */
 const PLAIN_HEADINGS = new Set(
   `also answered bytes checker count current damage event fault file from how injected meaning n name
-  compared password port replayed result skipped summary tls to username value where`.split(/\s+/),
+  compared password port replayed result setting skipped summary tls to username value where`.split(/\s+/),
 );
 
 test('glossary: every column heading is defined, or is a plain English word', () => {
