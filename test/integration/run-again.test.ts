@@ -48,10 +48,15 @@ test('--again after a kill → the same address, token and child, and a copy of 
   first.child.kill('SIGKILL');
   await first.ended;
 
+  await eventually(async () => {
+    const { data } = JSON.parse((await runSeq(home, ['status', '--json'], { env })).stdout);
+    expect(data.reasonCode).toBe('NO_LEADER');
+    expect(data.advice).toContain(`start a on ${hostname()}: seq run --again --store ${store}`);
+  });
+
   const saved = readFileSync(record, 'utf8');
   expect(statSync(record).mode & 0o777).toBe(0o600);
   expect(saved).not.toMatch(new RegExp(`${PASSWORD}|${TOKEN}|bootstrap`));
-  expect(JSON.parse(saved).run.launch).toEqual({ host: hostname(), by: 'command', store });
 
   const refusal = async (dir: string, variables: Record<string, string>, ...flags: string[]) =>
     JSON.parse((await runSeq(home, ['run', '--again', '--store', dir, ...flags, '--json'], { env: variables })).stdout)
