@@ -167,6 +167,7 @@ export const LONG = {
   'test/terminal/watch-crowd.test.ts': COMBINATIONS,
   'test/terminal/watch-incident.test.ts': LEASES,
   'test/terminal/watch-live.test.ts': LEASES,
+  'test/rehearsal/everyday.test.ts': SEARCH,
   'test/rehearsal/rehearsal.test.ts': SEARCH,
   'test/sim/lanes/lanes.test.ts': SEARCH,
   'test/scenarios/fleet.test.ts': DETAILS,

@@ -106,9 +106,9 @@ describe('stuck locks', () => {
   test('beside a hold → both remedies are named, and nobody is told to wait before the hold is gone', async () => {
     await seq('hold', '--for', '10m', '--reason', 'maintenance');
     await stretch(0, 1, 2);
-    expect((await seq('status')).data.next[1]).toMatch(/^seq resume /);
+    expect((await seq('status')).data.advice[0]).toMatch(/^seq resume /);
     const { stdout } = await runSeq(newHome(), ['stepdown', '--revoke', '--yes', ...flags(), '-o', 'plain']);
-    expect(/^next\t(.+)/m.exec(stdout)?.[1]).toMatch(/^seq resume /);
+    expect(/^(?:next|advice)\t(.+)/m.exec(stdout)?.[1]).toMatch(/^seq resume /);
   }, 120_000);
 
   test('the leader is dead, and its locks outlive every lease → every verb says so, and one command frees them', async () => {

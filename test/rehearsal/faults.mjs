@@ -16,6 +16,10 @@ export const FAULTS = {
     ['change/recovery/recovery.ts', '[...request.peers, ...running.map(', '[...request.peers, ...[].map('],
     ['change/recovery/next-steps.ts', 'doubts.length > 0 ? idleHere : []', '[]'],
   ],
+  // For `--everyday`.
+  'steps-reversed': [
+    ['inspect/view/cluster-report.ts', '? findings : [], unfinished)', '? findings : [], unfinished).toReversed()'],
+  ],
   'loss-not-stated': [['change/recovery/doubts.ts', "return 'possible';", "return 'none';"]],
   'fork-not-reported': [['protocol/fork.ts', 'return isAfterOperator && isBeforeRecovery;', 'return false;']],
   'any-mismatch-stops': [['host/recovery/fork-report.ts', 'if (!provesFork(', 'if (false && !provesFork(']],

@@ -258,10 +258,12 @@ async function agrees(state: string, code: string): Promise<void> {
     if (data === null && error.exit === 69 && code === 'NO_QUORUM') return;
     const screen = terminal.screen();
     const text = screen.join(' ').replace(/\s+/g, ' ');
+    // No command starts a server, so that step is advice.
+    const start = (data.advice as string[] | undefined)?.find((one) => one.startsWith('start the Redis'));
     const said = [
       `${data.verdict} `,
       data.margin < 0 ? 'no quorum' : `${data.margin} can fail`,
-      `next: ${data.next[0] ?? 'nothing to do'}`.slice(0, 120),
+      start ? `advice: ${start}`.slice(0, 60) : `next: ${data.next[0] ?? 'nothing to do'}`.slice(0, 120),
     ];
     const missing = said.filter((one) => !text.includes(one));
     if (missing.length === 0 && data.reasonCode === code) return;

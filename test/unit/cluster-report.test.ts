@@ -136,7 +136,7 @@ test('lanes without a leader for different reasons are different findings, and a
 });
 
 test('a group without a standby decides the verdict, and its step has the pattern of the group', () => {
-  const group = { name: 'two', runners: ['seq-a'], hasOthers: true, pattern: 't-*' };
+  const group = { name: 'two', runners: ['seq-a'], hasOthers: true, mayHaveBackup: true, pattern: 't-*' };
   const { headline } = reportForLane('', HEALTHY, [laneFindings('t-1', viewOf({}, { alive: false }, {}, { group }))]);
   expect([headline.verdict, stepTexts(headline.next)[0]]).toEqual([
     'WARN',

@@ -26,12 +26,16 @@ test.each<[string, NextStep[], NextStep[][], string[]]>([
 });
 
 const NODE = { memory: 'admitted', lock: 'running', holder: 'seq-a', head: 9, block: 'x', epoch: 3 } as const;
-const MADE: Made = { nodes: [NODE, NODE, NODE], sequencers: [{ id: 'seq-a', state: 'alive' }], held: false, stray: -1 };
+const SEQUENCERS: Made['sequencers'] = [
+  { id: 'seq-a', state: 'alive' },
+  { id: 'seq-b', state: 'never' },
+];
+const MADE: Made = { nodes: [NODE, NODE, NODE], sequencers: SEQUENCERS, held: false, stray: -1 };
 const nodes = MADE.nodes.map((one, at) => portOf(one, at, MADE));
 const HEALTHY: Facts = {
   ...(await inspectCluster({ nodes, limitMs: 100, clock: stillClock })),
   ...{ lane: '', producer: '', newer: [], clusters: [], clocks: [], otherLeader: null, copied: [], retired: [] },
-  start: { reports: [], cluster: '', usage: 'used' },
+  start: { lane: '', reports: [], cluster: '', usage: 'used' },
 };
 const LEADER = HEALTHY.sequencers[0]!;
 const STANDBY = { ...LEADER, id: 'b', role: 'follower' } as const;

@@ -131,6 +131,19 @@ export const EVERYDAY_FAULTS: Record<string, Fault> = {
       for (const service of group) service.state = 'lost';
     },
   },
+  'wrong flag': {
+    async strike(site, random) {
+      const mistake =
+        site.layout === 'groups' && random.chance(0.6) ? { flag: '--group', value: 'typo' } : { flag: '--http' };
+      for (const service of someSequencer(site, random)) {
+        await stop(site, [service], 'SIGTERM');
+        site.mistakes.set(service.id, mistake);
+        site.start(service);
+        // Only a start that has lasted for a moment is remembered.
+        await site.stage.sleep(1000);
+      }
+    },
+  },
   cordon: {
     async strike(site, random) {
       const chosen = someSequencer(site, random);

@@ -17,8 +17,8 @@ const MAX_REPEATS = 2;
 const READING_MS = 1500;
 /** A failover or a handover takes less. */
 const PATIENCE_MS = 8000;
-/** The step that continues or undoes somebody's work, which the operator takes even below OK. */
-const ENDS_WORK = /seq (.* --undo|lane move|node replace|cluster resize)/;
+/** The step that continues or undoes somebody's work or mistake, which the operator takes even below OK. */
+const ENDS_WORK = /^restart |seq (.* --undo|lane move|node replace|cluster resize)/;
 const ONLY_SHOWS = /^(status|wait|explain|doctor|history|config show|epoch show|node (admit|list)|stream|lane ls)\b/;
 
 /** `nothing`: it had no effect that the operator could notice. `impossible`: it needs a host that is lost. */
@@ -82,7 +82,8 @@ export class EverydayOperator {
 
   /** Returns the step that has changed something. */
   private async follow(remedy: readonly StepLine[]): Promise<StepLine | undefined> {
-    for (const step of remedy) {
+    // A later step without a command is a caution about the first.
+    for (const step of remedy.filter(({ text }, at) => at === 0 || /(^|: )seq /.test(text))) {
       const outcome = await this.take(step);
       if (outcome === 'impossible') continue;
       if (outcome === 'nothing') return undefined;
@@ -101,6 +102,7 @@ export class EverydayOperator {
     if ((match = /^start the Redis servers? of (.*?) if/.exec(text))) return this.restoreNodes(nodes(match[1]!));
     if ((match = /^free up space on the disk of (\S+),/.exec(text))) return this.freeDisk(match[1]!);
     if ((match = /^start (\w) on |^seq run .*--id (\w) /.exec(text))) return this.start(match[1] ?? match[2]!);
+    if ((match = /^restart (\w) .*?with (--\w+)/.exec(text))) return this.correctFlag(match[1]!, match[2]!);
     if ((match = /^seq run .*<NEW>.* --group (\S+)/.exec(text))) return this.addProcess(match[1]!);
     if ((match = /^for lane in (.*); do seq (.*); done$/.exec(text))) {
       for (const lane of wordsOf(match[1]!)) await this.type(wordsOf(match[2]!.replace('$lane', lane)));
@@ -176,6 +178,15 @@ export class EverydayOperator {
     } else if (service.running === undefined) site.start(service);
     else return 'nothing';
     return 'changed';
+  }
+
+  private async correctFlag(id: string, flag: string): Promise<Outcome> {
+    const { site } = this;
+    const service = site.services.find((one) => one.id === id)!;
+    if (site.mistakes.get(id)?.flag !== flag) return 'nothing';
+    site.mistakes.delete(id);
+    await site.end(service, site.paused.delete(service) ? 'SIGKILL' : 'SIGTERM');
+    return this.start(id);
   }
 
   private async addProcess(group: string): Promise<Outcome> {

@@ -15,8 +15,8 @@ export class EverydaySite extends ScriptedSite {
   declare readonly stage: MemoryStage;
   /** More flags of `seq run`, as its owner means them. */
   readonly flags = new Map<string, Record<string, string>>();
-  /** The flag that a sequencer lacked at its last start. */
-  readonly droppedFlags = new Map<string, string>();
+  /** The flag that a sequencer is started without, or with a wrong value. */
+  readonly mistakes = new Map<string, { flag: string; value?: string }>();
   readonly paused = new Set<Service>();
   /** Servers whose hosts will not come back. */
   readonly lostServers = new Set<string>();
@@ -48,8 +48,8 @@ export class EverydaySite extends ScriptedSite {
       ...super.runWords(service),
       ...Object.entries(this.flags.get(service.id) ?? {}).flatMap(([name, value]) => [`--${name}`, value]),
     ];
-    const dropped = words.indexOf(`--${this.droppedFlags.get(service.id)}`);
-    return dropped < 0 ? words : words.toSpliced(dropped, 2);
+    const { flag, value } = this.mistakes.get(service.id) ?? {};
+    return flag === undefined ? words : words.toSpliced(words.indexOf(flag), 2, ...(value ? [flag, value] : []));
   }
 
   /** A fleet takes no items in the default lane. */

@@ -13,13 +13,14 @@ import { EverydaySite, type Layout } from './site.js';
 const USAGE = `npm run rehearse -- --everyday [--from SEED] [--seeds N] [--only SEED,SEED] [--minutes M] [OPTION…]
   --fault    puts a fault of test/rehearsal/faults.mjs into the source, such as steps-reversed
   --first    stops at the first story that fails
+  --with=F   plays only the seeds that draw this fault, such as --with='lost node'
   --whole    prints every story, and not only the first of each kind of failure
   --trace    prints each story as it happens, with the logs of the sequencers`;
 
 const FLEET = { lanes: '*' };
 
 function drawDeployment(layout: Layout, faults: readonly string[], random: Prng): Deployment {
-  const common = { ...DEPLOYMENT, autoRecover: random.chance(0.3) };
+  const common = { ...DEPLOYMENT, autoRecover: random.chance(0.3), runFlags: ['--eager', '--rest'] };
   if (layout === 'one lane')
     return { ...common, sequencers: Array.from({ length: random.int(2, 3) }, () => ({ lane: '' })) };
   // A drain retires a process on purpose, and a fleet of one is OK, as a single sequencer is.
@@ -34,12 +35,17 @@ function drawFaults(layout: Layout, random: Prng): string[] {
   return random.chance(0.7) ? [first, second] : [first];
 }
 
-async function perform(seed: number, commands: Commands, traces: boolean) {
+function drawStory(seed: number) {
   const random = new Prng(seed, 'everyday');
   const layout = random.pick<Layout>(['one lane', 'one lane', 'one lane', 'fleet', 'groups', 'groups']);
   const faults = drawFaults(layout, random);
   const deployment = drawDeployment(layout, faults, random);
   const status = layout !== 'one lane' && random.chance(0.3) ? ['status', '--lanes', '*'] : ['status'];
+  return { random, layout, faults, deployment, status };
+}
+
+async function perform(seed: number, commands: Commands, traces: boolean) {
+  const { random, layout, faults, deployment, status } = drawStory(seed);
   const tell = traces ? (line: string) => say(`${(stage.now() / 1000).toFixed(3).padStart(9)}  ${line}`) : undefined;
   const stage: MemoryStage = new MemoryStage({ seed, deployment } as Story, commands, tell);
   const site = new EverydaySite(stage, deployment, tell);
@@ -63,7 +69,8 @@ async function perform(seed: number, commands: Commands, traces: boolean) {
 
 /** Returns the exit code. */
 export async function rehearse(args: string[], commands: Commands): Promise<number> {
-  const options = optionsOf(args.filter((arg) => arg !== '--everyday'));
+  const wanted = args.find((arg) => arg.startsWith('--with='))?.slice('--with='.length);
+  const options = optionsOf(args.filter((arg) => !/^--(everyday$|with=)/.test(arg)));
   if (options === undefined || options.real) {
     say(USAGE);
     return 64;
@@ -73,6 +80,7 @@ export async function rehearse(args: string[], commands: Commands): Promise<numb
   let passed = 0;
   for (const seed of options.seeds) {
     if (process.uptime() > 60 * options.minutes || (options.first && kinds.size > 0)) break;
+    if (wanted !== undefined && !drawStory(Number(seed)).faults.includes(wanted)) continue;
     const { title, failure, transcript } = await perform(Number(seed), commands, options.trace);
     if (failure === undefined) passed += 1;
     else say(`seed ${seed} (${title}) fails: ${failure.message.replace(/^\d+: /, '')}`);

@@ -103,8 +103,6 @@ export interface NodeRow {
   error: NodeError | null;
   /** Its server takes connections, and does not answer. */
   hangs?: boolean;
-  /** Its server was retired: the address of its successor, or `-` if the node was removed. */
-  movedTo?: string;
   /** It holds a configuration that no term has made. */
   strayConfig?: boolean;
   /** One sentence, for every state except OK. */

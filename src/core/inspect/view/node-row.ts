@@ -92,12 +92,7 @@ export function nodeRow(probe: NodeProbe, context: RowContext): NodeRow {
   const replica = view.info['role'] === 'slave' ? 'its server is a replica and rejects writes' : '';
   if (foreign) {
     const other = `belongs to cluster ${view.cluster}${expectedCluster ? `, not ${expectedCluster}` : ''}`;
-    return {
-      ...row,
-      ...(view.movedTo && { movedTo: view.movedTo }),
-      state: 'FOREIGN',
-      note: joinNotes(view.admissionWhy || other, replica),
-    };
+    return { ...row, state: 'FOREIGN', note: joinNotes(view.admissionWhy || other, replica) };
   }
   if (view.admission === 'pristine') return { ...row, state: 'EMPTY', note: joinNotes('the node is empty', replica) };
   if (!admitted) return { ...row, state: 'OUT', note: joinNotes(whyNotAdmitted(view), replica) };

@@ -1,7 +1,7 @@
 // Findings about single nodes, each with the command that helps. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, manual, redis, seq, type NextStep } from '../../../base/steps.js';
-import { clusterNamed, generationOf, REMOVED, replaces } from '../../../format/generation.js';
+import { generationOf, replaces } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { shortHash } from '../../../protocol/describe.js';
 import { isNearEnd, MAX_EPOCH_LEAP } from '../../../protocol/types.js';
@@ -372,18 +372,10 @@ function foreignFinding(facts: Facts, n: NodeRow): Observation {
   const { id, url, note } = n;
   if (facts.newer.includes(id))
     return observed('NODE_FOREIGN', `${id} cannot be read; ${note}`, [id], [USE_NEWER_RELEASE]);
-  // A change of the members retires the old server first.
-  if (n.movedTo !== undefined && n.movedTo !== REMOVED && clusterNamed(n.cluster) === facts.cluster) {
-    const [change, step] =
-      n.movedTo === '-'
-        ? ['removal', seq('cluster resize', { remove: id, 'dry-run': true })]
-        : [`move to ${n.movedTo}`, seq('node replace', { on: id, to: n.movedTo, 'dry-run': true })];
-    return observed(
-      'NODE_FOREIGN',
-      `the server of ${id} is retired, but the node's ${change} is unfinished`,
-      [id],
-      [step],
-    );
+  const to = facts.replacements?.find((one) => one.id === id)?.to;
+  if (to !== undefined) {
+    const reason = `the server of ${id} is retired, but the node's move to ${to} is unfinished`;
+    return observed('NODE_FOREIGN', reason, [id], [seq('node replace', { on: id, to, 'dry-run': true })]);
   }
   const copy = facts.copied.find((one) => one.id === id);
   const others = members(facts).filter((one) => one.admitted).length;
