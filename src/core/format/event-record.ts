@@ -26,7 +26,7 @@ export interface EventRecord {
   node: string;
   /** `KIND ID`, unless the finding is about a node or the lane. Releases before 0.6.0 ignore it. */
   about?: string;
-  /** The finding was there at the sequencer's first look, so it may have begun earlier. Releases before 0.7.0 omit it. */
+  /** The finding was there at the sequencer's first look, so it may have begun earlier. New in 0.7.0. */
   wasOngoing?: true;
   severity: Verdict;
   /** The reason of a finding that began, or what a restart has changed. */

@@ -159,7 +159,9 @@ function recordedRows(entries: readonly TimelineEntry[]): EventRow[] {
     kind: 'history',
     subject,
     // The other entries of a fleet's default lane concern all lanes.
-    text: `${lane || (lane === DEFAULT_LANE && kind === 'term') ? `${lanes}: ` : ''}${text}${bound === 'latest' ? ' (at this time or earlier)' : ''}`,
+    text:
+      (lane || (lane === DEFAULT_LANE && kind === 'term') ? `${lanes}: ${text}` : text) +
+      (bound === 'latest' ? ' (at this time or earlier)' : ''),
     count: 1,
     facts: [],
   }));

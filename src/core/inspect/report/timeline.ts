@@ -129,7 +129,10 @@ export function eventText(
       return `${code} began: ${message}`;
     case 'ended':
       if (began === undefined) return `${code} ended${node && ` (node ${node})`}`;
-      return `${code} ended after ${began.wasOngoing ? 'at least ' : ''}${duration(at - began.at)} (was: ${began.message.split(/; | \(/)[0]})`;
+      return (
+        `${code} ended after ${began.wasOngoing ? 'at least ' : ''}${duration(at - began.at)} ` +
+        `(was: ${began.message.split(/; | \(/)[0]})`
+      );
     case 'readmitted':
       return `${node} was re-admitted`;
     case 'restarted':

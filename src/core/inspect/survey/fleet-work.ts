@@ -17,7 +17,7 @@ export interface LaneLayout {
 }
 
 /** The recent audit records of a lane, newest first. Empty for a lane that was not read. */
-export type AuditOf = (lane: string) => readonly AuditRecord[];
+type AuditOf = (lane: string) => readonly AuditRecord[];
 
 const inFleet = (step: SeqStep): SeqStep => ({ ...step, lane: DEFAULT_LANE });
 

@@ -17,7 +17,7 @@ interface ReadOptions {
   clock: Clock;
 }
 
-export interface SurveyedFleet {
+interface SurveyedFleet {
   entries: readonly LaneEntry[];
   processes: readonly FleetMember[];
   /** With that of the default lane. */

@@ -1,4 +1,4 @@
-// The cordons of a lane's sequencers. A running sequencer reports its own, and the nodes keep those of the others. Pure.
+// The cordons of a lane's sequencers. A running sequencer reports its own, and the nodes keep the others. Pure.
 import { newestCordonMark, type Cordon } from '../../format/cordon.js';
 import type { NodeView } from '../../protocol/types.js';
 import type { AbsentSequencer, SequencerRow } from './presence.js';
