@@ -237,7 +237,7 @@ export interface SummarizeOptions {
   areGroupsComplete?: boolean;
   /** The running processes of the fleet, if the pattern of none of them matches the lane. */
   unmatching?: readonly { id: string; pattern: string }[];
-  /** The cordon marks of the default lane, where a fleet keeps its own. Read only while one of its processes is down. */
+  /** The cordon marks of the default lane, where a fleet keeps its own. Read only while a process is down. */
   fleetCordons?: CordonMarks;
   /** The sequencers of the default lane, when this is one of many lanes. */
   hosts?: readonly SequencerRow[];
