@@ -122,7 +122,8 @@ export class Ledger {
   async reliesOnDropped({ chains = [] }: DataLoss): Promise<boolean> {
     const storesOf = (ids: readonly string[]) => this.site.services.filter(({ id }) => ids.includes(id));
     for (const { lane, kept, dropped } of chains) {
-      const [keeping, dropping] = [storesOf(kept.sequencers), storesOf(dropped.sequencers)];
+      const keeping = storesOf(kept.sequencers);
+      const dropping = storesOf(dropped.sequencers);
       // A plan that prefers an earlier generation is wrong, and the operator must not hide that.
       if (this.generationIn(keeping, lane) < this.generationIn(dropping, lane)) continue;
       for (const one of this.receipts.get(lane)?.filter(({ mayBeLost }) => !mayBeLost) ?? [])

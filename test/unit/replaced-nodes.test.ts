@@ -5,8 +5,11 @@ import { configurationText, type Configuration } from '../../src/core/protocol/c
 import { settingsFrom } from '../../src/core/protocol/open-settings.js';
 
 const CLUSTER = '0123456789abcdef.1';
-const [OLD, MIDDLE, NEW] = ['redis://old:1', 'redis://middle:1', 'redis://new:1'];
-const [TLS_OLD, TLS_NEW] = ['rediss://old:1', 'rediss://new:1'];
+const OLD = 'redis://old:1';
+const MIDDLE = 'redis://middle:1';
+const NEW = 'redis://new:1';
+const TLS_OLD = 'rediss://old:1';
+const TLS_NEW = 'rediss://new:1';
 
 type Server = { cluster: string; node: string; config: string; movedTo?: string };
 

@@ -59,7 +59,8 @@ async function followTrail({ url: listedUrl, reply, isEncrypted, ask }: ListedSe
     const view = shown.value;
     if (view.node !== id || familyIn(view.cluster) !== familyIn(cluster)) return undefined;
     if (!isRetired(view)) return { successor, config: view.config, obstacle: `${url} does not know the members` };
-    [from, url] = [url, view.movedTo ?? ''];
+    from = url;
+url = view.movedTo ?? '';
   }
   return undefined;
 }

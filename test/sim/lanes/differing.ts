@@ -94,7 +94,8 @@ export async function makeMistake(fleet: SimFleet, group: string): Promise<void>
   while (when === 'during' && entryOnNodes(fleet, name)?.group !== group) await pause(clock, POLL_MS);
   fleet.note(mistakeNote(lacks));
   restart(host, lacks);
-  const [since, until] = [clock.now(), clock.now() + forMs];
+  const since = clock.now();
+const until = clock.now() + forMs;
   while (clock.now() < until) {
     await pause(clock, POLL_MS);
     const entry = entryOnNodes(fleet, name);
