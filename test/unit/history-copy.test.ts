@@ -35,7 +35,7 @@ interface Scenario {
   backup?: Source;
   needed?: number;
   keep?: Bound;
-  isMovingIn?: boolean;
+  isInTransit?: boolean;
   /** The store has the blocks up to here. */
   stored?: number;
   diskBudget?: DiskBudget;
@@ -70,7 +70,7 @@ async function join(scenario: Scenario): Promise<{ blocks: CommittedBlock[]; eve
     url: '',
     clock,
     peers: [],
-    schedule: { fleetUrls: () => Object.keys(peers), isMovingIn: () => scenario.isMovingIn === true },
+    schedule: { fleetUrls: () => Object.keys(peers), isInTransit: () => scenario.isInTransit === true },
     store: { head: () => blocks.at(-1) ?? { height: 0, hash: CHAIN[0]!.parent } } as BringUpOptions['store'],
     producer: { neededFrom: () => needed } as Producer,
     emit: (event) => void events.push(event),
@@ -114,7 +114,7 @@ async function join(scenario: Scenario): Promise<{ blocks: CommittedBlock[]; eve
 
 const diskFor = (chains: number): DiskBudget => new DiskBudget({ storeFreeBytes: chains * CHAIN_BYTES });
 const keep: Bound = { unit: 'ms', amount: 30 * 86_400_000, text: '30d' };
-const MOVE: Scenario = { keep, isMovingIn: true };
+const MOVE: Scenario = { keep, isInTransit: true };
 const moveKeeping = (unit: Bound['unit'], amount: number): Scenario => ({ ...MOVE, keep: { unit, amount, text: '' } });
 /** The age of block 8. The copy begins with the last block that is older. */
 const AGE_MS = CHAIN.at(-1)!.timestamp - CHAIN[7]!.timestamp;

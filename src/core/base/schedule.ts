@@ -63,6 +63,8 @@ export interface Schedule {
   fleetUrls?(): string[];
   /** True while the lane is moving into this process's group. */
   isMovingIn?(): boolean;
+  /** The lane is moving in or out, or has just left. After a reversal, its store here may serve a later move. */
+  isInTransit?(): boolean;
 
   /** The id under which the presence record of sequencer `id` is written to these nodes. */
   recordId(id: string, nodes: readonly NodePort[]): string;

@@ -60,7 +60,7 @@ async function followTrail({ url: listedUrl, reply, isEncrypted, ask }: ListedSe
     if (view.node !== id || familyIn(view.cluster) !== familyIn(cluster)) return undefined;
     if (!isRetired(view)) return { successor, config: view.config, obstacle: `${url} does not know the members` };
     from = url;
-url = view.movedTo ?? '';
+    url = view.movedTo ?? '';
   }
   return undefined;
 }

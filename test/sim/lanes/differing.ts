@@ -95,7 +95,7 @@ export async function makeMistake(fleet: SimFleet, group: string): Promise<void>
   fleet.note(mistakeNote(lacks));
   restart(host, lacks);
   const since = clock.now();
-const until = clock.now() + forMs;
+  const until = clock.now() + forMs;
   while (clock.now() < until) {
     await pause(clock, POLL_MS);
     const entry = entryOnNodes(fleet, name);

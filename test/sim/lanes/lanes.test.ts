@@ -58,7 +58,8 @@ test.each([0, 1, 2, 3, 4, 5, 6, 7].map((seed) => [seed, seed % 2 === 0 ? '' : ' 
   },
 );
 
-test.each([1, 3])(
+// 4: a move is reversed before the copy begins, and a later move finds the short store that this left.
+test.each([3, 4])(
   'npm run sim -- --lanes --differing --seed %i → no state, backup or kept block is lost',
   async (seed) => {
     const plan = drawDifferingFleet(seed);

@@ -143,6 +143,7 @@ export class FleetProcess {
       },
       fleetUrls: () => (lane === DEFAULT_LANE ? [] : this.known.urlsOfCopies(lane).map(laneAt)),
       isMovingIn: () => this.known.isMovingInto(lane, this.options.group),
+      isInTransit: () => this.known.isInTransit(lane, this.options.group),
       ...this.shared,
     };
   }

@@ -57,6 +57,12 @@ export class KnownProcesses {
     return assignment.movingFrom !== undefined && assignment.group === group;
   }
 
+  isInTransit(lane: string, group: string | undefined): boolean {
+    const assignment = this.assignmentOf(lane);
+    if (group === undefined || assignment.group === undefined) return false;
+    return assignment.movingFrom !== undefined || assignment.group !== group;
+  }
+
   isGone(id: string): boolean {
     return this.gone.has(id);
   }

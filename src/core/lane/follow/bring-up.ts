@@ -25,7 +25,7 @@ const NO_SPACE = 'the blocks that this store needs may not fit on its disk; free
 export interface BringUpOptions {
   id: string;
   clock: Clock;
-  schedule?: Pick<Schedule, 'fleetUrls' | 'isMovingIn'>;
+  schedule?: Pick<Schedule, 'fleetUrls' | 'isInTransit'>;
   diskBudget?: DiskBudget | undefined;
   store: ChainStore;
   producer: Producer;
@@ -69,7 +69,7 @@ export class BringUp {
   /** The block with which the chain begins at the peers, once an attempt has failed for that reason. */
   private lowestHeld: Height = 0;
   private newest: ProbeResult | undefined;
-  /** Present while a new store is being filled that has no `--keep`, or whose lane is moving in. */
+  /** Present while a new store is being filled that has no `--keep`, or whose lane is moving. */
   private history: HistoryCopy | undefined;
   private attemptProgress: CatchUpProgress | undefined;
 
@@ -89,7 +89,7 @@ export class BringUp {
   async from(seen: ProbeResult, quorum: number): Promise<boolean> {
     const { id, clock, store, emit, producer, keep, diskBudget, schedule } = this.options;
     this.newest = seen;
-    if (store.head().height === 0 && (keep === undefined || schedule?.isMovingIn?.()))
+    if (store.head().height === 0 && (keep === undefined || schedule?.isInTransit?.()))
       this.history ??= new HistoryCopy(id, clock, diskBudget ?? new DiskBudget());
     this.history?.probed(seen, quorum);
     if (this.catchingUp) return false;
@@ -205,7 +205,7 @@ export class BringUp {
     // A store that has begun continues from its head while it can.
     if (store.head().height > 0 && !this.isOvertaken) return { needed, takes: 'all' };
     // After a move, consumers can no longer read the old group's history.
-    if (schedule?.isMovingIn?.()) return { needed, takes: keep, history: this.history };
+    if (schedule?.isInTransit?.()) return { needed, takes: keep, history: this.history };
     return { needed, takes: startsFromSnapshot(needed) ? 'needed' : 'stored' };
   }
 
