@@ -245,6 +245,8 @@ export class Operator {
       return this.passing(recoveryIn(step), repairs) ?? (() => this.type(recoveryIn(step)));
     if (action !== undefined) return this.manualAction(action, repairs);
     if (command === undefined) return undefined;
+    // The holds in a story are its own.
+    if (isSeq(step.step, 'resume')) return this.command(step.text);
     const { services, deployment } = this.site;
     const words = wordsIn(command);
     const line = stepLine(command).text;
