@@ -10,9 +10,19 @@ const ANSWER_LIMIT_MS = 60_000;
 /** While filling, only the last message of this many asks for an acknowledgement. */
 const FILL_STEP = 5000;
 
-/** Only `connect` uses the streams after the first. */
-export async function startJetStream(program: string, streamCount = 1): Promise<Log & Connectable> {
+/**
+ * Only `connect` uses the streams after the first. With `lanes`, the stream has a subject for each, which items and
+ * callers take in turn, and a reader uses a wildcard.
+ */
+export async function startJetStream(
+  program: string,
+  streamCount = 1,
+  lanes?: readonly string[],
+): Promise<Log & Connectable> {
   const names = Array.from({ length: streamCount }, (_, at) => (at === 0 ? STREAM : `${STREAM}-${at}`));
+  const filterOf = (name: string): string => (lanes ? `${name}.*` : name);
+  let turn = 0;
+  const nextSubject = (): string => (lanes ? `${STREAM}.${lanes[(turn += 1) % lanes.length]}` : STREAM);
   const route = ({ peerPort }: Member) => `nats://127.0.0.1:${peerPort}`;
   const open = ({ clientPort }: Member) => connect({ servers: `127.0.0.1:${clientPort}`, reconnect: false });
   const {
@@ -46,7 +56,7 @@ export async function startJetStream(program: string, streamCount = 1): Promise<
         const { streams } = await connection.jetstreamManager({ timeout: 2000 });
         const found = await Promise.all(
           names.map(async (name) => {
-            await streams.add({ name, subjects: [name], num_replicas: 3, storage: StorageType.File });
+            await streams.add({ name, subjects: [filterOf(name)], num_replicas: 3, storage: StorageType.File });
             const { cluster } = await streams.info(name);
             return all.filter((member) => member.name === cluster?.leader);
           }),
@@ -60,12 +70,16 @@ export async function startJetStream(program: string, streamCount = 1): Promise<
   const connections: NatsConnection[] = [await open(leaders[0]!), await open(leaders[0]!)];
   const [writer, reader] = connections as [NatsConnection, NatsConnection];
   const stream = writer.jetstream({ timeout: ANSWER_LIMIT_MS });
-  const submit = (msgID: string, data: Buffer) => stream.publish(STREAM, data, { msgID });
+  const submit = (msgID: string, data: Buffer) => stream.publish(nextSubject(), data, { msgID });
   const one = () => submit(nextKey(), DATA);
   return {
     name: 'JetStream',
     // Its batch is asynchronous publishing: all messages go out, then all acknowledgements are awaited.
-    caller: (items) => (items === 1 ? one : () => Promise.all(Array.from({ length: items }, one))),
+    caller(items) {
+      const subject = nextSubject();
+      const publish = () => stream.publish(subject, DATA, { msgID: nextKey() });
+      return items === 1 ? publish : () => Promise.all(Array.from({ length: items }, publish));
+    },
     connect: (callers, placement) =>
       Promise.all(
         Array.from({ length: callers }, async (_, at) => {
@@ -82,7 +96,7 @@ export async function startJetStream(program: string, streamCount = 1): Promise<
         else {
           const id = headers();
           id.set(MESSAGE_ID, nextKey());
-          writer.publish(STREAM, DATA, { headers: id });
+          writer.publish(nextSubject(), DATA, { headers: id });
         }
       }
     },
@@ -94,7 +108,7 @@ export async function startJetStream(program: string, streamCount = 1): Promise<
       options.callback((error, message) => {
         if (!message || onItem(message.headers!.get(MESSAGE_ID), message.data)) finish(error);
       });
-      const subscription = await reader.jetstream({ timeout: ANSWER_LIMIT_MS }).subscribe(STREAM, options);
+      const subscription = await reader.jetstream({ timeout: ANSWER_LIMIT_MS }).subscribe(filterOf(STREAM), options);
       return { done: done.finally(() => subscription.unsubscribe()) };
     },
     async stop() {

@@ -50,6 +50,7 @@ const ORDER = [
   'startup',
   'lanes',
   'fleet',
+  'many-lanes',
   'churn',
   'state',
   'rent',
