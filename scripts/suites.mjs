@@ -36,6 +36,8 @@ export const LONG = {
   'test/scenarios/deploys-from-snapshots.test.ts': COMBINATIONS,
   'test/integration/check-scope.test.ts': COMMANDS,
   'test/integration/client-lanes.test.ts': COMMANDS,
+  'test/integration/lab-application.test.ts': COMMANDS,
+  'test/integration/lane-projection.test.ts': LEASES,
   'test/integration/lane-feed.test.ts': COMMANDS,
   'test/integration/http-lane-feed.test.ts': DETAILS,
   'test/model/mutants.test.ts': SEARCH,

@@ -106,9 +106,9 @@ export class SequencerClient {
 
   /**
    * The items of all lanes that match the pattern and that the token may read, each once and in its lane's order, on
-   * one connection. It covers lanes that are added, moved or removed, also while the consumer is down. Save each event's
-   * `cursor` under its `lane`, and pass them all as `cursors` at the next start. A lane that cannot be delivered is a
-   * `problem` event, and the others continue. Every chain is verified as in `follow`.
+   * one connection. It covers lanes that are added, moved or removed, also while the consumer is down. Save each
+   * event's `cursor` under its `lane`, and pass them all as `cursors` at the next start. A lane that cannot be
+   * delivered is a `problem` event, and the others continue. Every chain is verified as in `follow`.
    *
    * Rejects with CHAIN_MISMATCH, BLOCK_UNREADABLE, NO_SEQUENCER (gave up), LANE_NOT_SERVED (no fleet), NO_ROUTE (before
    * 0.7.0), WRONG_CLUSTER, TOKEN_NEEDED, TOKEN_SCOPE, USAGE.

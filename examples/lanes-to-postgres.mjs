@@ -1,0 +1,39 @@
+// Copies the items of all lanes that match a pattern into PostgreSQL, once and in each lane's order, however often it
+// is killed. Items and cursors are saved in one transaction. PGHOST, PGUSER and PGDATABASE name the database for psql.
+//
+//   SEQ_URLS=http://127.0.0.1:7070 SEQ_TOKEN=… node examples/lanes-to-postgres.mjs 'c-*'
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { pipeline } from 'node:stream/promises';
+import { SequencerClient } from 'seqctl';
+
+// Values travel as hex digits, so no item can be taken for SQL.
+const bytea = (value) => (value == null ? 'NULL' : `decode('${Buffer.from(value).toString('hex')}', 'hex')`);
+const text = (value) => `convert_from(${bytea(value)}, 'UTF8')`;
+const psql = spawn('psql', ['-qXAt', '-vON_ERROR_STOP=1', '-vAUTOCOMMIT=off'], { stdio: ['pipe', 'pipe', 'inherit'] });
+psql.on('exit', (code) => code === 0 || process.exit(1));
+// The lock waits for the psql of a copy that was killed, which may still be committing.
+psql.stdin.write(`SET client_min_messages = error; DO 'BEGIN PERFORM pg_advisory_lock(hashtext(''lane_items'')); END';
+  CREATE TABLE IF NOT EXISTS lane_items (id bigserial, lane text, height bigint, index int, key text, data bytea);
+  CREATE TABLE IF NOT EXISTS lane_cursors (lane text PRIMARY KEY, cursor text NOT NULL);
+  SELECT coalesce(jsonb_object_agg(lane, cursor), '{}') FROM lane_cursors; COMMIT;\n`);
+const cursors = JSON.parse((await once(createInterface({ input: psql.stdout }), 'line'))[0]);
+const client = new SequencerClient({ urls: process.env.SEQ_URLS.split(','), token: process.env.SEQ_TOKEN });
+
+async function* statements(events, count = 0) {
+  for await (const { type, lane, height, index, key, data, cursor, forget = [], more, code, message } of events) {
+    // A lane that cannot be delivered is reported at every start. The others continue.
+    if (type === 'problem') console.error(`${lane}: ${code}: ${message}`);
+    else
+      yield `INSERT INTO lane_cursors VALUES (${text(lane)}, ${text(cursor)})
+             ON CONFLICT (lane) DO UPDATE SET cursor = excluded.cursor;\n`;
+    if (type === 'item')
+      yield `INSERT INTO lane_items VALUES (DEFAULT, ${text(lane)}, ${height}, ${index},
+             ${text(key)}, ${bytea(data)});\n`;
+    for (const finished of forget) yield `DELETE FROM lane_cursors WHERE lane = ${text(finished)};\n`;
+    if (!more || ++count % 1000 === 0) yield 'COMMIT;\n';
+  }
+}
+
+await pipeline(statements(client.followLanes(process.argv[2] ?? '*', { cursors })), psql.stdin);
