@@ -34,7 +34,14 @@ const MADE: Made = { nodes: [NODE, NODE, NODE], sequencers: SEQUENCERS, held: fa
 const nodes = MADE.nodes.map((one, at) => portOf(one, at, MADE));
 const HEALTHY: Facts = {
   ...(await inspectCluster({ nodes, limitMs: 100, clock: stillClock })),
-  ...{ lane: '', producer: '', newer: [], clusters: [], clocks: [], otherLeader: null, copied: [], retired: [] },
+  lane: '',
+  producer: '',
+  newer: [],
+  clusters: [],
+  clocks: [],
+  otherLeader: null,
+  copied: [],
+  retired: [],
   start: { lane: '', reports: [], cluster: '', usage: 'used' },
 };
 const LEADER = HEALTHY.sequencers[0]!;

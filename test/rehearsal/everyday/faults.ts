@@ -100,7 +100,8 @@ export const EVERYDAY_FAULTS: Record<string, Fault> = {
   },
   'raised epoch': {
     async strike(site, random) {
-      const [name, lane] = [intactNode(site, random), random.pick(site.servedLanes())];
+      const name = intactNode(site, random);
+      const lane = random.pick(site.servedLanes());
       site.note(`# the epoch of '${lane}' on ${name} is raised`);
       const { state } = site.stage.serverOf(name).lane(lane);
       state.epoch = (state.epoch ?? 0) + 2;
