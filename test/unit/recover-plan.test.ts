@@ -726,8 +726,8 @@ describe('two chains', () => {
   ])('nodes %j, stores %j, begun at %j → %j', (nodes, stores, times, expected) => {
     const idsOf = ({ holders }: { holders: string[] }): string => holders.map((one) => one.split(' ').at(-1)).join(' ');
     const named = planOf(nodes, stores, times).chains.map(
-      ({ fromHeight, isExact, kept, dropped }) =>
-        `${fromHeight}${isExact ? '' : ' or lower'}: ${idsOf(kept)} to ${kept.height}, ` +
+      ({ heightFrom, isExact, kept, dropped }) =>
+        `${heightFrom}${isExact ? '' : ' or lower'}: ${idsOf(kept)} to ${kept.height}, ` +
         `not ${idsOf(dropped)} to ${dropped.height}`,
     );
     expect(named).toEqual(expected);

@@ -81,8 +81,8 @@ const dataLoss = fields(
   },
   {
     chains: list(
-      fields({ lane: text, fromHeight: digits, isExact: boolean, kept: chainSide, dropped: chainSide }),
-    ).describe('Each chain that the plan does not keep. It differs from fromHeight on, or without isExact also lower'),
+      fields({ lane: text, heightFrom: digits, isExact: boolean, kept: chainSide, dropped: chainSide }),
+    ).describe('Each chain that the plan does not keep. It differs from heightFrom on, or without isExact also lower'),
   },
 ).describe('Whether the recovery can lose acknowledged items.');
 

@@ -62,7 +62,7 @@ export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yards
     const finding = `${says}, from before an earlier recovery (generation ${own.provenance.generation})`;
     const gap = doubt('gap', `${finding}, and has no blocks from after that recovery`);
     // A node's head may never have been committed.
-    const isOtherChain = (firstDifference(own.chain, chain)?.fromHeight ?? Infinity) < head.height;
+    const isOtherChain = (firstDifference(own.chain, chain)?.heightFrom ?? Infinity) < head.height;
     return { action: 'refill', finding, doubt: gap, isOtherChain };
   }
   const parent = own.chain.links.at(-1)?.parent;
@@ -176,8 +176,8 @@ function contradiction(name: string, own: Chain, chain: Chain): Doubt {
   const there = hashAt(chain, head.height)?.slice(0, 8) ?? 'nothing';
   const text = `CONTRADICTS the chain: it ends in ${blockText(head)}, where the chain has ${there}`;
   const first = firstDifference(own, chain);
-  const holder: Holder = { name, aboveHeight: first?.isExact ? first.fromHeight - 1 : 0 };
+  const holder: Holder = { name, aboveHeight: first?.isExact ? first.heightFrom - 1 : 0 };
   if (first === undefined) return doubt('contradiction', text, { holder });
-  const where = `the first height at which they differ is ${first.fromHeight}${first.isExact ? '' : ' or lower'}`;
+  const where = `the first height at which they differ is ${first.heightFrom}${first.isExact ? '' : ' or lower'}`;
   return doubt('contradiction', `${text}; ${where}`, { holder });
 }

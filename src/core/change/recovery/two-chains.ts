@@ -19,7 +19,7 @@ interface Side {
 
 export interface Difference {
   /** The first height at which the chains differ. Without `isExact`, they may differ lower, too. */
-  fromHeight: Height;
+  heightFrom: Height;
   isExact: boolean;
 }
 
@@ -34,7 +34,7 @@ export function firstDifference(own: Chain, chain: Chain): Difference | undefine
     ({ height, hash }) => height > 0 && (hashAt(chain, height) ?? hash) !== hash,
   );
   if (first === undefined) return undefined;
-  return { fromHeight: first.height, isExact: first.height === 1 || first.height > Math.max(own.floor, chain.floor) };
+  return { heightFrom: first.height, isExact: first.height === 1 || first.height > Math.max(own.floor, chain.floor) };
 }
 
 /** One entry for each chain among `others`, which are the candidates that are not on `chain`. */
@@ -45,7 +45,7 @@ export function twoChainsOf(
 ): TwoChains[] {
   const top = topOf(chain);
   const withKept = (difference: Difference, dropped: Side): TwoChains => {
-    const lowest = Math.min(difference.fromHeight, top.height);
+    const lowest = Math.min(difference.heightFrom, top.height);
     const holders = all.filter((one) => isOn(chain, one) && topOf(one.chain).height >= lowest);
     return { ...difference, kept: sideOf(top, holders), dropped };
   };
@@ -59,22 +59,22 @@ export function twoChainsOf(
     rest = rest.filter((one) => !holders.includes(one));
     const unseen =
       hashAt(own, top.height) === top.hash
-        ? { fromHeight: top.height + 1, isExact: true }
-        : { fromHeight: Math.min(head.height, top.height), isExact: false };
+        ? { heightFrom: top.height + 1, isExact: true }
+        : { heightFrom: Math.min(head.height, top.height), isExact: false };
     found.push(withKept(firstDifference(own, chain) ?? unseen, sideOf(head, holders)));
   }
   // The sequencer that has reported a fork has exited, so its store is usually not among the candidates.
   if (fork === undefined || [chain, ...others.map((one) => one.chain)].some((one) => hasBlock(one, fork.head)))
     return found;
   const dropped = { holders: [seatText(fork.store)], sequencers: [fork.store.name], ...fork.head };
-  return [...found, withKept({ fromHeight: fork.height, isExact: fork.isExact }, dropped)];
+  return [...found, withKept({ heightFrom: fork.height, isExact: fork.isExact }, dropped)];
 }
 
-export function twoChainsText({ lane, fromHeight, isExact, kept, dropped }: TwoChains & { lane: string }): string {
-  const from = `${fromHeight}${isExact ? '' : ' or lower'}`;
+export function twoChainsText({ lane, heightFrom, isExact, kept, dropped }: TwoChains & { lane: string }): string {
+  const from = `${heightFrom}${isExact ? '' : ' or lower'}`;
   const blocksOf = ({ height }: Side): string => {
-    if (height < fromHeight) return 'no block';
-    return height === fromHeight && isExact ? `block ${height}` : `blocks ${from} to ${height}`;
+    if (height < heightFrom) return 'no block';
+    return height === heightFrom && isExact ? `block ${height}` : `blocks ${from} to ${height}`;
   };
   const nameOf = (side: Side): string => `${namesText(side.holders)}, with the head ${blockText(side)}`;
   return (
