@@ -94,7 +94,8 @@ export function lineProblem(line: string): string | null {
   let open = false;
   for (let at = 0; at < rest.length; at += 1) {
     const word = rest[at] as string;
-    if (word === '--' && command.strict === false) return null;
+    // `lab up` takes a child's command too, and no other argument.
+    if (word === '--' && (command.strict === false || command.id === 'lab:up')) return null;
     if (word === HOLE || word === `--${HOLE}`) {
       open = true;
       continue;
