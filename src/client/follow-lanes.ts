@@ -1,5 +1,6 @@
 // Turns the verified blocks of many lanes into the events of `followLanes`.
 import { isLaneName } from '../core/base/lane-name.js';
+import { tryParseAge } from '../core/base/time-text.js';
 import { CHECKPOINT_KEY, DONE, parsePosition } from '../core/format/lane-position.js';
 import { parseCheckpoint } from '../core/format/removal-checkpoint.js';
 import { onAbort } from '../core/submit/on-abort.js';
@@ -23,6 +24,8 @@ export async function* followLanes(
   if (typeof follow !== 'boolean') throw usage('follow is not a boolean', '{ follow: false }');
   if (options && ['after', 'from', 'to'].some((name) => name in options))
     throw usage('after, from and to apply to one lane', CURSORS_EXAMPLE);
+  if (options?.cursors && typeof options.since === 'string' && tryParseAge(options.since) !== undefined)
+    throw usage('since is an age, so each resume would skip items', "{ cursors, since: '2030-01-01T00:00:00Z' }");
   const cursors = cursorsOf(options?.cursors ?? {});
   if (given?.aborted) return;
   const stop = new AbortController();

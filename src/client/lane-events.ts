@@ -5,7 +5,7 @@ import type { CallOptions, ChainItem } from './types.js';
 export interface FollowLanesOptions extends CallOptions {
   /** The `cursor` that was last saved for each `lane`. A lane without one starts at its first item. */
   cursors?: Readonly<Record<string, string>> | Iterable<readonly [lane: string, cursor: string]>;
-  /** As in `FollowOptions`, for the lanes without a cursor. */
+  /** As in `FollowOptions`, for the lanes without a cursor. With `cursors`, give the same fixed time at every start. */
   since?: Date | number | string;
   /** With `false`, the loop ends when every lane is at its confirmed head, is complete, or has been reported. */
   follow?: boolean;
@@ -46,8 +46,9 @@ export interface LaneProblem extends EventBase {
   /** The cause may pass, as when a group is down. The lane then continues by itself. */
   retryable: boolean;
   /**
-   * Gives up the missing items, and returns the cursor to save for `lane`. Call it before you take the next event.
-   * A trimmed lane continues at its first remaining block, and any other lane is skipped from now on.
+   * Ends the reports, and returns the cursor to save for `lane`. Call it before you take the next event. An open lane
+   * that is `retryable` continues without loss when it is back. Otherwise the missing items are given up: a trimmed
+   * lane continues at its first remaining block, and any other lane is skipped from now on.
    */
   acknowledge(): string;
 }

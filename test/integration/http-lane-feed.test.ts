@@ -175,6 +175,15 @@ test('feed: lanes that cannot be delivered → reported at every start until ack
   expect((await consume(one.url, cursors)).sort()).toEqual([...problems, 'fine f'].sort());
   expect((await consume(one.url, cursors, true)).sort()).toEqual([...problems, 'trimmed t2'].sort());
   expect(await consume(one.url, cursors)).toEqual([]);
+  add('down', 'two', 'd');
+  expect(await consume(one.url, cursors)).toEqual(['down d']);
+});
+
+test('feed: an age as since, with cursors → refused, because each resume would skip items', async () => {
+  const { one } = await startFleet();
+  expect((await post(one.url, { lanes: '*', since: '1h', cursors: {}, follow: false })).status).toBe(400);
+  const events = new SequencerClient({ urls: [one.url] }).followLanes('*', { since: '1h', cursors: {}, follow: false });
+  await expect(events.next()).rejects.toMatchObject({ code: 'USAGE' });
 });
 
 test('feed: a finished lane is open again after a restore → held back as unknown until acknowledged', async () => {

@@ -228,7 +228,7 @@ export const CALLERS = {
   },
   NO_SEQUENCER: {
     meaning: 'No sequencer responded.',
-    causes: ['no sequencer is running', 'the sequencer addresses are wrong'],
+    causes: ['no sequencer is running', 'the sequencer addresses are wrong', "the lane's group is down"],
     todo: [
       'run `seq status` to see the sequencers and their addresses',
       "or give a sequencer's address with --http URL",

@@ -86,7 +86,7 @@ function tryParseShortTime(text: string, nowMs: number): Moment | undefined {
 }
 
 /** A duration, or an age as `seq` prints it, such as `5 min ago`. */
-function tryParseAge(text: string): number | undefined {
+export function tryParseAge(text: string): number | undefined {
   const compact = text.replace(/ ago$/, '').replace(/^([\d.]+) ([a-z]+)$/, '$1$2');
   return tryParseDuration(compact.replace(/min$/, 'm').replace(/days?$/, 'd'));
 }

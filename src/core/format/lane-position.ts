@@ -9,12 +9,14 @@ export const CHECKPOINT_KEY = '*';
 export const DONE = 'done';
 
 /** `item` and `block` continue after what they name, and prove the chain. `height` and `time` prove nothing. */
-export type LanePosition =
+export type LanePosition = (
   | ({ kind: 'item' } & Cursor)
   | { kind: 'block'; height: Height; hash: Hash }
   | { kind: 'height'; height: Height }
-  | { kind: 'time'; sinceMs: number };
+  | { kind: 'time'; sinceMs: number }
+) & { /** The consumer has acknowledged that the lane is unavailable at this position. */ isWaiting?: true };
 
+const WAITING_PREFIX = 'w-';
 const FORM = /^(?:b1-([1-9]\d{0,14})-([0-9a-f]{64})|h1-([1-9]\d{0,14})|t1-(\d{1,15}))$/;
 
 export function formatPosition(position: LanePosition): string {
@@ -23,8 +25,19 @@ export function formatPosition(position: LanePosition): string {
   return position.kind === 'height' ? `h1-${position.height}` : `t1-${position.sinceMs}`;
 }
 
+/** The cursor that acknowledges an outage. The lane continues from `position` when it is back. */
+export function formatWaiting(position: LanePosition): string {
+  return `${WAITING_PREFIX}${formatPosition(position)}`;
+}
+
 /** Undefined for any other text, including DONE. */
 export function parsePosition(text: string): LanePosition | undefined {
+  if (!text.startsWith(WAITING_PREFIX)) return parsePlainPosition(text);
+  const position = parsePlainPosition(text.slice(WAITING_PREFIX.length));
+  return position && { ...position, isWaiting: true };
+}
+
+function parsePlainPosition(text: string): LanePosition | undefined {
   const cursor = parseCursor(text);
   if (typeof cursor !== 'string') return { kind: 'item', ...cursor };
   const [, block, hash, height, time] = FORM.exec(text) ?? [];

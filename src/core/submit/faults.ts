@@ -58,7 +58,7 @@ export function laneRemovedFault(url: string): Fault {
   return {
     code: 'LANE_REMOVED',
     message: `${url}: the lane is closed or removed`,
-    why: 'seq lane rm closed the lane, so no sequencer runs it',
+    why: 'a removal has closed the lane, so no sequencer runs it',
     next: [seq('lane ls')],
   };
 }

@@ -69,7 +69,7 @@ export function laneRemoved(lane: string): HttpError {
     status: 404,
     code: 'LANE_REMOVED',
     message: `lane ${lane} is closed or removed`,
-    why: 'seq lane rm closed the lane, so no sequencer runs it',
+    why: 'a removal has closed the lane, so no sequencer runs it',
     next: [
       stepLine(seq('lane ls')).text,
       `unless it was purged, GET /v1/lanes/${lane}/items?removed=true reads its items at a process that ran it`,

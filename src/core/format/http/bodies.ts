@@ -170,7 +170,7 @@ const feedRequest = fields(
   {
     cursors: dictionary(text).describe('The `cursor` that was last saved for each `lane`.'),
     from: long.describe('The first height of each lane without a cursor. The default is 1.'),
-    since: text.describe('Instead of `from`: a time with a zone, or an age such as 8h.'),
+    since: text.describe('Instead of `from`: a time with a zone, or, without `cursors`, an age such as 8h.'),
     follow: boolean.describe('If false, the feed ends once each lane is at its confirmed head, complete or reported.'),
     blocks: boolean.describe("If true, the feed has blocks instead of items, beginning with each cursor's block."),
   },
@@ -186,7 +186,10 @@ const feedEvent = fields(
     cluster: text.describe("With block 1: the lane's cluster, from which its parent is computed."),
     forget: texts.describe('With a checkpoint: the lanes whose cursors are no longer needed once it is saved.'),
     error,
-    acknowledge: text.describe("With a problem: saving this as the lane's cursor gives up the missing items."),
+    acknowledge: text.describe(
+      "With a problem: saving this as the lane's cursor ends the reports. It gives up the missing items, " +
+        'except during an outage of an open lane.',
+    ),
   },
 );
 

@@ -1,8 +1,14 @@
 // The lanes of one consumer's feed: those that exist, those that are added later, and the removed ones that it has not
 // finished. Each lane is being delivered, has been reported, or is complete. None is ever dropped silently.
-import type { Lanes } from '../../../fleet/entries.js';
+import { hasEnded, type Lanes } from '../../../fleet/entries.js';
 import type { RemovalLedger } from '../../../fleet/removal-ledger.js';
-import { CHECKPOINT_KEY, DONE, formatPosition, type LanePosition } from '../../../format/lane-position.js';
+import {
+  CHECKPOINT_KEY,
+  DONE,
+  formatPosition,
+  formatWaiting,
+  type LanePosition,
+} from '../../../format/lane-position.js';
 import { LIST_WAS_LOST } from '../../../format/process-lane.js';
 import { formatCheckpoint } from '../../../format/removal-checkpoint.js';
 import { unavailable, type HttpFailure } from '../../../routing/envelope.js';
@@ -99,14 +105,21 @@ export class PatternFeed implements LaneListener {
   }
 
   onFailure(lane: FollowedLane, failure: HttpFailure): void {
-    const { output, end } = this.options;
+    const { directory, fleet, output, end } = this.options;
     // A recovery may have discarded only blocks without items, and only the consumer has its last item's cursor.
     if (failure.code === 'CURSOR_LOST' && lane.hasAdvanced)
       return end(
         unavailable('STATE_NOT_READY', `a recovery has discarded blocks of lane ${lane.name}`, failure.message),
       );
     this.#unsettled.delete(lane);
-    output.writeLine(problemLine(lane.name, failure, acknowledgementOf(failure, lane.position)));
+    const { name, position } = lane;
+    const entry = fleet.removals.get(name) ?? directory.entries?.()?.get(name);
+    // An open lane outlives the outage of its group, so an acknowledgement must not give it up.
+    const isOutage = failure.retryable && entry !== undefined && !hasEnded(entry);
+    if (isOutage && position.isWaiting) return;
+    output.writeLine(
+      problemLine(name, failure, isOutage ? formatWaiting(position) : acknowledgementOf(failure, position)),
+    );
   }
 
   #add(name: string, position: LanePosition = this.options.request.start): void {

@@ -1,7 +1,7 @@
 // The body of `POST /v1/feed`. Pure.
 import { parseObject } from '../../../base/http-answer.js';
 import { isLaneName } from '../../../base/lane-name.js';
-import { tryParseSince } from '../../../base/time-text.js';
+import { tryParseAge, tryParseSince } from '../../../base/time-text.js';
 import { lanePattern } from '../../../fleet/pattern.js';
 import { CHECKPOINT_KEY, DONE, parsePosition, type LanePosition } from '../../../format/lane-position.js';
 import { EMPTY_CHECKPOINT, parseCheckpoint, type RemovalCheckpoint } from '../../../format/removal-checkpoint.js';
@@ -40,6 +40,9 @@ export function parseFeedRequest(body: Buffer): FeedRequest {
   if (typeof follow !== 'boolean') throw invalid('follow', 'true or false');
   if (typeof blocks !== 'boolean') throw invalid('blocks', 'true or false');
   const start = parseStart(from, since);
+  // Each resume would move the start, past the items of the lanes that have no cursor yet.
+  if ('cursors' in fields && typeof since === 'string' && tryParseAge(since) !== undefined)
+    throw invalid('since', 'the same fixed time at every resume, because an age would skip items');
   return { pattern, matches: parsePattern(pattern), ...parseCursors(cursors), start, follow, asBlocks: blocks };
 }
 
