@@ -7,7 +7,7 @@ import { entryText, parseEntry, type LaneEntry } from '../../src/core/fleet/entr
 import { GroupLoads } from '../../src/core/fleet/group-choice.js';
 import { finishMove } from '../../src/core/fleet/group-move.js';
 import { rankProcesses, type GroupMember } from '../../src/core/fleet/groups.js';
-import { missingServices, moveWarnings } from '../../src/core/fleet/move-needs.js';
+import { missingServices, moveWarnings, handOverWarnings } from '../../src/core/fleet/move-needs.js';
 import { parseServices } from '../../src/core/format/presence.js';
 
 /** `a1:cb` is in group `a`, with a child and a backup. `f`: its backup is failing. `?`: its settings are unknown. */
@@ -134,4 +134,12 @@ test.each<[string, emptied: string[], leftByB1: string[], group: string]>([
   ['b1', [], ['a'], 'b'],
 ])('a has a lane, %s run, %j are emptied, b1 has left %j → a new lane goes to %s', (running, emptied, left, group) => {
   expect(new GroupLoads([LANE], fleet(running)).forNewLane('m', emptied, new Map([['b1', left]]))).toBe(group);
+});
+
+test.each([
+  ['a1:c a2', 1],
+  ['a1:c a2:c', 0],
+  ['a1 a2', 0],
+])('a move from a1 to a2 among %s → %i warnings', (processes, count) => {
+  expect(handOverWarnings([{ name: 'x', from: 'a1', to: 'a2' }], contextOf(processes).processes)).toHaveLength(count);
 });

@@ -88,3 +88,17 @@ function asRunning(member: AbsentMember): GroupMember {
 function idsText(members: readonly GroupMember[]): string {
   return namesText(members.map(({ id }) => id));
 }
+
+/** A move within a group is not refused, because moving the lane back restores its results at once. */
+export function handOverWarnings(
+  lanes: readonly { name: string; from: string | null; to: string | null }[],
+  processes: readonly GroupMember[],
+): string[] {
+  const withChild = new Set(processes.filter(({ provides }) => provides?.includes('child')).map(({ id }) => id));
+  return processes.flatMap((target) => {
+    if (!lacks(target, 'child')) return [];
+    const names = lanes.filter(({ from, to }) => to === target.id && withChild.has(from ?? '')).map(({ name }) => name);
+    if (names.length === 0) return [];
+    return `${namesText(names)}: ${target.id} has no child process, so callers get no results while it leads`;
+  });
+}

@@ -9,7 +9,7 @@ import { namesText } from '../../base/names-text.js';
 import { entryText, nextVersion, refuseNewerEntries, type LaneEntry, type Lanes } from '../../fleet/entries.js';
 import { emptiedGroups, emptyGroupOrder } from '../../fleet/group-choice.js';
 import { ALL_GROUPS, rankProcesses } from '../../fleet/groups.js';
-import { moveWarnings } from '../../fleet/move-needs.js';
+import { handOverWarnings, moveWarnings } from '../../fleet/move-needs.js';
 import { absentMembers } from '../../fleet/remembered.js';
 import type { Service } from '../../format/presence.js';
 import { readFleetSummaries } from '../../nodes/summaries.js';
@@ -104,6 +104,7 @@ export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promis
   const changed = wanted.filter((entry, i) => entryText(entry) !== entryText(entries[i]!));
   warnings.push(...warningsFor(lanes, processes));
   if (wish.acrossGroups) warnings.push(...new Set(wanted.flatMap((entry) => moveWarnings(entry, fleet))));
+  else warnings.push(...handOverWarnings(lanes, processes));
   if (!dryRun) {
     if (wish.verb === 'balance' && wish.acrossGroups) await markEmptied(wish.empty ?? [], fleet, options);
     const written = new Map(stamped(changed, registry, options).map((entry) => [entry.name, entry]));
