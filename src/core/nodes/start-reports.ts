@@ -15,7 +15,9 @@ export function describeReports(reports: readonly SeenReport[]): string {
     const state = isStillWaiting(report) ? `${report.id} is waiting` : `an attempt to start ${report.id} failed`;
     return `${state} (${report.code}: ${report.message})`;
   });
-  return `${names} cannot start; ${details}`;
+  // The store's lock shows that the sequencer is running.
+  const isSecondStart = reports.every(({ code }) => code === 'STORE_LOCKED');
+  return `${isSecondStart ? `a second start of ${names} was refused` : `${names} cannot start`}; ${details}`;
 }
 
 /** What the store of each sequencer holds. */

@@ -114,7 +114,7 @@ function restartWith(summary: SettingsSummary, name: string, value?: string): Ne
   const { launch } = summary;
   const again = (flags: Record<string, string>) =>
     launch?.by === 'command' ? seq('run', { again: true, store: launch.store, ...flags }) : undefined;
-  const restart = `restart ${nameOf(summary)} with`;
+  const restart = `stop ${nameOf(summary)} and start it with`;
   return [
     value === undefined
       ? advice(`${restart} ${flagOf(name)}`)
