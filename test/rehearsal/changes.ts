@@ -11,6 +11,8 @@ const DOES_WITHOUT = /^(cluster recover|store forget|lane add .*--anew|cluster s
 export class Changes {
   /** Whether automatic recovery is on, as far as answers have said. Undefined: a command left it open. */
   autoRecover: boolean | undefined;
+  /** The last value of `--auto-recover` that was typed. */
+  wantedRecovery = 'on';
   /** A command that did not finish may still take effect, so what changes is not the next command's doing. */
   isUnsettled = false;
   /** A recovery may bring back what the nodes have lost, so only what was never seen is a change. */
@@ -50,6 +52,7 @@ export class Changes {
     }
     if (line.startsWith('lane add')) ledger.abandon(words);
     const switched = /--auto-recover (on|off)/.exec(line)?.[1];
+    this.wantedRecovery = switched ?? this.wantedRecovery;
     if (switched !== undefined) this.autoRecover = answer.exit === 0 ? switched === 'on' : undefined;
     if (forfeit !== undefined) {
       forfeit();

@@ -268,6 +268,9 @@ export class Operator {
       // It is not willing to give up a chain that a host has, so it has that host repaired.
       return holding(lanes).length === 0 ? this.command(line) : this.starting(holding(lanes), true);
     }
+    // It finishes the switch that it has begun.
+    if (command.command === 'cluster set')
+      return value('--auto-recover') === this.changes.wantedRecovery ? this.command(line) : undefined;
     if (command.command !== 'cluster recover') return undefined;
     if (words.includes('DIR')) {
       const own = command.kind === 'seq' ? recoveryIn(step) : words;
