@@ -132,6 +132,14 @@ describe('doctor: the memory that will be needed', () => {
     },
   });
   const told = { blockBytes: '99700', blockEveryMs: '1000', retainBlocks: '1000', retainBytes: '1000000000' };
+  test.each([
+    [512_000, 'maxmemory 500KiB is too low'],
+    [1 << 20, 'maxmemory 1 MiB is too low'],
+  ])('doctor: a limit of %i bytes → %s', (bytes, text) => {
+    const options = { nodeTimeoutMs: 100, ttlMs: 3000, retainBytes: 256 << 20, maxBlockBytes: 1 << 20 };
+    expect(JSON.stringify(diagnose([node(bytes, told)], options))).toContain(text);
+  });
+
   test('doctor: two findings ask for more memory → both name the larger limit', () => {
     const options = { nodeTimeoutMs: 100, ttlMs: 3000, retainBytes: 256 << 20, maxBlockBytes: 1 << 20 };
     const found = diagnose([node(100_000_000, told)], options).filter(({ check }) => check === 'memory');

@@ -4,6 +4,7 @@
 import { configStep } from '../../base/config-step.js';
 import { advice } from '../../base/steps.js';
 import { duration } from '../../base/duration.js';
+import { formatSize } from '../../base/units.js';
 import { factOf } from '../../format/presence.js';
 import type { NodeView } from '../../protocol/types.js';
 import type { CheckedNode, DoctorObservation, DoctorTopic } from './doctor-finding.js';
@@ -89,7 +90,8 @@ function ofForecast(nodes: readonly CheckedNode[]): Found[] {
     const { url, checkup } = nodes.find(({ id }) => id === one.node)!;
     const info = checkup.outcome === 'accepted' ? checkup.value.info : {};
     const need = Math.ceil((one.fullBytes * 1.25) / MIB);
-    const limit = `${one.limited ? 'its maxmemory' : "its host's memory"} (${mib(one.limitBytes)})`;
+    const size = one.limitBytes < MIB ? formatSize(one.limitBytes) : mib(one.limitBytes);
+    const limit = `${one.limited ? 'its maxmemory' : "its host's memory"} (${size})`;
     const what =
       one.reachedInMs === 0
         ? `memory use is ${mib(one.usedBytes)}, which is ${Math.round((100 * one.usedBytes) / one.limitBytes)}% of ` +

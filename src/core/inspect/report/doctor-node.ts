@@ -2,6 +2,7 @@
 // question. The findings are in the order of the questions.
 import { advice, redisAdmin, seq, type NextStep } from '../../base/steps.js';
 import { CONFIG_BLOCK_FIELD, configStep, EVICTION_CAVEAT } from '../../base/config-step.js';
+import { formatSize } from '../../base/units.js';
 import { INIT_IF_NEW } from '../../nodes/unknown-lane.js';
 import type { NodeCheckup } from '../../base/ports.js';
 import { factOf } from '../../format/presence.js';
@@ -289,9 +290,10 @@ function ofMemory({ info }: Facts, options: DoctorOptions, set: SetCommand): Fou
   const limit = Number(info['maxmemory'] ?? 0);
   const need = Math.ceil((options.retainBytes * 1.25 + 2 * options.maxBlockBytes) / MIB) + 64;
   if (limit > 0 && limit < need * MIB) {
+    // To Redis, 0 means no limit.
+    const size = limit < MIB ? formatSize(limit) : `${Math.floor(limit / MIB)} MiB`;
     const what =
-      `maxmemory ${Math.floor(limit / MIB)} MiB is too low; with the current --retain-bytes, ` +
-      `the node may need about ${need} MiB`;
+      `maxmemory ${size} is too low; with the current --retain-bytes, ` + `the node may need about ${need} MiB`;
     found.push(remark('MAXMEMORY_LOW', what, set('maxmemory', `${need}mb`)));
   }
   return found;
