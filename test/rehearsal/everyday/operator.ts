@@ -18,7 +18,7 @@ const READING_MS = 1500;
 /** A failover or a handover takes less. */
 const PATIENCE_MS = 8000;
 /** The step that continues or undoes somebody's work or mistake, which the operator takes even below OK. */
-const ENDS_WORK = /^restart |seq (.* --undo|lane move|node replace|cluster resize)/;
+const ENDS_WORK = /^(restart|stop) |seq (.* --undo|lane move|node replace|cluster resize)/;
 const ONLY_SHOWS = /^(status|wait|explain|doctor|history|config show|epoch show|node (admit|list)|stream|lane ls)\b/;
 
 /** `nothing`: it had no effect that the operator could notice. `impossible`: it needs a host that is lost. */
@@ -102,7 +102,7 @@ export class EverydayOperator {
     if ((match = /^start the Redis servers? of (.*?) if/.exec(text))) return this.restoreNodes(nodes(match[1]!));
     if ((match = /^free up space on the disk of (\S+),/.exec(text))) return this.freeDisk(match[1]!);
     if ((match = /^start (\w) on |^seq run .*--id (\w) /.exec(text))) return this.start(match[1] ?? match[2]!);
-    if ((match = /^restart (\w) .*?with (--\w+)/.exec(text))) return this.correctFlag(match[1]!, match[2]!);
+    if ((match = /^(?:restart|stop) (\w) .*?with (--\w+)/.exec(text))) return this.correctFlag(match[1]!, match[2]!);
     if ((match = /^seq run .*<NEW>.* --group (\S+)/.exec(text))) return this.addProcess(match[1]!);
     if ((match = /^for lane in (.*); do seq (.*); done$/.exec(text))) {
       for (const lane of wordsOf(match[1]!)) await this.type(wordsOf(match[2]!.replace('$lane', lane)));

@@ -53,6 +53,15 @@ const INTENDED = [
 const STORIES: [name: string, play: Play][] = [
   ['every setting is harmless, refused or named', tryEveryRow],
   [
+    'no sequencer has --http any more, and the finding names them all',
+    async (site) => {
+      for (const { id } of site.services) await site.restart(id, { http: null });
+      await site.stage.sleep(3000);
+      const reason = await site.expectReported('ADDRESS_LOST');
+      assert.match(reason, /no sequencer (of the lane )?accepts callers now; \w on \S+ .*also runs? without --http/);
+    },
+  ],
+  [
     'a finding survives a restart, changes neither wait nor a check, and --intended ends it for good',
     async (site) => {
       for (const [name, flags, code] of INTENDED.slice(0, site.isFleet ? 4 : 3)) {

@@ -7,6 +7,7 @@ import { hasBackup, hasChild, type SettingsSummary } from '../../../format/setti
 import type { SummarizeOptions } from '../cluster-view.js';
 import type { AbsentSequencer, SequencerRow } from '../presence.js';
 import { isFresh } from '../summaries.js';
+import { verb } from '../words.js';
 import { list, type Facts } from './facts.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 
@@ -75,7 +76,7 @@ export const HOST_SETTINGS: Topic<typeof FINDINGS> = {
     const harms = [
       ...droppedBackup(facts),
       ...serving.flatMap((one) => missingChild(one, serving, facts, options)),
-      ...serving.flatMap((one) => (one.id === facts.leader?.id ? lostAddress(one) : [])),
+      ...serving.flatMap((one) => (one.id === facts.leader?.id ? lostAddress(one, serving) : [])),
       ...lostMembers(serving, facts, options),
       ...running.flatMap(failingRelay),
     ];
@@ -203,12 +204,25 @@ function rejectsQueries({ httpErrors = [], callers = [] }: SequencerRow): boolea
   return codes.includes('NO_STATE_MACHINE');
 }
 
-function lostAddress({ id, summary }: SequencerRow): Observation[] {
+function lostAddress({ id, summary, lanes }: SequencerRow, serving: readonly SequencerRow[]): Observation[] {
   const before = summary && lossOf(summary, 'http')?.value;
   if (summary === undefined || before === undefined || summary.settings['http'] !== undefined) return [];
-  const reason = `the leader ${nameOf(summary)} was restarted without --http; it no longer listens at ${before}`;
-  const found = observed('ADDRESS_LOST', reason, [], restartWith(summary, 'http', before));
+  const others = serving.flatMap((one) => (one.id !== id && lacksAddress(one) ? one.summary! : []));
+  const reason = [
+    `the leader ${nameOf(summary)} was restarted without --http; it no longer listens at ${before}`,
+    ...(serving.every(lacksAddress) ? [`no sequencer${lanes ? ' of the lane' : ''} accepts callers now`] : []),
+    ...(others.length > 0 ? [`${list(others.map(nameOf))} also ${verb(others, 'runs', 'run')} without --http`] : []),
+  ].join('; ');
+  const restarts = others.flatMap((other) => {
+    const address = lossOf(other, 'http')?.value;
+    return address === undefined ? [] : restartWith(other, 'http', address).slice(0, 1);
+  });
+  const found = observed('ADDRESS_LOST', reason, [], restartWith(summary, 'http', before).toSpliced(1, 0, ...restarts));
   return [aboutSequencer(id, { ...found, explains: ['LEADER_UNREACHED'] })];
+}
+
+function lacksAddress({ summary }: SequencerRow): boolean {
+  return summary !== undefined && summary.settings['http'] === undefined;
 }
 
 /** Only a notice, because nothing shows whether callers still use the old port. A host name may change by itself. */
