@@ -3,6 +3,7 @@
 // `b:` another holder; `?` no answer, `!` refused, `.` pristine, `*` bootstrap nonce; suffixes `r` restarted, `f`
 // foreign, `e7` node epoch 7.
 import { describe, expect, test } from 'vitest';
+import { bestStep } from '../../src/cli/present/best-step.js';
 import { stepFields, stepTexts } from '../../src/core/base/step-lines.js';
 import { seq } from '../../src/core/base/steps.js';
 import { summarize } from '../../src/core/inspect/view/model.js';
@@ -450,6 +451,61 @@ test.each([
   ['x9@3r x9@3r ? ?', /^start the Redis servers of r3 .* and r4 /],
 ])('inspect: %s → a recovery comes first only where enough nodes answer for it', (words, first) => {
   expect(stepTexts(show(words).view.next)[0]).toMatch(first);
+});
+
+const ON_R2 = 'redis-cli -u redis://127.0.0.1:7001';
+const FORGET_R2 = `${ON_R2} del seq:node:admission`;
+const RECOVER = 'seq cluster recover --dry-run';
+const RESUME_R2 = expect.stringMatching(/^resume the Redis server of r2 \(redis:\S+:7001\) .*or restart it/) as string;
+const COPY = { admission: 'foreign', node: 'r1' } as const;
+
+function withR2(words: string, changes: Partial<NodeView>, cluster = 'c.1'): ClusterView {
+  const probes = words.split(' ').map(node);
+  for (const { id, reply } of probes) {
+    if (reply.outcome !== 'accepted') continue;
+    if (reply.value.cluster !== '') reply.value.cluster = cluster;
+    if (id === 'r2') Object.assign(reply.value, changes);
+  }
+  return summarize(probes, { expectedCluster: cluster });
+}
+
+test.each<[string, string, Partial<NodeView>, unknown[]]>([
+  ['a copy', 'x9@3 x9@3 .', COPY, [FORGET_R2]],
+  [
+    'a replica of r1',
+    'x9@3 x9@3 .',
+    { ...COPY, info: { role: 'slave' } },
+    [`${ON_R2} replicaof no one`, expect.stringContaining('leave it attached'), FORGET_R2],
+  ],
+  ['another replica', 'x9@3 x9@3r .', { info: { role: 'slave' } }, [expect.stringContaining('REPLICAOF NO ONE')]],
+  [
+    'short of replicas',
+    'x9@3 x9@3r .',
+    { info: { write_refusal: 'NOREPLICAS' } },
+    [expect.stringContaining('min-replicas-to-write 0'), expect.stringContaining('reconnect')],
+  ],
+  ['hanging', 'x9@3r hung .', {}, [RESUME_R2]],
+  ['only restarted', 'x9@3 x9@3r .', {}, []],
+])('inspect: there is no quorum, and r2 is %s → what brings it back precedes a recovery', (_, words, r2, steps) => {
+  expect(stepTexts(withR2(words, r2).next)).toEqual([...steps, RECOVER]);
+});
+
+test.each<[string, string, string[]]>([
+  ['its own', 'r2', [RECOVER]],
+  ['that of r1', 'r1', [`${ON_R2} rename seq:block:stream seq:block:orphans:c.2`, FORGET_R2]],
+  ['that of an unknown node', 'r9', ['seq config show']],
+])('inspect: r2 has a dump from before a recovery, %s → a recovery is named only if it takes r2', (_, id, steps) => {
+  const view = withR2('x9@3 x5@2 x9@3', { admission: 'foreign', node: id, cluster: 'c.2' }, 'c.5');
+  expect([view.reasonCode, ...stepTexts(view.next)]).toEqual(['NODE_FOREIGN', ...steps]);
+});
+
+test('inspect: r2 is half re-admitted, and r3 hangs → the loss is named, and a terminal shows the remedy', () => {
+  const { next, findings } = withR2('x9@3 x9@3 hung', { admission: 'admitting', pending: 'nonce', lock: null });
+  expect(bestStep(next).lines.map(({ text }) => text)).toEqual([
+    expect.stringMatching(/^seq node list --on r3/),
+    expect.stringMatching(/^resume the Redis server of r3/),
+  ]);
+  expect(findings.find(({ code }) => code === 'NODE_NOT_ADMITTED')!.reason).toContain('had lost its data');
 });
 
 describe('inspect: one look at the nodes → verdict, code, leader, committed, margin', () => {

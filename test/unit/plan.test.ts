@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { startStep } from '../../src/core/base/launch.js';
 import { stepLine, stepTexts, type Aim } from '../../src/core/base/step-lines.js';
 import { advice, blank, inLane, redis, seq, type NextStep } from '../../src/core/base/steps.js';
+import type { SeenReport } from '../../src/core/format/start-report.js';
 import { buildReport, type LaneFindings } from '../../src/core/inspect/view/cluster-report.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { withGroup } from '../../src/core/inspect/view/findings/groups.js';
@@ -59,6 +60,19 @@ test.each<[string, Facts['sequencers'], boolean, string[]]>([
   const leader = { ...HEALTHY.leader!, renewedMs: null };
   const { next } = judge({ ...HEALTHY, leader, sequencers, heldOn: isHeld ? ['r1', 'r2', 'r3'] : [] }, {});
   expect(stepTexts(next)).toEqual(texts);
+});
+
+test.each<[string, Partial<SeenReport>, RegExp]>([
+  ['since its last heartbeat', {}, /^resume .* or end the process of b, because 99 has it; once it has ended, start b/],
+  ['before its last heartbeat', { ageMs: 20_000 }, /^start b on h: /],
+  ['of another store', { store: '/a' }, /^start b on h: /],
+  ['in another lane', { lane: 'x' }, /^start b on h: /],
+])('b is silent, and a start has met the lock %s', (_, own, first) => {
+  const origin = { id: 'b', host: 'h', lane: '', pattern: '', store: '/b', state: 'exited' } as const;
+  const reports = [{ ...origin, code: 'STORE_LOCKED', message: '99 has it', ageMs: 1000, ...own }];
+  const absent: Facts['absent'] = [{ id: 'b', seenMs: 9000, launch: { host: 'h', by: 'command', store: '/b' } }];
+  const { next } = judge({ ...HEALTHY, sequencers: [LEADER], absent, start: { ...HEALTHY.start, reports } }, {});
+  expect(stepTexts(next)[0]).toMatch(first);
 });
 
 function inLanes(next: (lane: string) => NextStep[], lanes = ['a', 'b']): LaneFindings[] {

@@ -137,6 +137,19 @@ test.each([
   },
 );
 
+test('status: the quorum depends on a node that hangs → the sequencers wait for it, and it is resumed first', () => {
+  const nodes = [
+    { id: 'r1', state: 'OUT', admitted: false },
+    { id: 'r2', state: 'DOWN', admitted: false, url: 'redis://r2', hangs: true, note: '', error: null },
+    { id: 'r3', state: 'OK', admitted: true },
+  ];
+  const facts = { cluster: 'c.1', lane: '', configured: 3, nodes } as Facts;
+  const roster = seenWith({ a: { lost: [''] } });
+  const { reason, next } = withRecovery(observed('NO_QUORUM', '', [], []), facts, { roster });
+  expect(reason).toMatch(/the sequencers wait up to 30 s for r2, and then recover/);
+  expect(stepLine(next[0]!).text).toMatch(/^resume the Redis server of r2 \(redis:\/\/r2\)/);
+});
+
 const NO_SEQUENCERS = { sequencers: [], absent: [] };
 
 test.each([true, false])('a store is offline → the first step forgets it if no group needs it: %s', (isSpare) => {

@@ -61,6 +61,33 @@ export const STATUS_STORIES: ScriptedStory<CordonSite>[] = [
     },
   ],
   [
+    'status: a paused process whose store has refused a second start is to be resumed or ended',
+    FLEET,
+    async (site) => {
+      const paused = site.processesOf('b')[0]!;
+      paused.running!.signal('SIGSTOP');
+      await site.stage.sleep(15_000);
+      assert.match(await screen(site, 'status'), /advice: +start b on .*resume it or end it first/s);
+      site.start(Object.assign(await site.add(paused.duty, 'b'), { dir: paused.dir }));
+      await site.stage.sleep(5000);
+      for (const line of ['status', 'status --lane l1'])
+        assert.match(await screen(site, line), /^[^\n]*\n( [^\n]*\n)*advice: +resume .* or end the process of b/);
+      await site.stop('b');
+    },
+  ],
+  [
+    'status: without a leader, a drained process is named as retired, and is the last to be started',
+    FLEET,
+    async (site) => {
+      await site.succeed('lane', 'drain', 'a', '--wait', '--yes');
+      await site.settle();
+      await site.stop('b');
+      await site.stage.sleep(15_000);
+      const text = (await screen(site, 'status')).replace(/\s+/g, ' ');
+      assert.match(text, /a was retired by a drain.*?advice: start b on .*start a on \S+ only as a last resort/);
+    },
+  ],
+  [
     'status: history marks the times that an idle fleet cannot know',
     { ...FLEET, runFlags: [] },
     async (site) => {

@@ -245,6 +245,8 @@ export interface SummarizeOptions {
   summaries?: readonly SettingsSummary[] | undefined;
   /** The start reports, with what other lanes add to them. Without it, only the lane's own nodes count. */
   start?: StartFacts;
+  /** The reports of a fleet's starts that met a locked store. Read only while one of its processes is silent. */
+  fleetLockedStarts?: StartFacts['reports'];
   /** The id to suggest where no sequencer is known. */
   newId?: string;
 }

@@ -7,6 +7,7 @@ import { missingServices } from '../../fleet/move-needs.js';
 import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
+import { reportsIn } from '../../format/start-report.js';
 import { readViews } from '../../nodes/mistaken-init.js';
 import { readFleetSummaries, readSummaries } from '../../nodes/summaries.js';
 import type { NodeView } from '../../protocol/types.js';
@@ -43,6 +44,7 @@ type FleetFacts = Pick<
   | 'group'
   | 'blockedMove'
   | 'fleetCordons'
+  | 'fleetLockedStarts'
   | 'areGroupsComplete'
 >;
 
@@ -69,8 +71,8 @@ async function faultFacts(view: ClusterView, asking: Asking): Promise<FleetFacts
   const ofProcesses = await processFacts(view, asking, group?.runners);
   const ofMove = await blockedMove(view, asking);
   const ofGroups = group ? { group, ...ofMove } : (ofMove ?? (await completeGroups(view, asking)));
-  const ofCordons = await fleetCordons(view, asking);
-  const facts = (ofGroups ?? ofCordons) ? { ...ofProcesses, ...ofGroups, ...ofCordons } : ofProcesses;
+  const ofSilent = await silentProcessFacts(view, asking);
+  const facts = (ofGroups ?? ofSilent) ? { ...ofProcesses, ...ofGroups, ...ofSilent } : ofProcesses;
   // A fleet reports only in the default lane. A reader of many lanes reads those reports once for all of them.
   const isOneLaneOfFleet =
     !asking.brief && asking.isListed === undefined && view.sequencers.some(({ lanes }) => lanes === 'many');
@@ -83,12 +85,13 @@ async function faultFacts(view: ClusterView, asking: Asking): Promise<FleetFacts
   return start.reports.length === 0 ? facts : { ...facts, start };
 }
 
-async function fleetCordons(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
+async function silentProcessFacts(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
   const down = [...view.absent, ...view.sequencers.filter((one) => !isRunning(one))];
   if (asking.lane === DEFAULT_LANE || !down.some(({ lanes }) => lanes === 'many')) return undefined;
   const views = await (asking.readDefaultLane?.() ?? viewsIn(DEFAULT_LANE, answeringNodes(view, asking), asking));
   const marks = marksIn(views);
-  return marks.length > 0 ? { fleetCordons: marks } : undefined;
+  const locked = reportsIn(views).filter(({ code, pattern }) => code === 'STORE_LOCKED' && pattern !== '');
+  return marks.length + locked.length > 0 ? { fleetCordons: marks, fleetLockedStarts: locked } : undefined;
 }
 
 /** Undefined for a lane without a group, and for one that has a leader and a standby. */

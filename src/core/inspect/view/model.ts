@@ -154,7 +154,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     start,
     copied: copiedNodes(probes, facts.cluster),
     otherLeader: otherLeaderOf({ strangers, members: probes }, facts.cluster, leader?.id ?? ''),
-    clusters: answers.map((a) => ({ id: a.id, cluster: a.view.cluster })),
+    clusters: answers.map((a) => ({ id: a.id, cluster: a.view.cluster, node: a.view.node })),
     clocks: offClocks(
       probes.filter((o) => own.some(({ id }) => id === o.id)),
       quorum,

@@ -11,10 +11,11 @@ import { withFork } from './findings/fork.js';
 import { withGroup, withLanesFlag } from './findings/groups.js';
 import { obstaclesTo } from './findings/hand-over.js';
 import { declarationOf, TOPICS } from './findings/registry.js';
+import { withRevivals } from './findings/revive.js';
 import { withLostHosts, withRecovery } from './findings/roster.js';
 import { isFault, type Observation } from './findings/topic.js';
-import { withStoreDirectories } from './findings/known-stores.js';
-import { withStartReports } from './findings/start-reports.js';
+import { withRetiredLast, withStoreDirectories } from './findings/known-stores.js';
+import { withLockedStores, withStartReports } from './findings/start-reports.js';
 import { planSteps, stageOf, withPreconditions } from './plan.js';
 
 export function judge(facts: Facts, options: SummarizeOptions): Diagnosis {
@@ -33,7 +34,9 @@ export function judge(facts: Facts, options: SummarizeOptions): Diagnosis {
 function runRules(facts: Facts, options: SummarizeOptions): Observation[] {
   // These are about the lane, even where they name a single node.
   const subject = { kind: 'lane', id: facts.lane } as const;
-  const ofCluster = clusterFindings(facts, options).map((one) => ({ subject, ...withRecovery(one, facts, options) }));
+  const ofCluster = clusterFindings(facts, options)
+    .map((one) => withRecovery(one, facts, options))
+    .map((one) => ({ subject, ...withRevivals(one, facts, options) }));
   // When the cluster itself is missing, a line for each node would only repeat that.
   const isMissing = ofCluster.some(
     ({ code, nodes }) =>
@@ -49,8 +52,10 @@ function runRules(facts: Facts, options: SummarizeOptions): Observation[] {
     .map((one) => withLostHosts(one, facts, options))
     .map((one) => withoutCordonedHosts(one, facts, options))
     .map((one) => withStoreDirectories(one, facts, options))
+    .map((one) => withRetiredLast(one, facts, options))
     .map((one) => withGroup(one, facts, options))
     .map((one) => withLanesFlag(one, facts))
+    .map((one) => withLockedStores(one, facts, options))
     .map((one) => ({ ...one, next: withPreconditions(one.next, obstaclesTo(one, facts)) }));
   return withStartReports(withFork(advised, facts, options), facts);
 }

@@ -27,7 +27,10 @@ export function lastSeen({ id, seenMs, lastWord, lanes, runsWith }: AbsentSequen
 
 /** A sequencer that every node locks out cannot announce itself, and looks like one that is dead. */
 export const IF_IT_RUNS: NextStep = essential(
-  advice('if the silent sequencer still runs, do not start another; it is paused, partitioned or denied access'),
+  advice(
+    'if the silent sequencer still runs, do not start another; it is paused, partitioned or denied access, ' +
+      'so resume it or end it first',
+  ),
 );
 
 /** It says that it cannot lead because nodes do not let it in. */

@@ -1,5 +1,5 @@
 // What every finding is made from, and the words and steps that all of them share. Pure.
-import { advice, blank, seq, type NextStep, type StepFlags } from '../../../base/steps.js';
+import { advice, blank, essential, seq, type NextStep, type StepFlags } from '../../../base/steps.js';
 import { isAboutCertificate, mismatchedProtocol } from '../../../base/tls-causes.js';
 import { reachCommand } from '../reach-command.js';
 import { clusterNamed, familyOf, generationOf } from '../../../format/generation.js';
@@ -18,7 +18,8 @@ export type Facts = Omit<ClusterView, keyof Diagnosis> & {
   producer: string;
   /** Members that a later release has written. Nothing on them may be deleted or recovered by this one. */
   newer: string[];
-  clusters: { id: string; cluster: string }[];
+  /** The cluster and the node id in the admission record of each member that responds. */
+  clusters: { id: string; cluster: string; node: string }[];
   clocks: readonly OffClock[];
   otherLeader: OtherLeader | null;
   copied: readonly CopiedNode[];
@@ -48,11 +49,29 @@ export function letIn(node: NodeRow, options: SummarizeOptions): NextStep {
 
 /** The steps for nodes that show no state. A command can only test the connection, so advice comes first. */
 export function restoreNodes(nodes: readonly NodeRow[], options: SummarizeOptions): NextStep[] {
+  const probes = nodes.map((node) => letIn(node, options));
+  return [...startStopped(nodes, options), ...probes, ...resumeHanging(nodes, options)];
+}
+
+export function startStopped(nodes: readonly NodeRow[], options: SummarizeOptions): NextStep[] {
   const stopped = nodes.filter((node) => mayHaveStopped(node) && options.startCommand?.(node.id) === undefined);
-  const [server, has, it] = stopped.length === 1 ? ['server', 'it has', 'it'] : ['servers', 'they have', 'them'];
-  const names = list(stopped.map(({ id, url }) => `${id} (${url})`));
-  const start = advice(`start the Redis ${server} of ${names} if ${has} stopped, or restore the connection to ${it}`);
-  return [...(stopped.length > 0 ? [start] : []), ...nodes.map((node) => letIn(node, options))];
+  if (stopped.length === 0) return [];
+  const [has, it] = stopped.length === 1 ? ['it has', 'it'] : ['they have', 'them'];
+  return [advice(`start ${serversOf(stopped)} if ${has} stopped, or restore the connection to ${it}`)];
+}
+
+/** Resuming comes first, because a restart costs the node its vote. */
+export function resumeHanging(nodes: readonly NodeRow[], options: SummarizeOptions): NextStep[] {
+  const hanging = nodes.filter((node) => node.hangs && options.startCommand?.(node.id) === undefined);
+  if (hanging.length === 0) return [];
+  const [is, restart] = hanging.length === 1 ? ['it is', 'it if it keeps'] : ['they are', 'them if they keep'];
+  return [
+    essential(advice(`resume ${serversOf(hanging)} if ${is} paused (kill -CONT), or restart ${restart} hanging`)),
+  ];
+}
+
+function serversOf(nodes: readonly NodeRow[]): string {
+  return `the Redis server${nodes.length === 1 ? '' : 's'} of ${list(nodes.map(({ id, url }) => `${id} (${url})`))}`;
 }
 
 function mayHaveStopped(node: NodeRow): boolean {

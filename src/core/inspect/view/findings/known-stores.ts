@@ -1,9 +1,11 @@
 // What the roster says about sequencers that do not run: where their stores are, and which were retired. Pure.
+import { restartedId } from '../../../base/launch.js';
 import { shellWord } from '../../../base/step-lines.js';
 import { blank, isBlank, isSeq, type NextStep } from '../../../base/steps.js';
 import { isOn, type Roster } from '../../../protocol/roster.js';
 import type { SummarizeOptions } from '../cluster-view.js';
-import type { Facts } from './facts.js';
+import { verb } from '../words.js';
+import { list, type Facts } from './facts.js';
 import type { Observation } from './topic.js';
 
 /** Undefined unless the lane's sequencers register their stores, and the roster was read completely. */
@@ -25,6 +27,25 @@ export function withoutRetired(facts: Facts, options: SummarizeOptions): Facts {
     sequencers: facts.sequencers.filter(({ id, alive }) => alive || names.has(id)),
     absent: facts.absent.filter(({ id }) => names.has(id)),
   };
+}
+
+/** Without a leader, a retired sequencer is still the last resort. So its start stays, after those of the others. */
+export function withRetiredLast(finding: Observation, facts: Facts, options: SummarizeOptions): Observation {
+  if (finding.code !== 'NO_LEADER') return finding;
+  const { sequencers, absent } = withoutRetired(facts, options);
+  const idsIn = (steps: readonly NextStep[]): string[] => steps.flatMap((step) => restartedId(step) ?? []);
+  const isExpected = (id: string): boolean => [...sequencers, ...absent].some((one) => one.id === id);
+  const retired = [...facts.sequencers, ...facts.absent].flatMap(({ id }) => (isExpected(id) ? [] : id));
+  const late = finding.next.filter((step) => retired.includes(restartedId(step) ?? ''));
+  const others = finding.next.filter((step) => !late.includes(step));
+  const at = others.findLastIndex((step) => restartedId(step) !== undefined) + 1;
+  if (late.length === 0 || at === 0) return finding;
+  const ids = [...new Set(idsIn(late))];
+  const marked = late.map((step) =>
+    step.kind === 'advice' ? { ...step, text: `${step.text} only as a last resort, because it was retired` } : step,
+  );
+  const why = `${list(ids)} ${verb(ids, 'was', 'were')} retired by a drain or by seq store forget`;
+  return { ...finding, reason: `${finding.reason}; ${why}`, next: others.toSpliced(at, 0, ...marked) };
 }
 
 /** Puts the real directory into each restart. It stays a blank, because the command still lacks the other flags. */

@@ -1,6 +1,6 @@
 // Findings about single nodes, each with the command that helps. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, manual, redis, seq, type NextStep } from '../../../base/steps.js';
+import { manual, seq, type NextStep } from '../../../base/steps.js';
 import { generationOf, replaces } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { shortHash } from '../../../protocol/describe.js';
@@ -31,6 +31,7 @@ import {
   WAIT_UNTIL_HEALTHY,
   type Remedy,
 } from './remedies.js';
+import { emptyCopy, usePrimary } from './revive.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
@@ -255,13 +256,8 @@ function nodeFinding(
 /** Names what keeps the leader from fixing the node. The code stays that of the node's fault, as alerts use it. */
 function withCause(facts: Facts, n: NodeRow, found: Observation | null): Observation | null {
   if (found === null) return null;
-  if (n.info['role'] === 'slave') {
-    const primary = advice(
-      `use the address of the primary for ${n.id}, or, if no other application needs this replica, make it a ` +
-        'primary (REPLICAOF NO ONE)',
-    );
-    return { ...found, reason: `${n.id} is not usable; ${n.note}`, next: [primary] };
-  }
+  if (n.info['role'] === 'slave')
+    return { ...found, reason: `${n.id} is not usable; ${n.note}`, next: [usePrimary(n)] };
   const cutOff = cutOffFromLeader(facts, n);
   if (cutOff === undefined) return found;
   return { ...found, reason: `${cutOff.reason}; ${n.id} ${faultOf(n)}`, next: cutOff.next };
@@ -273,6 +269,9 @@ function faultOf({ admitted, firstDivergentHeight, lag }: NodeRow): string {
   return lag ? `is ${count(lag, 'block')} behind` : 'is not part of the lease';
 }
 
+/** The record of an unfinished re-admission does not keep its cause. */
+const WHY_READMITTED = '; unless it is new, it had lost its data or restarted';
+
 function admissionFinding(facts: Facts, n: NodeRow, blocker: Observation | undefined): Observation {
   const { id } = n;
   const what = n.state === 'EMPTY' ? `${id} is empty and has lost its data` : `${id} is not admitted; ${n.note}`;
@@ -282,7 +281,7 @@ function admissionFinding(facts: Facts, n: NodeRow, blocker: Observation | undef
   const noReadmit = noReadmitRemedy(facts);
   if (noReadmit !== undefined) return found(`; ${noReadmit.reason}`, noReadmit.next);
   // Without a quorum there is nobody to promise a re-admission, and only a recovery may help.
-  if (blocker?.code === 'NO_QUORUM') return found('', blocker.next);
+  if (blocker?.code === 'NO_QUORUM') return found(n.admission === 'admitting' ? WHY_READMITTED : '', blocker.next);
   const later = 'will re-admit it';
   const hasStarted = n.admission === 'admitting' || leaderProblem(facts, id)?.kind === 'readmitting';
   const { progress, next } = remedyFor(facts, blocker, { now: hasStarted ? 'is re-admitting it' : later, later });
@@ -379,8 +378,10 @@ function foreignFinding(facts: Facts, n: NodeRow): Observation {
   }
   const copy = facts.copied.find((one) => one.id === id);
   const others = members(facts).filter((one) => one.admitted).length;
+  // A recovery ignores a server that was set up as another node, and its address may be wrong.
+  const isOwn = facts.clusters.some((one) => one.id === id && one.node === id);
   // Another generation of this cluster. What counts stands on the others: it has nothing that is missing there.
-  if (copy === undefined && isOfFamily(facts.cluster, n) && n.cluster !== facts.cluster && others >= facts.quorum) {
+  if (isOwn && isOfFamily(facts.cluster, n) && n.cluster !== facts.cluster && others >= facts.quorum) {
     const isOlder = !isMisnamed(facts, n) && generationOf(n.cluster) < generationOf(facts.cluster);
     if (isOlder) {
       const missed = `${id} missed a recovery; ${note}, and the other nodes are in ${facts.cluster}`;
@@ -402,10 +403,5 @@ function foreignFinding(facts: Facts, n: NodeRow): Observation {
   if (copy === undefined)
     return observed('NODE_FOREIGN', `${id} is not this cluster's node; ${note}`, [id], [seq('config show')]);
   const reason = `${id} holds a copy of the data of ${copy.of}; ${note}; ${REFILL}`;
-  const detach = [
-    redis(url, 'replicaof', 'no', 'one'),
-    advice(`if another application needs that replica, leave it attached, and give ${id} a server of its own`),
-  ];
-  const next = [...(copy.isReplica ? detach : []), forgetRecord(url, facts.lane)];
-  return observed('NODE_FOREIGN', reason, [id], next);
+  return observed('NODE_FOREIGN', reason, [id], emptyCopy(facts, n, copy));
 }

@@ -4,13 +4,14 @@ import { advice, blank, seq, type NextStep } from '../../../base/steps.js';
 import { isNearEnd } from '../../../protocol/types.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { findDistantLeader } from '../distant-leader.js';
-import { deleteConfiguration, deleteEpoch, restoreCluster } from '../epochs.js';
+import { deleteEpoch } from '../epochs.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
 import { isLockedOut, whyUnable } from '../why-unable.js';
 import { verb } from '../words.js';
 import { canVote, letWrite, voterCount } from '../write-refusal.js';
-import { idsOf, isAtClientLimit, isMisnamed, isSilent, list, members, restoreNodes, type Facts } from './facts.js';
+import { idsOf, isAtClientLimit, isSilent, list, members, restoreNodes, type Facts } from './facts.js';
 import { nodesUnreached } from './reach.js';
+import { undoByHand } from './revive.js';
 import { observed, type Observation } from './topic.js';
 
 const IF_GONE = advice(
@@ -108,12 +109,6 @@ function tooFewWrite(facts: Facts, options: SummarizeOptions): Observation | nul
     ...others.filter((n) => n.admitted).flatMap((n) => (isNearEnd(n) ? deleteEpoch(n.url, facts.lane) : letWrite(n))),
     ...restoreNodes(others.filter(isSilent), options),
   ]);
-}
-
-/** The command that undoes what somebody wrote into the record of this node. None when nothing is seen of that. */
-function undoByHand(facts: Facts, n: NodeRow): NextStep[] {
-  if (isMisnamed(facts, n)) return [restoreCluster(n.url, facts.lane, facts.cluster)];
-  return n.state === 'OUT' && n.strayConfig ? [deleteConfiguration(n.url, facts.lane)] : [];
 }
 
 function quorumDenied(denied: readonly NodeRow[], facts: Facts): Observation {

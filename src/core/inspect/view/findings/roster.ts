@@ -10,7 +10,18 @@ import { quorumOf } from '../../../protocol/quorum.js';
 import { isMember, isOn, openForks, type Seat } from '../../../protocol/roster.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { LATE_MS } from '../power-cut.js';
-import { isAtClientLimit, isSilent, known, list, members, runStep, type Facts } from './facts.js';
+import {
+  idsOf,
+  isAtClientLimit,
+  isSilent,
+  known,
+  list,
+  members,
+  resumeHanging,
+  runStep,
+  startStopped,
+  type Facts,
+} from './facts.js';
 import { launchOf } from './restart.js';
 import { verb } from '../words.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
@@ -151,6 +162,18 @@ export function withRecovery(finding: Observation, facts: Facts, options: Summar
       [seq('wait', { for: 'leader', timeout: '1m' }), IF_REPLACED],
     );
   const [failure] = seen.posts.flatMap((post) => (post.isLive ? (post.failure ?? []) : []));
+  if (isMinority && isToldLost && !isGivenUp && failure === undefined) {
+    const away = nodes.filter(isSilent);
+    const reason =
+      `${lost}; the sequencers wait up to ${HOST_TIMES.recovery.silentNodeMs / 1000} s for ${list(idsOf(away))}, ` +
+      'and then recover the cluster on the nodes that respond';
+    return observed('NO_QUORUM', reason, finding.nodes, [
+      ...startStopped(away, options),
+      ...resumeHanging(away, options),
+      seq('wait', { for: 'leader', timeout: '1m' }),
+      IF_IT_LASTS,
+    ]);
+  }
   const subject = isGivenUp ? 'the chain' : 'them';
   const doing = isToldLost ? `are recovering ${subject}` : `will recover ${subject} if they are running`;
   const trying = failure === undefined ? doing : `are retrying the recovery, which failed (${failure})`;

@@ -1,10 +1,12 @@
 // Sequencers that cannot start, according to their reports on the nodes. After a mistaken initialisation, nothing else
 // shows that the cluster on the nodes is not the one that issued the earlier receipts. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
+import { restartedId } from '../../../base/launch.js';
 import { advice, isBlank, isSeq, seq, type NextStep } from '../../../base/steps.js';
 import { formerChains, holdsForeignChain, mayHoldChain } from '../../../format/start-report.js';
 import type { ChainReport, SeenReport, StartFacts } from '../../../format/start-report.js';
 import { describeReports, describeStores, giveUpChainStep, recoverySteps } from '../../../nodes/start-reports.js';
+import type { SummarizeOptions } from '../cluster-view.js';
 import { list, type Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
@@ -113,6 +115,34 @@ export function withStartReports(observations: readonly Observation[], facts: Fa
     ...guarded,
     ...own.map((one) => explaining(one, ['NO_LEADER', 'NO_QUORUM', 'WRONG_CLUSTER', 'CLUSTER_MIXED'])),
   ];
+}
+
+/**
+ * A start that has met the store's lock shows that the silent process exists, so another start would fail too. The
+ * start stays at the end of the step, because the report outlives that process.
+ */
+export function withLockedStores(finding: Observation, facts: Facts, options: SummarizeOptions): Observation {
+  const reports = [...facts.start.reports, ...(options.fleetLockedStarts ?? [])];
+  if (reports.length === 0) return finding;
+  const next = finding.next.map((step): NextStep => {
+    const id = restartedId(step);
+    const report = reports.find((one) => one.id === id && showsSilentProcess(one, facts));
+    if (report === undefined) return step;
+    const text = `resume (kill -CONT) or end the process of ${id}, because ${report.message}; once it has ended`;
+    if (step.kind === 'advice') return { ...step, text: `${text}, ${step.text}` };
+    const action = { type: 'start-sequencers', ids: [report.id] } as const;
+    return isSeq(step) ? { kind: 'advice', text, command: step, action } : step;
+  });
+  return { ...finding, next };
+}
+
+function showsSilentProcess(report: SeenReport, { lane, sequencers, absent }: Facts): boolean {
+  if (report.code !== 'STORE_LOCKED' || (report.pattern === '' && report.lane !== lane)) return false;
+  const known = [...sequencers, ...absent].find(({ id }) => id === report.id);
+  // With a mistaken --store, the lock is that of another sequencer.
+  if (known?.launch?.by === 'command' && ![known.launch.store, ''].includes(report.store)) return false;
+  // A report from before the last heartbeat says nothing about the silence.
+  return report.ageMs < (known?.seenMs ?? Infinity);
 }
 
 function explaining(observation: Observation, explains: Observation['explains']): Observation {
