@@ -230,7 +230,7 @@ test(
       lone.kill('SIGKILL');
       await until('the step for a lone lane', async () => {
         const answer = JSON.stringify(await seq(lab, 'status', '--lanes', 'lone'));
-        return answer.includes('ran with --lane NAME') || undefined;
+        return /start seq-l on \S+: seq run --again --store /.test(answer) || undefined;
       });
       await until('the end of its presence', async () => (await inLone()).sequencers.length === 0 || undefined);
       const { warnings } = await until('a store that is away', async () => {
