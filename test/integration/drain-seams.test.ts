@@ -66,7 +66,7 @@ test('the other process runs and is not ready → the ready one cannot be draine
     for (const line of ['status', 'status --lane t-1']) await until(line, { reasonCode: 'NO_LEADER', sequencers: [] });
     for (const scope of [[], ['--lane', 't-1'], ['--lanes', '*']]) {
       const printed = await stage.succeed(TODAY, ['status', ...scope, ...PATIENT, ...stage.nodeFlags]);
-      expect(printed).toMatch(/^advice\tseq run .*--producer exec .* -- CMD$/m);
+      expect(printed).toMatch(/^advice\tstart seq-a on \S+: seq run --again --store \S+seq-a$/m);
       expect(printed).not.toMatch(/^next\tseq run/m);
     }
   }));
