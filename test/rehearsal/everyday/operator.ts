@@ -99,7 +99,8 @@ export class EverydayOperator {
     const { site } = this;
     const nodes = (names: string): string[] => names.match(/\br\d\b/g) ?? [];
     let match;
-    if ((match = /^start the Redis servers? of (.*?) if/.exec(text))) return this.restoreNodes(nodes(match[1]!));
+    if ((match = /^start the Redis servers? of (.*?), or reconnect/.exec(text)))
+      return this.restoreNodes(nodes(match[1]!));
     if ((match = /^free up space on the disk of (\S+),/.exec(text))) return this.freeDisk(match[1]!);
     if ((match = /^start (\w) on |^seq run .*--id (\w) /.exec(text))) return this.start(match[1] ?? match[2]!);
     if ((match = /^(?:restart|stop) (\w) .*?with (--\w+)/.exec(text))) return this.correctFlag(match[1]!, match[2]!);

@@ -56,8 +56,7 @@ export function restoreNodes(nodes: readonly NodeRow[], options: SummarizeOption
 export function startStopped(nodes: readonly NodeRow[], options: SummarizeOptions): NextStep[] {
   const stopped = nodes.filter((node) => mayHaveStopped(node) && options.startCommand?.(node.id) === undefined);
   if (stopped.length === 0) return [];
-  const [has, it] = stopped.length === 1 ? ['it has', 'it'] : ['they have', 'them'];
-  return [advice(`start ${serversOf(stopped)} if ${has} stopped, or restore the connection to ${it}`)];
+  return [advice(`start ${serversOf(stopped)}, or reconnect ${stopped.length === 1 ? 'it' : 'them'}`)];
 }
 
 /** Resuming comes first, because a restart costs the node its vote. */
