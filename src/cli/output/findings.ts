@@ -42,7 +42,7 @@ export const reportNotice = optionalFields({
   cause,
 }).describe('An event or a state that does not affect the verdict.');
 
-export const unfinishedWork = optionalFields({
+const unfinishedWork = optionalFields({
   kind: words('cordon', 'freeze', 'hold', 'drain', 'move', 'replace', 'resize', 'upgrade'),
   subject,
   lanes: texts.describe('The lanes that are frozen, held or moving, or that a change has not reached.'),

@@ -42,7 +42,7 @@ export function runsLane(process: Pick<GroupMember, 'group' | 'runs'>, lane: Ass
   return group === undefined || lane.group === undefined || group === lane.group || isMovingOut(lane, group);
 }
 
-export function isMovingOut(lane: Assignment, group: string): boolean {
+function isMovingOut(lane: Assignment, group: string): boolean {
   return lane.group !== group && lane.movingFrom?.some((from) => from === group || from === ALL_GROUPS) === true;
 }
 

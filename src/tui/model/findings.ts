@@ -24,7 +24,9 @@ export function listFindings({ report }: Reading): FindingRow[] {
 function workRow(work: UnfinishedWork): FindingRow {
   const { key, kind, subject, lanes } = work;
   const nodes = subject.kind === 'node' ? [subject.id] : [];
-  const [code, reason, next] = [WORK_CODES[kind], describeWork(work), workSteps(work)];
+  const code = WORK_CODES[kind];
+  const reason = describeWork(work);
+  const next = workSteps(work);
   return { key, code, reason, next, subject, nodes, lanes, lane: null, ageMs: null };
 }
 
