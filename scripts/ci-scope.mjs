@@ -15,18 +15,22 @@ export const FILES_NOT_IN_CI = [
   'test/scenarios/deploys-from-snapshots.test.ts',
   'test/integration/rotation-table.test.ts',
   'test/lua/plain-way.test.ts',
-  // Further combinations for memory-quorum, repair, the stream commands and the screen.
+  // Further combinations for memory-quorum, repair, the stream commands, the screen, backups, interrupts and callers.
   'test/integration/memory-forgets.test.ts',
   'test/integration/repair-once.test.ts',
   'test/integration/ops-matrix.test.ts',
   'test/terminal/watch-crowd.test.ts',
+  'test/integration/backup-timelines.test.ts',
+  'test/integration/broken-off.test.ts',
+  'test/integration/http-languages.test.ts',
 ];
 
 /** Single tests, by a part of their titles. They count as skipped. A part that matches no test fails the run. */
 export const TESTS_NOT_IN_CI = {
-  // CI runs the oldest and the newest release that can take part. It opens the stored data of every release.
+  // CI runs the oldest and the newest release that can take part. It opens the stores and dumps of every release.
   'test/released/mixed.test.ts': ["'39b4285': 'one lane'", 'c399fe75', 'a1badc78', 'b4dcdb47', '313d3c07'],
   'test/released/program.test.ts': ['a1badc78', 'b4dcdb47', '313d3c07'],
+  'test/released/data.test.ts': ['39b4285', 'c399fe75', 'a1badc78', 'b4dcdb47'].map((one) => `a lab that ${one} kept`),
   'test/released/journal.test.ts': ['→ b4dcdb47 leads', '→ 313d3c07 leads'],
   'test/released/upgrade.test.ts': ["'one lane': host by host", 'at level 5, 39b4285'],
   'test/cli/package.test.ts': ['under Node 22', 'pnpm, which hoists nothing'],
