@@ -15,7 +15,9 @@ test('fence: one store is restored twice, then above a given fence → epochs re
   const home = newHome();
   const flags = [...flagsOf(nodes), '--node-timeout', '2s'];
   const lock = (): LockRun => new LockRun(['job', ...flags, '--no-wait', '--', 'sh', '-c', 'echo $SEQUENCER_FENCE']);
-  await initialise(nodes);
+  // The first leader would record settings that are left open, and begin a second term for that.
+  const settings = ['--producer=batch', '--dedup-window=1d', '--dedup-items=1000', '--max-block-bytes=1MiB'];
+  await initialise(nodes, settings);
 
   /** One term on this store. The key is new in the first one, and a repeat in the others. */
   const lead = async (store: string): Promise<{ epoch: number; fence: bigint }> => {
