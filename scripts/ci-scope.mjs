@@ -1,28 +1,95 @@
-// What `npm run test:long` runs before a release, and `.ci/run` leaves out. With all of it, CI needs more than its limit
-// of 90 minutes on two 2 GHz cores. Each entry is a further case of a mechanism that CI still tests.
+// What `npm run test:long` runs before a release, and `.ci/run` leaves out. With all of it, CI needs about two hours on
+// two 2 GHz cores, and its limit is 90 minutes. CI keeps every suite, and what guards against forks and lost data.
 
 /** Whole files. */
 export const FILES_NOT_IN_CI = [
-  // These test the checkers and explorers, which CI runs themselves.
+  // The checkers and explorers themselves, which CI uses.
   'test/sim/broken.test.ts',
   'test/model/mutants.test.ts',
   'test/model/explorers.test.ts',
-  // CI installs and builds a fresh clone itself.
+  // Installation, deployment files and servers of other kinds. CI installs a fresh clone and the package.
   'test/cli/install.test.ts',
-  // CI has lab, ops-hold-epoch, deploys, rotation, fast-append and the contract suite for the same mechanisms.
-  'test/integration/lab-scenario.test.ts',
-  'test/integration/numbers-by-hand.test.ts',
-  'test/scenarios/deploys-from-snapshots.test.ts',
+  'test/cli/launcher.test.ts',
+  'test/cli/client-package.test.ts',
+  'test/cli/alerts.test.ts',
+  'test/integration/service.test.ts',
+  'test/integration/hosts.test.ts',
+  'test/integration/sentinel.test.ts',
+  'test/integration/unsupported-servers.test.ts',
+  'test/integration/fuel.test.ts',
   'test/integration/rotation-table.test.ts',
-  'test/lua/plain-way.test.ts',
-  // Further combinations for memory-quorum, repair, the stream commands, the screen, backups, interrupts and callers.
-  'test/integration/memory-forgets.test.ts',
-  'test/integration/repair-once.test.ts',
-  'test/integration/ops-matrix.test.ts',
-  'test/terminal/watch-crowd.test.ts',
-  'test/integration/backup-timelines.test.ts',
-  'test/integration/broken-off.test.ts',
+  'test/integration/backup-s3.test.ts',
+  'test/integration/http-haproxy.test.ts',
+  'test/integration/http-browser.test.ts',
+  // Runbooks and examples. CI runs the guides, the production checklist and every command.
+  'test/cli/runbooks.test.ts',
+  'test/integration/disk-runbooks.test.ts',
+  'test/integration/example-runbooks.test.ts',
+  'test/integration/purge-runbook.test.ts',
   'test/integration/http-languages.test.ts',
+  'test/integration/kit.test.ts',
+  'test/integration/engine-api.test.ts',
+  'test/integration/example-postgres.test.ts',
+  'test/integration/example-signer.test.ts',
+  'test/integration/ledger-lane.test.ts',
+  // The lab and the screen. CI runs chaos on a lab, the transcripts and an incident in `watch`.
+  'test/integration/lab.test.ts',
+  'test/integration/lab-scenario.test.ts',
+  'test/integration/lab-processes.test.ts',
+  'test/terminal/watch-live.test.ts',
+  'test/terminal/watch-changes.test.ts',
+  'test/terminal/watch-crowd.test.ts',
+  'test/terminal/watch-cost.test.ts',
+  'test/terminal/completion.test.ts',
+  // Membership and damaged nodes. CI runs membership, memory-quorum, node-replace, repair and the contract suite.
+  'test/integration/resize.test.ts',
+  'test/integration/addresses.test.ts',
+  'test/integration/membership-readers.test.ts',
+  'test/integration/first-configuration.test.ts',
+  'test/integration/node-change.test.ts',
+  'test/integration/memory-forgets.test.ts',
+  'test/integration/memory-identity.test.ts',
+  'test/integration/numbers-by-hand.test.ts',
+  'test/integration/repair-once.test.ts',
+  'test/integration/repair-leader.test.ts',
+  'test/integration/stuck-locks.test.ts',
+  'test/integration/run-nodes.test.ts',
+  'test/integration/unreached-nodes.test.ts',
+  'test/lua/plain-way.test.ts',
+  // Refused starts and commands. The unit tests have their tables.
+  'test/integration/run-refusals.test.ts',
+  'test/integration/start-reports.test.ts',
+  'test/integration/joint-start.test.ts',
+  'test/integration/init-after-loss.test.ts',
+  'test/integration/agreed-settings.test.ts',
+  'test/integration/newer-formats.test.ts',
+  'test/integration/read-only-user.test.ts',
+  'test/integration/broken-off.test.ts',
+  // Lanes. CI runs lanes, lanes-run, groups and scale-out, and the simulation of a fleet.
+  'test/integration/lanes-registry.test.ts',
+  'test/integration/lanes-disk.test.ts',
+  'test/integration/lanes-steer.test.ts',
+  'test/integration/one-or-many.test.ts',
+  'test/integration/one-host.test.ts',
+  'test/integration/freeze.test.ts',
+  'test/integration/drain-seams.test.ts',
+  'test/integration/ops-matrix.test.ts',
+  'test/integration/bundle.test.ts',
+  'test/integration/lanes-removed.test.ts',
+  // Applications and backups. CI runs exec, state-machine, snapshots, backup-run and the scenarios of deployments.
+  'test/integration/applications.test.ts',
+  'test/integration/deploys.test.ts',
+  'test/scenarios/deploys-from-snapshots.test.ts',
+  'test/integration/wrong-snapshots.test.ts',
+  'test/integration/replay.test.ts',
+  'test/integration/keep-run.test.ts',
+  'test/integration/backup-timelines.test.ts',
+  // Slow networks, hung disks and load, which take real time.
+  'test/integration/client-network.test.ts',
+  'test/integration/slow-links.test.ts',
+  'test/integration/hung-disk.test.ts',
+  'test/integration/http-load.test.ts',
+  'test/integration/memory-full.test.ts',
 ];
 
 /** Single tests, by a part of their titles. They count as skipped. A part that matches no test fails the run. */
@@ -58,10 +125,6 @@ export const TESTS_NOT_IN_CI = {
     'one lane is left out of the restore',
   ],
   'test/integration/recover.test.ts': ['killed while marking', 'appendfsync always, no-appendfsync-on-rewrite yes'],
-  'test/integration/start-reports.test.ts': ['a separate lane: provisioned again'],
-  'test/integration/joint-start.test.ts': ['a separate lane: only empty stores'],
-  'test/integration/disk-runbooks.test.ts': ['a copied store starts beside dumps', 'after a recovery that is manual'],
-  'test/integration/lab.test.ts': ["persist 'none' → nothing without a confirmation"],
 
   // Further kinds of damage, and rare sequences of faults.
   'test/integration/repair.test.ts': [
@@ -70,33 +133,12 @@ export const TESTS_NOT_IN_CI = {
     'a head that is not what the record names',
     'a hole on one node',
   ],
-  'test/integration/wrong-snapshots.test.ts': [
-    'a build that names no digest',
-    'a child without a version',
-    'an empty store has begun behind it',
-    'nothing else is left',
-    'only a leader could prove the block of the snapshot',
-  ],
-  'test/integration/addresses.test.ts': [
-    'a member leaves and joins on another server',
-    'one starts with the old list while the new server is away',
-    'two names are swapped for everybody',
-    'two servers are cut off',
-  ],
   'test/integration/snapshots.test.ts': [
     'a producing child that writes for longer than the lease',
     'a block is due while the child writes one',
     'its file has a newer format',
   ],
-  'test/integration/deploys.test.ts': [
-    'back over two versions',
-    'back to an old version on an empty store',
-    'the child dies on its snapshot',
-  ],
   'test/integration/lock.test.ts': ['with seq repair between', 'every first node is replaced or removed'],
-  'test/integration/slow-links.test.ts': ['blocks at half of its rate', 'it carries less than is written'],
-  'test/integration/stuck-locks.test.ts': ['two dead owners', 'a lock written by hand', 'on one node alone'],
-  'test/integration/keep-run.test.ts': ['the restore ends just above the first block'],
 };
 
 /**

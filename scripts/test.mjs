@@ -10,6 +10,7 @@
 // (second-attempt.mjs), and the lines above the total name it.
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { setPriority } from 'node:os';
 import { basename, join, relative } from 'node:path';
 import { bootstrapOrEnd, ensureTestTools } from './bootstrap.mjs';
 import { FILES_NOT_IN_CI, skipArguments, TESTS_NOT_IN_CI } from './ci-scope.mjs';
@@ -25,6 +26,7 @@ const SLOW_FILE_MS = 8000;
 const STILL_MINUTES = 8;
 /** In test/long one test is one search of up to half an hour. */
 const STILL_MINUTES_LONG = 40;
+const SEARCH_NICENESS = 7;
 
 const argv = process.argv.slice(2);
 const names = argv.filter((word) => !word.startsWith('-'));
@@ -53,6 +55,17 @@ function end(child, signal) {
     process.kill(-child.pid, signal);
   } catch {
     /* it is gone */
+  }
+}
+
+/** Leaves the CPU to the tests with real processes first, because their leases end in real time. */
+function lowerPriority(child) {
+  try {
+    setPriority(child.pid, SEARCH_NICENESS);
+    // Linux shares the CPU between sessions first, and a detached process has its own.
+    writeFileSync(`/proc/${child.pid}/autogroup`, String(SEARCH_NICENESS));
+  } catch {
+    /* this system has no such groups */
   }
 }
 
@@ -103,6 +116,7 @@ async function runTests(suite, files, workers) {
     },
   );
   running.set(child, folder);
+  if (suite.cpuBound) lowerPriority(child);
   let output = '';
   const keep = (data) => {
     output = (output + data).slice(-8 * 1024);
@@ -288,8 +302,8 @@ if (long.some(({ suite }) => suite.name === 'released'))
 await Promise.all([takeFrom(short), takeFrom(short)]);
 const shared = long.filter(({ suite }) => suite.ci !== false);
 const { cpuBound, waiting } = queueLongestFirst(shared, readTimes(COMMITTED_TIMES));
-// Three files at a time. One search uses the CPU time that the two others leave while they wait for leases.
-await Promise.all([takeFrom(cpuBound, waiting), takeFrom(waiting, cpuBound), takeFrom(waiting, cpuBound)]);
+// Two files with real processes at a time. One search uses the CPU time that they leave while they wait for leases.
+await Promise.all([takeFrom(cpuBound), takeFrom(waiting, cpuBound), takeFrom(waiting, cpuBound)]);
 // The files of test/long run alone on the machine.
 await takeFrom(long.filter(({ suite }) => suite.ci === false));
 recordTimes(times);
