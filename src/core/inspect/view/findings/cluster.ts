@@ -1,7 +1,7 @@
 // Findings about the cluster as a whole: whether it is one cluster with one chain, and whether a quorum can vote. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, blank, manual, seq, type NextStep } from '../../../base/steps.js';
-import { familyOf } from '../../../format/generation.js';
+import { clusterNamed, familyOf, isRetired } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { serverOf } from '../../../protocol/types.js';
 import { addIfNew, INIT_IF_NEW, unknownLaneSteps } from '../../../nodes/unknown-lane.js';
@@ -262,8 +262,11 @@ function otherCluster(facts: Facts): Observation | null {
       [seq('status', { node: foreign.map((n) => `${n.id}=${n.url}`) })],
     );
   const names = new Map<string, string[]>();
+  // A server that `seq node replace` has retired from this cluster has no vote, but its address is no mistake.
+  const isReplaced = (cluster: string): boolean =>
+    isRetired({ cluster }) && familyOf(clusterNamed(cluster)) === familyOf(facts.cluster);
   for (const { id, cluster } of facts.clusters)
-    if (cluster !== '') names.set(cluster, [...(names.get(cluster) ?? []), id]);
+    if (cluster !== '' && !isReplaced(cluster)) names.set(cluster, [...(names.get(cluster) ?? []), id]);
   // Generations of one cluster: some nodes came back from dumps that are older than a recovery. They do not vote.
   if (new Set([...names.keys()].map(familyOf)).size < 2 && isMostlyLost(facts)) return null;
   if (names.size < 2 || Math.max(...[...names.values()].map((ids) => ids.length)) >= facts.quorum) return null;
