@@ -137,6 +137,15 @@ test.each<[string, emptied: string[], leftByB1: string[], group: string]>([
 });
 
 test.each([
+  ['a1 b1', 'a'],
+  ['b1', 'b'],
+])('group c is emptied, %s run, and b1 has left a, which has a lane → the lane of c goes to %s', (running, group) => {
+  const lanes = [LANE, { ...LANE, name: 'm', group: 'c' }].map((entry) => ({ entry, leader: undefined, whyFixed: '' }));
+  const context = { ...contextOf(running), left: new Map([['b1', ['a']]]) };
+  expect(balanceGroups(lanes, context, { groups: ['c'], emptiedBefore: [] }).entries[1]!.group).toBe(group);
+});
+
+test.each([
   ['a1:c a2', 1],
   ['a1:c a2:c', 0],
   ['a1 a2', 0],

@@ -17,6 +17,9 @@ export function emptiedGroups(views: readonly Pick<NodeView, 'sequencers'>[], qu
   return [...new Set(groups)];
 }
 
+/** By process, the groups that it has left. */
+export type FormerGroups = ReadonlyMap<string, readonly string[]>;
+
 /** Counts the lanes of each group while a caller assigns some. */
 export class GroupLoads {
   private readonly groups: Map<string, GroupSummary>;
@@ -41,22 +44,24 @@ export class GroupLoads {
       .sort((a, b) => this.loadOf(a, 1) - this.loadOf(b, 1))[0];
   }
 
-  /**
-   * Prefers a group with a standby that is not being emptied. The last choice is a group whose only process has just
-   * left one with lanes, because its `--group` may be mistyped. `left` has the former groups of each process.
-   */
-  forNewLane(
-    lane: string,
-    emptied: readonly string[],
-    left: ReadonlyMap<string, readonly string[]>,
-  ): string | undefined {
-    const membersOf = (group: string): GroupMember[] => targetsOf({ name: lane, group }, this.processes);
-    const single = [...this.groups.keys()].filter((group) => membersOf(group).length < FULL_COPIES);
-    const stray = single.filter((group) =>
-      membersOf(group).some(({ id }) => left.get(id)?.some((former) => (this.groups.get(former)?.lanes ?? 0) > 0)),
+  /** The groups whose only process has just left one with lanes, so that its `--group` may be mistyped. */
+  strayGroups(lane: string, left: FormerGroups): string[] {
+    const hasLanes = (group: string): boolean => (this.groups.get(group)?.lanes ?? 0) > 0;
+    return this.singleGroups(lane).filter((group) =>
+      targetsOf({ name: lane, group }, this.processes).some(({ id }) => left.get(id)?.some(hasLanes)),
     );
+  }
+
+  private singleGroups(lane: string): string[] {
+    const isSingle = (group: string): boolean => targetsOf({ name: lane, group }, this.processes).length < FULL_COPIES;
+    return [...this.groups.keys()].filter(isSingle);
+  }
+
+  /** Prefers a group with a standby that is not being emptied. A stray group is the last choice. */
+  forNewLane(lane: string, emptied: readonly string[], left: FormerGroups): string | undefined {
+    const stray = this.strayGroups(lane, left);
     return (
-      this.leastLoaded(lane, [...emptied, ...single]) ??
+      this.leastLoaded(lane, [...emptied, ...this.singleGroups(lane)]) ??
       this.leastLoaded(lane, [...emptied, ...stray]) ??
       this.leastLoaded(lane, stray) ??
       this.leastLoaded(lane)

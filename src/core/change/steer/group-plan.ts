@@ -3,7 +3,7 @@ import { withFlags, withoutFlags } from '../../base/given-step.js';
 import { advice, seq, type GivenStep } from '../../base/steps.js';
 import { namesText } from '../../base/names-text.js';
 import type { LaneEntry } from '../../fleet/entries.js';
-import { GroupLoads } from '../../fleet/group-choice.js';
+import { GroupLoads, type FormerGroups } from '../../fleet/group-choice.js';
 import { beginMove, sidesOfMove } from '../../fleet/group-move.js';
 import { summarizeGroups, type GroupMember } from '../../fleet/groups.js';
 import { missingServices, type MissingService, type MoveContext } from '../../fleet/move-needs.js';
@@ -19,6 +19,7 @@ export interface LaneToAssign {
 export interface PlanContext extends MoveContext {
   /** The command as it was given. */
   command: GivenStep;
+  left?: FormerGroups;
 }
 
 interface Obstacle {
@@ -47,7 +48,7 @@ export function balanceGroups(
   context: PlanContext,
   emptying: Emptying,
 ): { entries: LaneEntry[]; warnings: string[] } {
-  const { processes } = context;
+  const { processes, left = new Map() } = context;
   // A move that is under way gets the same checks and overrides as a new one.
   const repeated = (lane: LaneToAssign): LaneEntry =>
     lane.entry.group === undefined ? lane.entry : moveToGroup(lane, lane.entry.group, context);
@@ -61,8 +62,10 @@ export function balanceGroups(
   /** Returns whether the lane has moved to a group whose load stays below `maxLoad`. */
   const tryMove = (lane: LaneToAssign, maxLoad: number): boolean => {
     const { name, group: from } = lane.entry;
+    const stray = loads.strayGroups(name, left);
     for (const excluded = [...closed]; ;) {
-      const to = loads.leastLoaded(name, excluded);
+      // Correcting the flag of a stray group's process would stop its lanes.
+      const to = loads.leastLoaded(name, [...excluded, ...stray]) ?? loads.leastLoaded(name, excluded);
       if (to === undefined || loads.loadOf(to, 1) >= maxLoad) return false;
       lastObstacle = findObstacle(lane, to, context);
       if (lastObstacle === undefined) {

@@ -10,7 +10,7 @@ import { entryText, nextVersion, refuseNewerEntries, type LaneEntry, type Lanes 
 import { emptiedGroups, emptyGroupOrder } from '../../fleet/group-choice.js';
 import { ALL_GROUPS, rankProcesses } from '../../fleet/groups.js';
 import { handOverWarnings, moveWarnings } from '../../fleet/move-needs.js';
-import { absentMembers } from '../../fleet/remembered.js';
+import { absentMembers, formerGroups } from '../../fleet/remembered.js';
 import type { Service } from '../../format/presence.js';
 import { readFleetSummaries } from '../../nodes/summaries.js';
 import { liveProcesses, orderCall, type FleetMember } from '../../fleet/processes.js';
@@ -78,12 +78,14 @@ export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promis
     options,
     entries.map(({ name }) => name),
   );
+  const summaries = wish.acrossGroups ? await readFleetSummaries(options) : [];
   const fleet: FleetReading = {
     entries,
     leads,
     processes,
     emptied: emptiedGroups(views, quorumOf(options.nodes.length)),
-    absent: wish.acrossGroups ? absentMembers(await readFleetSummaries(options), processes) : [],
+    absent: absentMembers(summaries, processes),
+    left: formerGroups(summaries, processes),
     acceptMissing: wish.acceptMissing,
     command: options.command,
   };
