@@ -14,20 +14,20 @@ import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { trackFindings, type EventLog } from '../../src/tui/model/event-log.js';
 import { portOf, stillClock, type Made } from '../support/made-states.js';
 
-test('a restart keeps the age of a backup, and does not call it behind before its first round', async () => {
+test.each<[string, ageMs: number, failure: string, behind: unknown]>([
+  ['a planned stop', 3_600_000, '', undefined],
+  ['one failed run', 60_000, 'no space left', undefined],
+  ['an hour of failed runs', 3_600_000, 'no space left', expect.stringContaining('earlier error: no space left')],
+])('a restart after %s keeps the age and the failure of a backup', async (_, ageMs, failure, behind) => {
   const dir = mkdtempSync(join(tmpdir(), 'seq-mark-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  await new BackupMark(dir, '/backup').write(Date.now() - 3_600_000);
+  await new BackupMark(dir, '/backup').write({ asOfMs: Date.now() - ageMs, failure });
   expect(new BackupMark(dir, '/other').read()).toBeUndefined();
-  vi.useFakeTimers({ toFake: ['setTimeout', 'setInterval', 'clearInterval'] });
-  onTestFinished(() => void vi.useRealTimers());
   const facts: HostFacts = {};
   const host = { dir, facts, log: { line: vi.fn() }, openTarget: vi.fn() };
-  const backup = new RunningBackup({ target: '/backup', everyMs: 60_000 }, host);
-  vi.advanceTimersByTime(1000);
-  backup.stop();
-  expect(facts.backupLagMs).toBeGreaterThanOrEqual(3_600_000);
-  expect(facts.backupBehind).toBeUndefined();
+  new RunningBackup({ target: '/backup', everyMs: 60_000 }, host).stop();
+  expect(facts.backupLagMs).toBeGreaterThanOrEqual(ageMs);
+  expect([facts.backupFailure ?? '', facts.backupBehind]).toEqual([failure, behind]);
 });
 
 test('a finding that a sequencer met at its start has only a minimum duration', () => {

@@ -1,4 +1,4 @@
-// Remembers beside the store since when its backup is complete, so that a restart does not make a failing backup young.
+// Remembers beside the store how its backup stands, so that a restart makes a failing backup neither young nor healthy.
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
@@ -7,12 +7,20 @@ import { parseObject } from '../../core/base/http-answer.js';
 
 const FILE = 'backup-mark.json';
 
+interface BackupState {
+  /** The backup has everything that the store had at this time. */
+  asOfMs: number;
+  /** Why no round has succeeded since then. '' while the backup keeps up. */
+  failure: string;
+}
+
 /** The mark is only a report, so a file that cannot be read or written is ignored. */
 export class BackupMark {
   private readonly path: string;
   /** A digest, because the address of a target may hold credentials. */
   private readonly target: string;
   private isWriting = false;
+  private written = '';
 
   constructor(dir: string, target: string) {
     this.path = join(dir, FILE);
@@ -20,21 +28,26 @@ export class BackupMark {
   }
 
   /** Undefined if the store was not backed up to this target before. */
-  read(): number | undefined {
+  read(): BackupState | undefined {
     try {
-      const { target, asOfMs } = parseObject(readFileSync(this.path)) ?? {};
-      return target === this.target && Number.isSafeInteger(asOfMs) ? Math.max(0, asOfMs as number) : undefined;
+      const bytes = readFileSync(this.path);
+      const { target, asOfMs, failure } = parseObject(bytes) ?? {};
+      if (target !== this.target || !Number.isSafeInteger(asOfMs)) return undefined;
+      this.written = bytes.toString();
+      return { asOfMs: Math.max(0, asOfMs as number), failure: typeof failure === 'string' ? failure : '' };
     } catch {
       return undefined;
     }
   }
 
-  /** Does not wait for the disk. A write that is skipped leaves an older time, which errs on the safe side. */
-  async write(asOfMs: number): Promise<void> {
-    if (this.isWriting) return;
+  /** Writes only a change, and does not wait for the disk. The next call makes up for a write that is skipped. */
+  async write({ asOfMs, failure }: BackupState): Promise<void> {
+    const text = JSON.stringify({ target: this.target, asOfMs: Math.floor(asOfMs), failure });
+    if (this.isWriting || text === this.written) return;
     this.isWriting = true;
+    this.written = text;
     const draft = `${this.path}.new`;
-    await writeFile(draft, JSON.stringify({ target: this.target, asOfMs: Math.floor(asOfMs) }), { mode: 0o600 })
+    await writeFile(draft, text, { mode: 0o600 })
       .then(() => rename(draft, this.path))
       .catch(() => undefined);
     this.isWriting = false;

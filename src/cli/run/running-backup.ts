@@ -66,6 +66,8 @@ export class RunningBackup {
   private readonly mark: BackupMark;
   private failure = '';
   private failedAt = 0;
+  /** What the previous process has left in the mark, until a round of this one ends. */
+  private earlierFailure: string;
   /** The last round found a lane foreign. No later one will mend that, so it is reported at once. */
   private isForeign = false;
   /** What the backup has lost, and this store cannot put back. */
@@ -88,8 +90,9 @@ export class RunningBackup {
   ) {
     this.mark = new BackupMark(host.dir, settings.target);
     const marked = this.mark.read();
-    this.asOfMs = Math.min(marked ?? Infinity, this.startedAtMs);
-    if (marked === undefined) void this.mark.write(this.asOfMs);
+    this.asOfMs = Math.min(marked?.asOfMs ?? Infinity, this.startedAtMs);
+    this.earlierFailure = marked?.failure ?? '';
+    this.noteLag();
     if (settings.keepMs !== undefined) this.prunes = new PruneSchedule(settings.keepMs);
     const shortAge = shortBackupAgeWarning('--backup-keep', settings.keepMs ?? Infinity);
     if (shortAge !== undefined) host.log.line('warn', shortAge, { event: 'backup', keepMs: settings.keepMs });
@@ -181,8 +184,8 @@ export class RunningBackup {
     if (failure) return;
     if (this.failure !== '') this.host.log.line('info', 'backups are succeeding again', { event: 'backup' });
     this.asOfMs = Date.parse(data.asOf);
-    void this.mark.write(this.asOfMs);
     this.failure = '';
+    this.earlierFailure = '';
     this.noteLag();
   }
 
@@ -202,15 +205,17 @@ export class RunningBackup {
     const { facts } = this.host;
     const lagMs = Math.max(0, Math.round(systemClock.wall() - this.asOfMs));
     facts.backupLagMs = lagMs;
-    facts.backupFailure = this.failure.slice(0, MOST_REASON_CHARACTERS) || undefined;
+    const failure = this.failure || this.earlierFailure;
+    facts.backupFailure = failure.slice(0, MOST_REASON_CHARACTERS) || undefined;
     const maxLagMs = Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs);
     // After a planned stop the backup is old too, so its first rounds get their time unless one of them fails.
-    const hasHadTime = this.failure !== '' || systemClock.wall() - this.startedAtMs > maxLagMs;
-    if (this.isForeign || (lagMs > maxLagMs && hasHadTime)) {
+    const hasHadTime = failure !== '' || systemClock.wall() - this.startedAtMs > maxLagMs;
+    const isBehind = this.isForeign || (lagMs > maxLagMs && hasHadTime);
+    void this.mark.write({ asOfMs: this.asOfMs, failure: failure || (isBehind ? 'a backup run did not finish' : '') });
+    if (isBehind) {
       // An error that no later run has repeated may have been fixed meanwhile.
-      const isOld = !this.isForeign && systemClock.now() - this.failedAt > maxLagMs;
-      const cause =
-        this.failure && isOld ? `no backup run has finished since this earlier error: ${this.failure}` : this.failure;
+      const isOld = !this.isForeign && (this.failure === '' || systemClock.now() - this.failedAt > maxLagMs);
+      const cause = failure && isOld ? `no backup run has finished since this earlier error: ${failure}` : failure;
       const mark = cause.length > MOST_REASON_CHARACTERS ? '…' : '';
       const why = `${cause.slice(0, MOST_REASON_CHARACTERS)}${mark}` || 'the current backup run has not finished yet';
       const lost = this.lacks === undefined ? '' : `; and ${this.lacks}`;
