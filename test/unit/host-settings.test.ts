@@ -30,6 +30,8 @@ function host(id: string, starts: Settings[], more: object = {}, startedAtMs = 1
 const older = (id: string, more: object = {}): SequencerRow => host(id, [{}], { summary: undefined, ...more });
 const BACKUP = { backup: '/b' };
 const CHILD = { child: 'apply' };
+const HTTP = { http: 'h:80' };
+const FLEET = { lanes: 'many' };
 const REJECTING = { httpErrors: [{ route: 'query', code: 'NO_STATE_MACHINE', requests: 9 }] };
 
 // prettier-ignore
@@ -47,10 +49,12 @@ test.each<[string, running: SequencerRow[], absent: SequencerRow[], codes: strin
   ['that follower rejects queries', [host('a', [CHILD]), host('b', [CHILD, {}], REJECTING)], [], ['CHILD_MISSING']],
   ['no sequencer has a child', [host('a', [{}], REJECTING), host('b', [{}])], [], []],
   ['the producer was switched', [host('a', [{ child: 'exec' }, {}])], [], []],
+  ['a standby lost its address', [host('a', [HTTP]), host('b', [HTTP, {}])], [], ['SETTING_DROPPED']],
+  ["a fleet's standby lost its address", [host('a', [HTTP], FLEET), host('b', [HTTP, {}], FLEET)], [], ['ADDRESS_LOST']],
   ['a random port became a fixed one', [host('a', [{ http: 'h:0' }, { http: 'h:80' }])], [], []],
   ['the host got a new address', [host('a', [{ http: 'h:80' }, { http: 'i:80' }])], [], []],
 ])('host settings: a leads, and %s', (_, sequencers, absent, codes) => {
-  const facts = { lane: '', leader: { id: 'a' }, sequencers, absent } as unknown as Facts;
+  const facts = { lane: sequencers[0]!.lanes ? 'l' : '', leader: { id: 'a' }, sequencers, absent } as unknown as Facts;
   expect(HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined }).map(({ code }) => code)).toEqual(codes);
 });
 

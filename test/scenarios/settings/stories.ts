@@ -43,6 +43,19 @@ async function tryEveryRow(site: SettingsSite): Promise<void> {
     }
 }
 
+async function tryMistypedGroup(site: SettingsSite): Promise<void> {
+  const expectCorrected = async (): Promise<void> => {
+    await site.stage.sleep(20_000);
+    const starts = (await site.ask(['status', '-o', 'wide'])).text.match(/seq run --again.*/g) ?? [];
+    assert.match(starts[0] ?? '', /--group (?!oen)/);
+    for (const start of starts) assert.match(start, /--(group|intended) /);
+  };
+  await site.restart('a', { group: 'oen' });
+  await expectCorrected();
+  await site.end(site.host('a'), 'SIGTERM');
+  await expectCorrected();
+}
+
 const INTENDED = [
   ['backup', { backup: null }, 'BACKUP_DROPPED'],
   ['child', { apply: null }, 'CHILD_MISSING'],
@@ -135,5 +148,6 @@ export function rehearse(args: string[], commands: Commands): Promise<number> {
     [`one lane: ${name}`, ONE_LANE, play],
     [`groups: ${name}`, GROUPS, play],
   ]);
+  stories.push(['groups: no step repeats a mistyped --group', GROUPS, tryMistypedGroup]);
   return playStories(stories, SettingsSite, args, commands);
 }

@@ -1,5 +1,6 @@
 // A lane's group has no standby, no process at all, or not what a moving lane needs. No other group takes over, so the
 // steps must name the group.
+import { restartedId } from '../../../base/launch.js';
 import { advice, blank, essential, isSeq, seq, type NextStep } from '../../../base/steps.js';
 import type { SummarizeOptions } from '../cluster-view.js';
 import { runStep, type Facts } from './facts.js';
@@ -62,7 +63,9 @@ export function withGroup(finding: Observation, facts: Facts, { group }: Summari
   const groupOf = (id: unknown) => (typeof id === 'string' ? (ofAbsent ?? blank('GROUP')) : name);
   // Without --group, the process would copy the lanes of all groups.
   const next = finding.next.map((step): NextStep =>
-    isSeq(step, 'run') ? { ...step, flags: { lanes: pattern, ...step.flags, group: groupOf(step.flags['id']) } } : step,
+    isSeq(step, 'run')
+      ? { ...step, flags: { lanes: pattern, ...step.flags, group: groupOf(step.flags['id']) } }
+      : backInGroup(step, name, facts),
   );
   const { code, reason } = finding;
   const subject = { kind: 'group', id: name } as const;
@@ -75,7 +78,18 @@ export function withGroup(finding: Observation, facts: Facts, { group }: Summari
   const condition = `if the group is lost${isTrimmed ? ', and the backup of the other groups has its blocks' : ''}`;
   if (hasOthers && (mayHaveBackup || !isTrimmed))
     next.push(essential(advice(`${condition}, move its lanes to the other groups`, empty)));
-  return { ...finding, subject, next, reason: `group ${name} has no running process; ${reason}` };
+  return { ...finding, subject, next, reason: `no process of group ${name} is sending heartbeats; ${reason}` };
+}
+
+/** A process that last ran with a mistyped `--group` would be started with it again. */
+function backInGroup(step: NextStep, group: string, { sequencers, absent }: Facts): NextStep {
+  const summary = [...sequencers, ...absent].find(({ id }) => id === restartedId(step))?.summary;
+  const hasLeft = summary?.lost.some(({ name, value }) => name === 'group' && value === group);
+  if (step.kind !== 'advice' || !hasLeft) return step;
+  const { text, command } = step;
+  return isSeq(command, 'run')
+    ? { ...step, command: { ...command, flags: { ...command.flags, group } } }
+    : { ...step, text: `${text}, after changing its --group back to ${group}` };
 }
 
 /** A fleet's process that is restarted without `--lanes` would run only the lane of the finding. */

@@ -36,7 +36,7 @@ const FINDINGS = {
     ...SERVICE,
     impact: 'callers',
     explanation: {
-      meaning: 'A leader no longer listens at the address that callers used.',
+      meaning: 'A leader, or a process of a fleet, no longer listens at the address that callers used.',
       causes: ['it was restarted without `--http`'],
       todo: ['restart it with the earlier `--http`', 'or restart it with `--intended http`'],
     },
@@ -76,7 +76,7 @@ export const HOST_SETTINGS: Topic<typeof FINDINGS> = {
     const harms = [
       ...droppedBackup(facts),
       ...serving.flatMap((one) => missingChild(one, serving, facts, options)),
-      ...serving.flatMap((one) => (one.id === facts.leader?.id ? lostAddress(one, serving) : [])),
+      ...lostAddresses(serving, facts),
       ...lostMembers(serving, facts, options),
       ...running.flatMap(failingRelay),
     ];
@@ -111,7 +111,7 @@ function flagOf(name: string): string {
 }
 
 /** Both steps are advice, because they belong on that host and need its process stopped. */
-function restartWith(summary: SettingsSummary, name: string, value?: string): NextStep[] {
+export function restartWith(summary: SettingsSummary, name: string, value?: string): NextStep[] {
   const { launch } = summary;
   const again = (flags: Record<string, string>) =>
     launch?.by === 'command' ? seq('run', { again: true, store: launch.store, ...flags }) : undefined;
@@ -202,6 +202,21 @@ function isEstablishedChild({ summary, child, producer }: SequencerRow, lacking:
 function rejectsQueries({ httpErrors = [], callers = [] }: SequencerRow): boolean {
   const codes = [...httpErrors.map(({ code }) => code), ...callers.map(({ errorCode }) => errorCode)];
   return codes.includes('NO_STATE_MACHINE');
+}
+
+/** A fleet hands lanes back to a restarted process within seconds, so there a standby counts too. */
+function lostAddresses(serving: readonly SequencerRow[], { leader }: Facts): Observation[] {
+  const ofLeader = serving.flatMap((one) => (one.id === leader?.id ? lostAddress(one, serving) : []));
+  if (ofLeader.length > 0) return ofLeader;
+  return serving.flatMap((one) => {
+    const { id, summary, lanes } = one;
+    const before = summary && lossOf(summary, 'http')?.value;
+    if (lanes === undefined || summary === undefined || before === undefined || !lacksAddress(one)) return [];
+    const reason =
+      `${nameOf(summary)} was restarted without --http; it no longer listens at ${before}, and callers cannot reach ` +
+      'the lanes that it takes over';
+    return [aboutSequencer(id, observed('ADDRESS_LOST', reason, [], restartWith(summary, 'http', before)))];
+  });
 }
 
 function lostAddress({ id, summary, lanes }: SequencerRow, serving: readonly SequencerRow[]): Observation[] {

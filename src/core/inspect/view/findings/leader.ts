@@ -5,7 +5,7 @@ import { advice, blank, manual, seq, type NextStep } from '../../../base/steps.j
 import { generationOf } from '../../../format/generation.js';
 import { inWords, isLate, leaseTiming } from '../lease.js';
 import type { LeaderRow, SummarizeOptions } from '../cluster-view.js';
-import type { SequencerRow } from '../presence.js';
+import type { AbsentSequencer, SequencerRow } from '../presence.js';
 import {
   beforeStart,
   canLead,
@@ -18,6 +18,7 @@ import {
 } from '../why-unable.js';
 import { isHeld } from '../standstill.js';
 import { firstHttpAddress, idsOf, isSilent, known, list, members, restoreNodes, runStep, type Facts } from './facts.js';
+import { restartWith } from './host-settings.js';
 import { restartSteps } from './restart.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { describeUnmatched } from './unmatched-lane.js';
@@ -332,7 +333,9 @@ function wasRecovered(facts: Facts): boolean {
 /** The steps after which the sequencers that are known, but `except`, could lead. None of them can now. */
 function makeAble(facts: Facts, except: string, options: SummarizeOptions): NextStep[] {
   const others = facts.sequencers.filter(({ id }) => id !== except);
-  const absent = facts.absent.filter(({ id }) => id !== except);
+  const missing = facts.absent.filter(({ id }) => id !== except);
+  const absent = missing.filter(({ runsWith }) => runsWith === undefined);
+  const excluded = missing.filter((one) => !absent.includes(one));
   // The record of one that was stopped, or that died, is there for a while.
   const unready = others.filter((one) => one.alive && one.role !== 'stopping');
   const gone = [...others.filter((one) => !unready.includes(one)), ...absent.filter((one) => !holdsOtherChain(one))];
@@ -344,7 +347,19 @@ function makeAble(facts: Facts, except: string, options: SummarizeOptions): Next
     // The lab sees for itself whether a process runs.
     ...(unexplained && (starts.length === 0 || starts.some(isRestart)) ? [IF_IT_RUNS] : []),
     ...(unready.length > 0 ? [waitOrHelp(unready, facts.lane, findMissingBlock(facts))] : []),
+    ...replaceExcluded(excluded, facts, options),
   ];
+}
+
+/** For processes that run with a flag that keeps them out of the lane. GROUP_MEMBER_LOST corrects a `--group`. */
+function replaceExcluded(excluded: readonly AbsentSequencer[], facts: Facts, { group }: SummarizeOptions): NextStep[] {
+  if (excluded.length === 0) return [];
+  const corrections = excluded.flatMap(({ summary }) => {
+    const before = summary?.lost.find(({ name }) => name === 'lanes');
+    return summary && before ? restartWith(summary, 'lanes', before.value).slice(0, 1) : [];
+  });
+  const lanes = group?.pattern ?? blank('PATTERN');
+  return [...corrections, runStep(facts, { lanes, id: blank('NEW'), http: blank('HOST:PORT') })];
 }
 
 /** A sequencer whose child is still loading needs no help, unless the child waits for a block that nobody has. */
