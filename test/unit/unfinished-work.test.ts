@@ -10,6 +10,7 @@ import {
   findPartialChanges,
   type LaneLayout,
 } from '../../src/core/inspect/survey/fleet-work.js';
+import { reportForLane, reportForPattern } from '../../src/core/inspect/survey/scoped-report.js';
 import { buildReport, laneFindings } from '../../src/core/inspect/view/cluster-report.js';
 import { reportCordons } from '../../src/core/inspect/view/cordons.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
@@ -61,6 +62,16 @@ test('lanes that are frozen for one reason are one entry, whose steps cover all 
   expect(describeWork(unfinished[2]!)).toBe(
     'c is frozen until 1970-01-01T00:00:09Z (by ann@ops at 1970-01-01T00:00:01Z: y)',
   );
+});
+
+test('a frozen lane is OK, and the headline says that its callers are refused', () => {
+  const freeze = { by: 'ann@ops', reason: 'x', sinceMs: 1000, untilMs: 9000, remainingMs: 1, height: null };
+  const view = { ...HEALTHY, freeze };
+  const others = [laneFindings('a', view)];
+  const counts = { CRIT: 0, UNKNOWN: 0, WARN: 0, OK: 1 };
+  const reports = [reportForLane('a', view), reportForLane('', HEALTHY, others), reportForPattern(others, counts)];
+  for (const { headline } of reports)
+    expect(headline).toMatchObject({ verdict: 'OK', reason: expect.stringMatching(/^a is frozen, .* refused; /) });
 });
 
 /** `r3=new` has been given that address by a leader, and `r3@x` is only spelled differently. */

@@ -112,13 +112,13 @@ function withLaneCounts<Found extends { lane: string | null; lanes: readonly str
   );
 }
 
-export function groupTable(groups: readonly GroupSummary[]): Table {
+export function groupTable(groups: readonly GroupSummary[], isBrief: boolean): Table {
   return {
     columns: [{ key: 'group' }, { key: 'lanes' }, { key: 'sequencers' }],
     rows: groups.map(({ name, lanes, movingIn, processes }) => ({
       group: name,
       lanes: movingIn === 0 ? lanes : `${lanes} (${movingIn} moving in)`,
-      sequencers: processes.join(', ') || 'none running',
+      sequencers: processes.join(', ') || (isBrief ? 'no heartbeats' : 'none running'),
     })),
   };
 }

@@ -70,8 +70,11 @@ function withReport<Details, Row>(
   const callers = summarizeCallers([...own.view.sequencers, ...processes]);
   const groups = others?.survey?.groups ?? [];
   const tables = [...(details.tables ?? [])];
+  // Only the list of lanes says which lanes a group has.
+  const areLanesUnknown = Boolean(others?.survey?.silent.length) && groups.every(({ lanes }) => lanes === 0);
   // A full screen loses its last tables first, and the groups name their sequencers.
-  if (groups.length > 0) tables.splice(isBrief ? 1 : tables.length, 0, groupTable(groups));
+  if (groups.length > 0 && !(isBrief && areLanesUnknown))
+    tables.splice(isBrief ? 1 : tables.length, 0, groupTable(groups, isBrief));
   const { next, ...headline } = report.headline;
   const clusterData: ClusterData = {
     ...callers,

@@ -4,7 +4,7 @@ import { readLocks } from '../../nodes/keep-locks.js';
 import { readViews, type LaneNodes } from '../../nodes/mistaken-init.js';
 import type { Agreed } from '../../protocol/lock.js';
 import type { LocksView } from '../../protocol/types.js';
-import { isHeldByFleet, reportForFleet } from '../survey/fleet-report.js';
+import { isUnserved, reportForFleet } from '../survey/fleet-report.js';
 import type { Overview } from '../survey/overview.js';
 import type { ScopedReport } from '../survey/scoped-report.js';
 import { addHoldTimes } from '../survey/read-work.js';
@@ -42,7 +42,7 @@ export async function readStatus(scope: Scope, { isForPeople = false } = {}): Pr
 }
 
 async function readFleet(scope: Scope, { own, others, isPattern }: ClusterReading): Promise<Status['fleet']> {
-  if (isPattern || own.name !== DEFAULT_LANE || !isHeldByFleet(own.view)) return undefined;
+  if (isPattern || own.name !== DEFAULT_LANE || !isUnserved(own.view)) return undefined;
   const survey = (others ?? (await scope.readFleet(own.view)))?.survey;
   const report = reportForFleet(own.view, survey);
   return survey && report ? { survey, report } : undefined;

@@ -1,19 +1,19 @@
 // The report that people get for a cluster whose default lane is only held by a fleet. Programs keep the report on the
 // default lane, because its verdict and its fields are released. Pure.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { ok, VERDICT_RANK } from '../../base/verdicts.js';
+import { VERDICT_RANK } from '../../base/verdicts.js';
 import type { ClusterFinding } from '../view/cluster-report.js';
 import type { ClusterView, Finding } from '../view/cluster-view.js';
 import { findingText } from '../view/report-text.js';
 import { withServiceFindings } from '../view/service.js';
 import type { Overview } from './overview.js';
-import { reportForLane, type ScopedReport } from './scoped-report.js';
+import { passed, reportForLane, type ScopedReport } from './scoped-report.js';
 import { countsText } from './whole.js';
 
-/** Whether every sequencer that the default lane knows runs with `--lanes`, so that this lane takes no items. */
-export function isHeldByFleet({ sequencers, absent }: ClusterView): boolean {
+/** Whether the default lane knows only sequencers with `--lanes`, or is known to have none, so that it takes no items. */
+export function isUnserved({ sequencers, absent, answered, quorum }: ClusterView): boolean {
   const known = [...sequencers, ...absent];
-  return known.length > 0 && known.every(({ lanes }) => lanes === 'many');
+  return known.length > 0 ? known.every(({ lanes }) => lanes === 'many') : answered >= quorum;
 }
 
 /** Undefined unless the cluster is a fleet with open lanes. */
@@ -23,8 +23,9 @@ export function reportForFleet(
 ): ScopedReport | undefined {
   const open = survey?.lanes.filter(({ state }) => state === 'open') ?? [];
   // If this command is cut off or locked out, only the default lane is read closely enough to show that.
-  if (!survey || open.length === 0 || defaultLane.verdict === 'UNKNOWN' || !isHeldByFleet(defaultLane))
-    return undefined;
+  if (!survey || open.length === 0 || defaultLane.verdict === 'UNKNOWN' || !isUnserved(defaultLane)) return undefined;
+  // A fleet takes the default lane only after some seconds, and announces itself there later still.
+  if (defaultLane.sequencers.length + defaultLane.absent.length === 0 && !survey.hasFleet) return undefined;
   const view = withoutOwnLeadership(withServiceFindings(defaultLane), survey);
   // Without a quorum, the other lanes would only repeat the findings about the servers.
   const isOutage = view.reasonCode === 'NO_QUORUM';
@@ -36,7 +37,9 @@ export function reportForFleet(
     return isOfAll ? { ...one, lanes: [DEFAULT_LANE], harmedLanes: [] } : one;
   });
   const [first] = findings;
-  const headline = first ? { ...report.headline, reason: findingText(first) } : ok(countsText(survey.whole.counts));
+  const headline = first
+    ? { ...report.headline, reason: findingText(first) }
+    : passed(countsText(survey.whole.counts), report.unfinished);
   return { ...report, findings, counted: findings, headline };
 }
 

@@ -1,6 +1,6 @@
 // The overview of many lanes: a row for each lane, sequencer and node (`seq status --lanes`, `lane ls`, `watch`).
 import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { seq } from '../../base/steps.js';
+import { seq, seqIn } from '../../base/steps.js';
 import { findingsOf, type Judgement, ok } from '../../base/verdicts.js';
 import { whyNewerEntry, type LaneEntry } from '../../fleet/entries.js';
 import type { FleetMember } from '../../fleet/processes.js';
@@ -73,6 +73,8 @@ export interface Overview {
   /** What the report was built from, for a caller that adds the default lane. */
   sources: LaneFindings[];
   processes: FleetMember[];
+  /** Whether a process with `--lanes` runs, or a lane remembers one. */
+  hasFleet?: boolean;
   /** Counts only the lanes that were read. */
   groups?: GroupSummary[];
   /** For each lane, the most that one of its sequencers retains on a node. */
@@ -137,6 +139,8 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
   await measureRates(set, heads, rateMs);
   const { processes = [], sources: ofProcesses = [], defaultLane } = (await set.outside('OK', coverage)) ?? {};
   layouts.push(...layoutOf(DEFAULT_LANE, defaultLane?.views ?? []));
+  if (defaultLane?.views.length && defaultLane.views.every(({ lock }) => lock === null))
+    for (const source of sources) source.findings = source.findings.map(withoutReplacement);
   const nodesOf = (lane: string): readonly NodePort[] => answering.get(lane) ?? defaultLane?.nodes ?? [];
   const [ofFleet] = await Promise.all([
     readFleetWork({ entries, processes, layouts, silentUrls, nodesOf }, set.options),
@@ -153,6 +157,7 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
     report: { verdict: headline.verdict, findings, notices, unfinished },
     sources,
     processes,
+    hasFleet: processes.length > 0 || tally.hasFleet,
     groups: summarizeGroups(entries, processes),
     retainBytes,
     whole: { ...headline, counts, troubles },
@@ -163,6 +168,12 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
   };
   if (silent[0] !== undefined) overview.restartUnsafe = `${silent[0].node} did not return the list of lanes`;
   return overview;
+}
+
+/** For a cluster whose default lane has no leader. `seq node replace` covers that lane too, and would be refused. */
+function withoutReplacement(finding: LaneFindings['findings'][number]): LaneFindings['findings'][number] {
+  if (finding.code !== 'NODE_DOWN') return finding;
+  return { ...finding, next: finding.next.filter((step) => seqIn(step)?.command !== 'node replace') };
 }
 
 function viewsOf({ probes }: ListedLane): NodeView[] {
@@ -251,6 +262,7 @@ export const LANE_ORDERS = {
 export type LaneOrder = keyof typeof LANE_ORDERS;
 
 class Tally {
+  hasFleet = false;
   private readonly sequencers = new Map<string, Share>();
   private readonly nodes = new Map<string, NodeShare>();
   private delays: Delay[] = [];
@@ -259,6 +271,7 @@ class Tally {
 
   add(name: string, view: ClusterView): void {
     this.margin = Math.min(this.margin ?? Infinity, view.margin);
+    this.hasFleet ||= [...view.sequencers, ...view.absent].some(({ lanes }) => lanes === 'many');
     const risk = restartRisk(view);
     if (risk !== '') this.restartUnsafe ||= `lane ${name}: ${risk}`;
     this.delays = longestDelays([...this.delays, ...findDelays(view)]);

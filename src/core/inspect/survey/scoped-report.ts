@@ -10,7 +10,8 @@ import type { ClusterView } from '../view/cluster-view.js';
 import { declarationOf } from '../view/findings/registry.js';
 import { observeReports } from '../view/findings/start-reports.js';
 import { findingText } from '../view/report-text.js';
-import { mergeWork } from '../view/unfinished.js';
+import { laneList, mergeWork, type UnfinishedWork } from '../view/unfinished.js';
+import { verb } from '../view/words.js';
 import { countsText, judgeDrains, type Whole } from './whole.js';
 
 export interface ScopedReport extends Omit<ClusterReport, 'verdict'> {
@@ -32,8 +33,12 @@ export function reportForLane(
   const [first] = counted;
   const allLanes = seq('status', { lanes: '*' });
   if (first === undefined) {
-    const partial = { ...ok('the default lane is healthy, but other lanes have warnings'), next: [allLanes] };
-    return { findings, notices, unfinished, counted, headline: findings.length === 0 ? ok(view.reason) : partial };
+    const partial = {
+      ...passed('the default lane is healthy, but other lanes have warnings', unfinished),
+      next: [allLanes],
+    };
+    const headline = findings.length === 0 ? passed(view.reason, unfinished) : partial;
+    return { findings, notices, unfinished, counted, headline };
   }
   const next = first.lane === name ? first.next : distinct([...first.next, allLanes]);
   const headline = { ...judgementOf(first), reason: findingText(first, name), next };
@@ -53,14 +58,23 @@ export function reportForPattern(
   const [first] = counted;
   const summary = countsText(counts);
   const ofProcesses = ofHosts.findings.filter((one) => isNew(one) && isAboutProcess(one));
-  const passed = ok(ofProcesses.length === 0 ? summary : `${summary}, but the sequencers have warnings`);
+  const healthy = ofProcesses.length === 0 ? summary : `${summary}, but the sequencers have warnings`;
   return {
     findings: [...counted, ...ofProcesses],
     notices: [...notices, ...ofHosts.notices.filter((one) => isNew(one) && one.code !== 'LEADER_FLAPPING')],
     unfinished: mergeWork([...ofHosts.unfinished.filter(({ kind }) => kind === 'cordon'), ...unfinished]),
     counted,
-    headline: first ? { ...judgementOf(first), reason: `${summary}; ${findingText(first)}` } : passed,
+    headline: first
+      ? { ...judgementOf(first), reason: `${summary}; ${findingText(first)}` }
+      : passed(healthy, unfinished),
   };
+}
+
+/** A freeze is planned, and scripts rely on its verdict being OK. So the words say that callers are refused. */
+export function passed(reason: string, unfinished: readonly UnfinishedWork[]): Judgement {
+  const frozen = unfinished.flatMap(({ kind, lanes }) => (kind === 'freeze' ? lanes : []));
+  if (frozen.length === 0) return ok(reason);
+  return ok(`${laneList(frozen)} ${verb(frozen, 'is', 'are')} frozen, so new items are refused; ${reason}`);
 }
 
 /** Also covers the findings that released verdicts and exit codes leave out, such as another lane's lost margin. */
