@@ -132,9 +132,11 @@ export class EverydayOperator {
     const { site } = this;
     let answer = await site.type(words);
     for (let asked = 0, last = words; asked < 3; asked++) {
-      const again = answer.steps.flatMap(({ step, text }) =>
-        (step.kind === 'advice' ? step.command : step)?.kind === 'given' ? /(?:^|: )seq (.*)$/.exec(text)![1]! : [],
-      );
+      const again = answer.steps.flatMap(({ step, text }) => {
+        const command = step.kind === 'advice' ? step.command : step;
+        const isSame = command?.kind === 'seq' && `${words.join(' ')} `.startsWith(`${command.command} `);
+        return command?.kind === 'given' || isSame ? /(?:^|: )seq (.*)$/.exec(text)![1]! : [];
+      });
       const asks = answer.exit === 0 ? last.includes('--dry-run') : answer.code === 'CONFIRMATION_NEEDED';
       if (again.length === 0 || !asks) break;
       answer = await site.type((last = wordsOf(again[0]!)));
