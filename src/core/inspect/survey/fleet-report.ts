@@ -10,7 +10,7 @@ import type { Overview } from './overview.js';
 import { passed, reportForLane, type ScopedReport } from './scoped-report.js';
 import { countsText } from './whole.js';
 
-/** Whether the default lane knows only sequencers with `--lanes`, or is known to have none, so that it takes no items. */
+/** Whether the default lane takes no items, because it has only sequencers with `--lanes`, or is known to have none. */
 export function isUnserved({ sequencers, absent, answered, quorum }: ClusterView): boolean {
   const known = [...sequencers, ...absent];
   return known.length > 0 ? known.every(({ lanes }) => lanes === 'many') : answered >= quorum;
