@@ -1,5 +1,6 @@
 // The obedient operator of everyday faults. It knows only its own machines and the text on its screen. It takes the
-// first step, and the next one below the same finding only if the first needs a host that is lost.
+// first step, and the next one below the same finding only if the first needs a host that is lost. If they all do, and
+// stay on the screen, it goes on to the next finding. It is not done before the first one has ended too.
 import type { StepLine } from '../../../src/core/base/step-lines.js';
 import { wordsOf } from '../answer.js';
 import { nameOf } from '../ledger.js';
@@ -26,6 +27,8 @@ type Outcome = 'changed' | 'nothing' | 'impossible';
 
 export class EverydayOperator {
   private readonly taken = new Map<string, number>();
+  /** How often all steps of a remedy have needed a lost host. */
+  private readonly impossible = new Map<string, number>();
   private lastScreen = '';
 
   constructor(
@@ -40,7 +43,9 @@ export class EverydayOperator {
     for (let round = 0; ; round++) {
       const isEarly = site.stage.now() < detectedAt;
       const screen = await this.look();
-      const remedy = screen.remedies.find(([first]) => screen.verdict !== 'OK' || ENDS_WORK.test(first!.text));
+      const offered = screen.remedies.filter(([first]) => screen.verdict !== 'OK' || ENDS_WORK.test(first!.text));
+      const remedy =
+        offered.find((one) => (this.impossible.get(JSON.stringify(one)) ?? 0) <= MAX_REPEATS) ?? offered[0];
       if (remedy === undefined && screen.verdict === 'OK') {
         const failure = await this.checkOk();
         if (failure === undefined) return;
@@ -92,6 +97,8 @@ export class EverydayOperator {
       return step;
     }
     // A step for a lost host is true for a moment, as before a standby has taken over.
+    const key = JSON.stringify(remedy);
+    this.impossible.set(key, (this.impossible.get(key) ?? 0) + 1);
     return undefined;
   }
 
