@@ -8,6 +8,9 @@ import { GroupLoads } from '../../src/core/fleet/group-choice.js';
 import { finishMove } from '../../src/core/fleet/group-move.js';
 import { rankProcesses, type GroupMember } from '../../src/core/fleet/groups.js';
 import { missingServices, moveWarnings, handOverWarnings } from '../../src/core/fleet/move-needs.js';
+import { retentionWarnings } from '../../src/core/fleet/move-retention.js';
+import { NewLaneNeeds } from '../../src/core/fleet/new-lane-needs.js';
+import { lanePattern } from '../../src/core/fleet/pattern.js';
 import { parseServices } from '../../src/core/format/presence.js';
 
 /** `a1:cb` is in group `a`, with a child and a backup. `f`: its backup is failing. `?`: its settings are unknown. */
@@ -133,7 +136,68 @@ test.each<[string, emptied: string[], leftByB1: string[], group: string]>([
   ['a1 b1 b2', [], ['a'], 'b'],
   ['b1', [], ['a'], 'b'],
 ])('a has a lane, %s run, %j are emptied, b1 has left %j → a new lane goes to %s', (running, emptied, left, group) => {
-  expect(new GroupLoads([LANE], fleet(running)).forNewLane('m', emptied, new Map([['b1', left]]))).toBe(group);
+  const loads = new GroupLoads([LANE], fleet(running));
+  expect(loads.forNewLane('m', emptied, new Map([['b1', left]]), () => false)).toBe(group);
+});
+
+test.each<[string, patterns: Record<string, string>, emptied: string[], group: string, missing: RegExp[]]>([
+  ['a1:c a2:c b1 b2', {}, [], 'a', []],
+  ['a1:c a2:c b1:c b2', {}, [], 'a', []],
+  ['a1:b a2 b1 b2', {}, [], 'a', []],
+  ['a1:b a2 b1:f b2', {}, [], 'a', []],
+  ['a1:c b1', {}, [], 'a', []],
+  ['a1:c a2:c b1 b2', { a: 'l,m' }, [], 'a', []],
+  ['a1 a2 b1 b2 c1:b c2', {}, [], 'c', []],
+  ['a1:cb a2:c b1:c b2:cb', {}, [], 'b', []],
+  ['a1 a2 b1 b2', {}, [], 'b', []],
+  ['a1:c a2:c b1:? b2:?', {}, [], 'b', []],
+  ['a1:b a2 b1 b2 | b3:b', {}, [], 'b', []],
+  ['a1:cb a2:c b1 b2', { a: 'l', b: 'm' }, [], 'b', []],
+  ['a1:cb a2:c b1 b2', { b: 'm' }, [], 'b', []],
+  ['a1:cb a2:c b1 b2', { a: 'l' }, [], 'b', []],
+  ['a1:cb a2:c b1 b2', {}, ['a'], 'b', []],
+  ['a1 a2 b1 b2 | c1:cb', {}, [], 'b', []],
+  ['a1:cb b1 b2', {}, [], 'b', [/child process .* b1, b2 in group b .*group a/, /backup .* in group b .*group a/]],
+  ['b1 b2 | a1:b', {}, [], 'b', [/backup .* in group b .*group a/]],
+])(
+  'a has the lane l, %s, patterns %j, %j emptied → m goes to %s, and lacks %s',
+  (text, patterns, emptied, ...right) => {
+    const [processes = [], absent = []] = text.split('|').map((side) =>
+      fleet(side).map((one) => {
+        const pattern = patterns[one.group!] ?? '*';
+        return { ...one, pattern, runs: lanePattern(pattern) };
+      }),
+    );
+    const needs = new NewLaneNeeds({ entries: [LANE], processes, absent, emptied });
+    const isLacking = (group: string): boolean => needs.missingIn(group, 'm').length > 0;
+    const group = new GroupLoads([LANE], processes).forNewLane('m', emptied, new Map(), isLacking)!;
+    expect([group, needs.missingIn(group, 'm')]).toEqual([right[0], right[1].map((one) => expect.stringMatching(one))]);
+  },
+);
+
+// `-` is a process without the setting, and `?` one whose settings are unknown.
+test.each<[string, before: string, after: string, warning: RegExp | null]>([
+  ['keep', '90d 90d', '30d 30d', /--keep 30d, .*\(--keep 90d\)/],
+  ['keep', '- 1d', '90d 90d', /\(no --keep\)/],
+  ['keep', '10GiB 10GiB', '900MiB 1GiB', /\(--keep 10GiB\)/],
+  ['keep', '90d 90d', '1000 1000', /may not keep/],
+  ['keep', '7d 7d', '1w 1d', null],
+  ['keep', '90d 500', '- 1d', null],
+  ['keep', '90d 90d', '30d ?', null],
+  ['keep', '? ?', '30d 30d', null],
+  ['backup', '/old -', '- /new', /backs up to \/new, so \/old will get no new blocks/],
+  ['backup', '/old -', '/new /old', null],
+  ['backup', '- -', '/new -', null],
+  ['backup', '/old -', '- -', null],
+])('--%s is "%s" in the old group and "%s" in the new one → the warning %s', (name, before, after, warning) => {
+  const values = `${before} ${after}`.split(' ');
+  const known = ['a1', 'a2', 'b1', 'b2'].flatMap((id, at) =>
+    values[at] === '?' ? [] : [[id, values[at] === '-' ? {} : { [name]: values[at]! }] as const],
+  );
+  for (const processes of ['a1 a2 b1 b2', 'b1 b2 | a1 a2'])
+    expect(retentionWarnings(MOVING, contextOf(processes), new Map(known))).toEqual(
+      warning ? [expect.stringMatching(warning)] : [],
+    );
 });
 
 test.each([

@@ -1,10 +1,12 @@
 // Durations, sizes and counts as people write them. A bare number is never a duration: nobody should have to guess its
 // unit.
 import { advice } from '../../core/base/steps.js';
+import { tryParseBound } from '../../core/base/bound.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
 import { masked } from '../../core/base/redact.js';
 import { tryParseDuration } from '../../core/base/time-text.js';
-import { SIZE_UNITS } from '../../core/base/units.js';
+import type { Bound } from '../../core/base/trimmed.js';
+import { tryParseSize } from '../../core/base/units.js';
 
 export { formatDuration, formatSize } from '../../core/base/units.js';
 
@@ -50,10 +52,8 @@ export function numberAsSeconds(text: string): string[] {
  * Docker and Kubernetes disagree on whether they are powers of 1000 or of 1024.
  */
 export function parseSize(text: string, what = 'size'): number {
-  const spelled = text.replace(/[kmgt]ib?$/i, (unit) => `${unit[0]!.toUpperCase()}iB`);
-  const [, amount, unit = 'B'] = /^(\d+(?:\.\d+)?)(?: ?(B|kB|[KMGT]i?B))?$/.exec(spelled) ?? [];
-  const bytes = unit === 'B' ? Number(amount) : Math.round(Number(amount) * SIZE_UNITS[unit]!);
-  if (!Number.isSafeInteger(bytes))
+  const bytes = tryParseSize(text);
+  if (bytes === undefined)
     throw badValue(what, text, 'a size like 1000, 256KiB or 16MiB', EXIT.usage, sizeReadings(text));
   return bytes;
 }
@@ -81,23 +81,12 @@ export function parseCount(text: string, what = 'number', least = 0, or = ''): n
   return value;
 }
 
+const MIN_BOUND = { blocks: 1, bytes: 1024 ** 2, ms: 1000 };
+
 /** `30d`, `10GiB` or `100000`: an age, a size or a number of blocks. */
-export function parseBound(
-  text: string,
-  what = 'bound',
-): { unit: 'ms' | 'bytes' | 'blocks'; amount: number; text: string } {
+export function parseBound(text: string, what = 'bound'): Bound {
+  const bound = tryParseBound(text);
+  if (bound !== undefined && bound.amount >= MIN_BOUND[bound.unit]) return bound;
   const wanted = 'an age like 30d (1s or more), a size like 10GiB (1MiB or more), or a number of blocks';
-  const unit = /^\d+$/.test(text) ? 'blocks' : /[bi]$/i.test(text) ? 'bytes' : 'ms';
-  const [parse, least] = (
-    { blocks: [parseCount, 1], bytes: [parseSize, 1024 ** 2], ms: [parseDuration, 1000] } as const
-  )[unit];
-  let amount = 0;
-  try {
-    amount = parse(text);
-  } catch {
-    // The error below names all three forms.
-  }
-  const meant = amount === 0 ? [...sizeReadings(text), ...monthsAsDays(text)] : [];
-  if (amount < least) throw badValue(what, text, wanted, EXIT.usage, meant);
-  return { unit, amount, text };
+  throw badValue(what, text, wanted, EXIT.usage, bound?.amount ? [] : [...sizeReadings(text), ...monthsAsDays(text)]);
 }

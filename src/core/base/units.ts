@@ -13,6 +13,14 @@ export const SIZE_UNITS: Record<string, number> = {
   TiB: 1024 ** 4,
 };
 
+/** `1000`, `256KiB`, `1.2Gi` → bytes, rounded. Invalid text yields undefined. */
+export function tryParseSize(text: string): number | undefined {
+  const spelled = text.replace(/[kmgt]ib?$/i, (unit) => `${unit[0]!.toUpperCase()}iB`);
+  const [, amount, unit = 'B'] = /^(\d+(?:\.\d+)?)(?: ?(B|kB|[KMGT]i?B))?$/.exec(spelled) ?? [];
+  const bytes = unit === 'B' ? Number(amount) : Math.round(Number(amount) * SIZE_UNITS[unit]!);
+  return Number.isSafeInteger(bytes) ? bytes : undefined;
+}
+
 /** 0 → `0ms`, 1500 → `1.5s`, 5400000 → `1h30m`. parseDuration reads this text back (rounded to 1 ms). */
 export function formatDuration(ms: number): string {
   const whole = Math.round(ms);

@@ -1,5 +1,5 @@
 // Chooses a group for a lane: the live, matching group with the fewest lanes for its capacity. A new lane prefers a
-// group that is likely to stay. Pure.
+// group that is likely to stay, and then one that lacks nothing. Pure.
 import type { NodeView } from '../protocol/types.js';
 import type { LaneEntry } from './entries.js';
 import { FULL_COPIES, summarizeGroups, targetsOf, type GroupMember, type GroupSummary } from './groups.js';
@@ -57,15 +57,22 @@ export class GroupLoads {
     return [...this.groups.keys()].filter(isSingle);
   }
 
-  /** Prefers a group with a standby that is not being emptied. A stray group is the last choice. */
-  forNewLane(lane: string, emptied: readonly string[], left: FormerGroups): string | undefined {
+  /**
+   * Prefers a group with a standby that is not being emptied. A stray group is the last choice. Among equal choices, a
+   * group that `isLacking` comes last.
+   */
+  forNewLane(
+    lane: string,
+    emptied: readonly string[],
+    left: FormerGroups,
+    isLacking: (group: string) => boolean,
+  ): string | undefined {
     const stray = this.strayGroups(lane, left);
-    return (
-      this.leastLoaded(lane, [...emptied, ...this.singleGroups(lane)]) ??
-      this.leastLoaded(lane, [...emptied, ...stray]) ??
-      this.leastLoaded(lane, stray) ??
-      this.leastLoaded(lane)
-    );
+    const single = this.singleGroups(lane);
+    const lacking = [...this.groups.keys()].filter(isLacking);
+    const without = (excluded: readonly string[]): string | undefined =>
+      this.leastLoaded(lane, [...excluded, ...lacking]) ?? this.leastLoaded(lane, excluded);
+    return without([...emptied, ...single]) ?? without([...emptied, ...stray]) ?? without(stray) ?? without([]);
   }
 
   add(group: string | undefined, lanes: number): void {

@@ -18,6 +18,8 @@ export type Assignment = Pick<
 
 export interface GroupMember extends Candidate {
   group?: string | undefined;
+  /** Its `--lanes`. */
+  pattern?: string;
   cordoned?: boolean;
   /** Undefined if its settings are unknown. */
   provides?: readonly Service[] | undefined;

@@ -81,7 +81,7 @@ export function moveWarnings(lane: Assignment, { processes, absent = [] }: MoveC
 }
 
 /** It counts as a source, and never as a target. */
-function asRunning(member: AbsentMember): GroupMember {
+export function asRunning(member: AbsentMember): GroupMember {
   return { ...member, capacity: 1, priority: 0, draining: true };
 }
 

@@ -2,6 +2,7 @@
 import type { Service } from '../format/presence.js';
 import { hasBackup, hasChild, summaryOf, type OwnSummary, type SettingsSummary } from '../format/settings-summary.js';
 import type { AbsentMember } from './move-needs.js';
+import type { KnownSettings } from './move-retention.js';
 import { lanePattern } from './pattern.js';
 import type { FleetMember } from './processes.js';
 
@@ -25,6 +26,14 @@ export function absentMembers(summaries: readonly SettingsSummary[], live: reado
       return [];
     }
   });
+}
+
+/** The summary that an earlier process has left under the id of a live one is ignored. */
+export function knownSettings(summaries: readonly SettingsSummary[], live: readonly FleetMember[]): KnownSettings {
+  const current = summaries.filter(({ id, instance }) =>
+    live.every((one) => one.id !== id || one.instance === instance),
+  );
+  return new Map(current.map(({ id, settings }) => [id, settings]));
 }
 
 /** By process, the groups that it has left without `--intended`. */

@@ -7,7 +7,7 @@ import { requireNewName } from '../operate/bootstrap-refusals.js';
 import { hasEnded, lostListEntry, nextVersion, refuseNewerEntries, type LaneEntry } from '../../fleet/entries.js';
 import { adoptRegistry, keepRegistry } from '../../fleet/keep-registry.js';
 import { GROUP_LEVEL } from '../../fleet/groups.js';
-import { prepareAssignment } from './assign-lanes.js';
+import { prepareAssignment, type AssignLane } from './assign-lanes.js';
 import { checkLane, laneRemoved, makeLane, type MadeLane, type MakeOptions } from './make-lane.js';
 import { generationOf } from '../../format/generation.js';
 import { levelOf } from '../../format/level.js';
@@ -79,9 +79,10 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
   const mayHaveGroups = rest.length > 0 && (options.settings.level ?? 1) >= GROUP_LEVEL;
   const assign = mayHaveGroups ? await prepareAssignment(options, options.pendingGroups) : undefined;
   // A lane that is opened again stays with the stores that have its blocks.
-  const groups = new Map(names.map((name) => [name, known.has(name) ? known.get(name)!.group : assign?.(name)]));
+  const assigned = new Map(names.filter((name) => !known.has(name)).map((name) => [name, assign?.(name)]));
+  const groups = new Map(names.map((name) => [name, (known.get(name) ?? assigned.get(name))?.group]));
   const groupOf = (name: string): { group?: string } => (groups.get(name) ? { group: groups.get(name)! } : {});
-  const warnings: string[] = [];
+  const warnings = missingWarnings(assigned);
   for (let at = 0; at < rest.length; at += PIECE) {
     const piece = rest.slice(at, at + PIECE);
     options.step(`creating lanes ${at + 1} to ${at + piece.length} of ${rest.length}`);
@@ -118,6 +119,13 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
     warnings.push(...record, ...(await missedChange(changed[0]!.name, options)));
   }
   return { lanes, warnings };
+}
+
+function missingWarnings(assigned: ReadonlyMap<string, ReturnType<AssignLane>>): string[] {
+  const lanesWith = (reason: string): string[] =>
+    [...assigned].flatMap(([name, one]) => (one?.missing.includes(reason) ? name : []));
+  const reasons = new Set([...assigned.values()].flatMap((one) => one?.missing ?? []));
+  return [...reasons].map((reason) => `${namesText(lanesWith(reason))}: ${reason}`);
 }
 
 /** The names that are not listed yet. Throws for one that the registry rules out. */

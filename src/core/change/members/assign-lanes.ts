@@ -1,14 +1,15 @@
 // Assigns new lanes to groups, for every way of creating a lane (docs/PROTOCOL.md section 2, "Groups").
 import { quorumOf } from '../../base/config.js';
 import { emptiedGroups, GroupLoads } from '../../fleet/group-choice.js';
+import { NewLaneNeeds } from '../../fleet/new-lane-needs.js';
 import { liveProcesses } from '../../fleet/processes.js';
 import { readRegistry } from '../../fleet/registry.js';
-import { formerGroups } from '../../fleet/remembered.js';
+import { absentMembers, formerGroups } from '../../fleet/remembered.js';
 import { readFleetSummaries } from '../../nodes/summaries.js';
 import { requireProcessViews, type ProcessAccess } from '../steer/fleet-state.js';
 
-/** Returns the group for a new lane, and counts the lane. Undefined if no live group matches. */
-export type AssignLane = (lane: string) => string | undefined;
+/** Returns the group for a new lane and what the lane lacks there, and counts it. Undefined if no live group matches. */
+export type AssignLane = (lane: string) => { group: string; missing: string[] } | undefined;
 
 /** `pending` has the groups of the lanes that this process is adding, which the registry may not show yet. */
 export async function prepareAssignment(
@@ -22,14 +23,18 @@ export async function prepareAssignment(
   const [{ lanes }, summaries] = await Promise.all([readRegistry(at), readFleetSummaries(at)]);
   const left = formerGroups(summaries, processes);
   const loads = new GroupLoads(lanes.values(), processes);
+  const absent = absentMembers(summaries, processes);
+  const needs = new NewLaneNeeds({ entries: [...lanes.values()], processes, absent, emptied });
   const counted = new Set(lanes.keys());
   return (lane) => {
     for (const [name, group] of pending) {
       if (!counted.has(name)) loads.add(group, 1);
       counted.add(name);
     }
-    const group = pending.get(lane) ?? loads.forNewLane(lane, emptied, left);
-    if (group !== undefined) pending.set(lane, group);
-    return group;
+    const isLacking = (group: string): boolean => needs.missingIn(group, lane).length > 0;
+    const group = pending.get(lane) ?? loads.forNewLane(lane, emptied, left, isLacking);
+    if (group === undefined) return undefined;
+    pending.set(lane, group);
+    return { group, missing: needs.missingIn(group, lane) };
   };
 }

@@ -10,7 +10,8 @@ import { entryText, nextVersion, refuseNewerEntries, type LaneEntry, type Lanes 
 import { emptiedGroups, emptyGroupOrder } from '../../fleet/group-choice.js';
 import { ALL_GROUPS, rankProcesses } from '../../fleet/groups.js';
 import { handOverWarnings, moveWarnings } from '../../fleet/move-needs.js';
-import { absentMembers, formerGroups } from '../../fleet/remembered.js';
+import { retentionWarnings } from '../../fleet/move-retention.js';
+import { absentMembers, formerGroups, knownSettings } from '../../fleet/remembered.js';
 import type { Service } from '../../format/presence.js';
 import { readFleetSummaries } from '../../nodes/summaries.js';
 import { liveProcesses, orderCall, type FleetMember } from '../../fleet/processes.js';
@@ -105,7 +106,12 @@ export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promis
   });
   const changed = wanted.filter((entry, i) => entryText(entry) !== entryText(entries[i]!));
   warnings.push(...warningsFor(lanes, processes));
-  if (wish.acrossGroups) warnings.push(...new Set(wanted.flatMap((entry) => moveWarnings(entry, fleet))));
+  const settings = knownSettings(summaries, processes);
+  const ofMove = (entry: LaneEntry): string[] => [
+    ...moveWarnings(entry, fleet),
+    ...retentionWarnings(entry, fleet, settings),
+  ];
+  if (wish.acrossGroups) warnings.push(...new Set(wanted.flatMap(ofMove)));
   else warnings.push(...handOverWarnings(lanes, processes));
   if (!dryRun) {
     if (wish.verb === 'balance' && wish.acrossGroups) await markEmptied(wish.empty ?? [], fleet, options);
