@@ -1,11 +1,12 @@
 // Output of a child that would take seconds to read, and the codes of receipts without a result.
+import { spawnSync } from 'node:child_process';
 import { Readable } from 'node:stream';
 import type { FastifyRequest } from 'fastify';
 import { afterEach, expect, test, vi } from 'vitest';
 import { RequestParameters } from '../../src/core/adapters/serve/request-parameters.js';
 import { parseChildLine, readChildLine } from '../../src/core/produce/child-messages.js';
 import { readInTurns } from '../../src/core/adapters/produce/output-turns.js';
-import { shownCommand } from '../../src/core/adapters/produce/shown-command.js';
+import { shownCommand, shownSpawnError } from '../../src/core/adapters/produce/shown-command.js';
 import { Pace, Rest } from '../../src/core/adapters/serve/pace.js';
 import { withResults } from '../../src/core/adapters/serve/submit-results.js';
 import type { SequencerApi } from '../../src/core/base/ports.js';
@@ -76,10 +77,22 @@ test.each([
   expect(turns).toEqual(right);
 });
 
-test.each([['--token=x'], ['--api-key'], ['DB_PASSWORD=x'], ['postgres://u:sesame@h/db']])(
-  'shown command: it has %s → it is not shown',
-  (word) => expect(shownCommand(['app', word])).toBeUndefined(),
-);
+test.each([
+  ['--token=x'],
+  ['--api-key'],
+  ['DB_PASSWORD=x'],
+  ['postgres://u:sesame@h/db'],
+  ['exec app --password x'],
+  ['cd d;TOKEN=x app'],
+])('shown command: it has %s → it is not shown', (word) => expect(shownCommand(['app', word])).toBeUndefined());
+
+test.each([
+  ['./ledger', 'spawn ./ledger ENOENT'],
+  ['ledger --account 7', 'spawn ledger ... ENOENT'],
+  ['PASSWORD=sesame', 'spawn PASSWORD=... ENOENT'],
+])('the program %s does not exist → the published failure is "%s"', (command, shown) => {
+  expect(shownSpawnError(spawnSync(command).error!, command).replace('spawnSync', 'spawn')).toBe(shown);
+});
 
 test.each([
   ['', 'RESULT_PENDING', {}, 'RESULT_PENDING', true],

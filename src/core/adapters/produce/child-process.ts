@@ -9,6 +9,7 @@ import { LastWords } from './last-words.js';
 import { LineReader } from './lines.js';
 import { readInTurns } from './output-turns.js';
 import { ProcessFamily } from './process-family.js';
+import { shownSpawnError } from './shown-command.js';
 
 export interface ChildCommand {
   command: string;
@@ -110,7 +111,10 @@ class Child implements ChildProcess {
       });
       this.process.on('close', (code, signal) => {
         const { spawnError } = this;
-        const how = spawnError !== null ? `could not be started: ${spawnError.message}` : howEnded(code, signal);
+        const how =
+          spawnError !== null
+            ? `could not be started: ${shownSpawnError(spawnError, command)}`
+            : howEnded(code, signal);
         void Promise.all([outputRead, errorsRead]).then(() => end(how, signal));
       });
     });

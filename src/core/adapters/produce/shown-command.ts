@@ -1,4 +1,4 @@
-// The child's command as `seq status` and `/readyz` show it, in the `seq replay` line of a failure.
+// The child's command as `seq status` and `/readyz` show it, in a failure and its `seq replay` line.
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { withoutPasswords } from '../../base/url-password.js';
@@ -9,9 +9,16 @@ const SECRET_NAME = /^(?:--?[\w-]*(?:pass|secret|token|key|auth|jwt)|\w*(?:pass|
 
 /** Files get their full paths, so that the line runs in any directory. Undefined: it must not be shown. */
 export function shownCommand(words: readonly string[]): string[] | undefined {
-  if (words.some((word) => SECRET_NAME.test(word) || withoutPasswords(word) !== word)) return undefined;
+  // The script of `sh -c` is one word with words of its own.
+  const parts = words.flatMap((word) => [word, ...word.split(/[\s;&|"']+/)]);
+  if (parts.some((part) => SECRET_NAME.test(part) || withoutPasswords(part) !== part)) return undefined;
   const shown = words.map((word, at) => ((at === 0 ? /\// : /[./]/).test(word) && isFile(word) ? resolve(word) : word));
   return shown.join(' ').length > MOST_LENGTH ? undefined : shown;
+}
+
+/** A command line in quotes, or a variable before the program, reaches `spawn` as the program's name. */
+export function shownSpawnError({ message }: Error, command: string): string {
+  return message.replace(command, () => command.replace(/([\s=]).*/s, '$1...'));
 }
 
 function isFile(path: string): boolean {
