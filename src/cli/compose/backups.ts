@@ -17,6 +17,7 @@ import { SeqError } from '../../core/base/errors.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
 import type { SnapshotSource } from '../../core/base/snapshots.js';
 import type { HistoryRecord } from '../../core/base/state-history.js';
+import type { StoreFolder } from '../../core/base/store-folder.js';
 import { lanesOfOtherGroups } from '../../core/fleet/old-copies.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import type { Hash, Height } from '../../core/protocol/types.js';
@@ -35,11 +36,18 @@ export async function openTarget(name: string, signal: AbortSignal, onClose: OnC
 export async function storeSource(dir: string, onClose: OnClose): Promise<BackupSource> {
   const folder = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder(dir);
   onClose(() => folder.close());
+  return folderSource(folder, (chain) => snapshotFolder(dir, chain));
+}
+
+export function folderSource(
+  folder: StoreFolder,
+  snapshotsOf: (chain: { cluster: string; lane: string }) => SourceChain['snapshots'],
+): BackupSource {
   const chains = folder.lanes.map((name): SourceChain => {
     const chain = folder.chainOf(name)!;
     const { cluster, lane, generation, config, hasChild, earlierWindows, history } = chain;
     const note = { cluster, lane, generation, config };
-    const snapshots = snapshotFolder(dir, { cluster, lane });
+    const snapshots = snapshotsOf({ cluster, lane });
     const { first, head, ...failure } = rangeOf(chain);
     // A trim since then was made for a later head.
     const keysWholeAt = (from: Height) => Math.max(chain.keysWholeAt(), from === first ? head : chain.head().height);

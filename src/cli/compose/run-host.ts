@@ -22,14 +22,12 @@ import { openTarget } from './backups.js';
 import type { Cluster } from './open-cluster.js';
 import { ownSummary } from '../run/own-summary.js';
 import { retryStart } from '../run/retry-start.js';
-import { RunningBackup } from '../run/running-backup.js';
 import type { RunMachine } from './run-machine.js';
 import { rememberStart } from './run-memory.js';
 import { producersOf } from './run-producers.js';
 import { deletePurgedLane } from './run-purged-lane.js';
 import { startRotation, type Rotation } from './run-rotation.js';
 import type { RunSettings } from '../run/settings.js';
-import { snapshotsOf } from './run-snapshots.js';
 import { scopedMachine, startPorts } from './run-start.js';
 import { openRunStore } from './run-store.js';
 import type { ServiceManager } from '../../core/adapters/service/service-manager.js';
@@ -128,7 +126,7 @@ async function runOnce(
     closers.push(() => closing.abort());
     const facts: HostFacts = { host: settings.hostname, store: store.roster.dir, producer: settings.producer };
     closers.push(await watchDisk(store.dir, facts), watchDescriptors(facts));
-    const backup = settings.backup && new RunningBackup(settings.backup, { dir: store.dir, facts, log, openTarget });
+    const backup = settings.backup && machine.startBackup(settings.backup, { dir: store.dir, facts, log, openTarget });
     closers.push(() => backup?.stop());
     let http: HttpServer | undefined;
     let currentMembers = (): readonly NodePort[] => cluster.nodes;
@@ -137,6 +135,11 @@ async function runOnce(
     const certificates = () => rotation?.certificates() ?? [];
     const eventLoop = machine.monitorEventLoop?.();
     closers.push(() => eventLoop?.stop());
+    const snapshots = machine.snapshotsOf?.(settings, {
+      dir: store.dir,
+      signal,
+      onClose: (close) => closers.push(close),
+    });
     const ports: HostPorts = {
       clock: machine.clock,
       random: machine.random,
@@ -155,8 +158,8 @@ async function runOnce(
       roster: store.roster,
       cordon: store.cordon,
       summary: ownSummary(remembered.history, remembered.launch),
-      makeProducer: await producersOf(settings, agreed, log, store.dir),
-      snapshots: snapshotsOf(settings, { dir: store.dir, signal, onClose: (close) => closers.push(close) }),
+      makeProducer: await producersOf(machine, settings, agreed, log, store.dir),
+      ...(snapshots && { snapshots }),
       utilization: machine.utilization,
       peerPort: httpPeers(() => files.access()),
       peerTls: () => files.outgoing,

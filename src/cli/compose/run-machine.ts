@@ -1,17 +1,24 @@
-// What `seq run` needs of its machine besides what every command does: a store to write, a port, and the process.
+// What `seq run` needs of its machine besides what every command does: a store, a port, and its processes.
+import type { childSpawner } from '../../core/adapters/produce/child-process.js';
 import { startWaitingServer } from '../../core/adapters/serve/waiting-server.js';
 import { commitReason } from '../../core/adapters/store/chain-file.js';
 import { LaneStores } from '../../core/adapters/store/lane-stores.js';
 import { SeqError } from '../../core/base/errors.js';
 import { advice } from '../../core/base/steps.js';
 import { EventLoopMonitor } from '../run/event-loop-monitor.js';
+import { RunningBackup } from '../run/running-backup.js';
 import { thisMachine, type Machine } from './machine.js';
 import { runRecordsOnDisk, type RunRecords } from './run-memory.js';
 import { startRunServer } from './run-server.js';
+import { snapshotsOf } from './run-snapshots.js';
 
 export interface RunMachine extends Machine {
   openStores: typeof LaneStores.open;
   serve: typeof startRunServer;
+  loadChildSpawner(): Promise<typeof childSpawner>;
+  startBackup(...parts: ConstructorParameters<typeof RunningBackup>): Pick<RunningBackup, 'blocksOf' | 'stop'>;
+  /** Absent where children take no snapshots. */
+  snapshotsOf?: typeof snapshotsOf;
   /** Absent where stores remember nothing of their starts. */
   runRecords?: RunRecords;
   /** Absent where nothing probes the health of a process. */
@@ -29,6 +36,9 @@ export function thisRunMachine(onHangup: RunMachine['onHangup']): RunMachine {
     ...thisMachine,
     openStores: (dir, watcher) => LaneStores.open(dir, watcher),
     serve: startRunServer,
+    loadChildSpawner: async () => (await import('../../core/adapters/produce/child-process.js')).childSpawner,
+    startBackup: (settings, host) => new RunningBackup(settings, host),
+    snapshotsOf,
     runRecords: runRecordsOnDisk(),
     serveWhileWaiting: startWaitingServer,
     utilization: loopUtilization(),

@@ -3,35 +3,36 @@
 import { resolve } from 'node:path';
 import type { HostPorts } from '../../core/host/ports.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
 import { batchProducer } from '../../core/produce/batch.js';
 import { LARGEST_BLOCK_BYTES, type AgreedSettings } from '../../core/protocol/configuration.js';
 import { ChildChain } from '../../core/lane/older-blocks.js';
 import type { RunSettings } from '../run/settings.js';
+import type { RunMachine } from './run-machine.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 /** The child ends when the last of its producers is closed. `own`: of the lane that the cluster was opened for. */
 export async function producersOf(
+  { clock, loadChildSpawner }: RunMachine,
   { id, exec, lanes, rests, trustsState, maxAckMs }: RunSettings,
   own: AgreedSettings,
   log: SeqLog,
   storeDir: string,
 ): Promise<HostPorts['makeProducer']> {
   if (!exec) return ({ maxBlockBytes }) => batchProducer({ maxBlockBytes });
-  const [{ ChildHost }, { execProducer }, { applyProducer }, { childSpawner }, { shownCommand }] = await Promise.all([
+  const [{ ChildHost }, { execProducer }, { applyProducer }, childSpawner, { shownCommand }] = await Promise.all([
     import('../../core/produce/child-host.js'),
     import('../../core/produce/exec.js'),
     import('../../core/produce/apply.js'),
-    import('../../core/adapters/produce/child-process.js'),
+    loadChildSpawner(),
     import('../../core/adapters/produce/shown-command.js'),
   ]);
   const manyLanes = lanes !== '';
   const host = new ChildHost({
-    spawn: childSpawner({ ...exec, clock: systemClock, log: (line) => log.line('info', line, { from: 'producer' }) }),
+    spawn: childSpawner({ ...exec, clock, log: (line) => log.line('info', line, { from: 'producer' }) }),
     applies: exec.applies,
     id,
     manyLanes,
-    clock: systemClock,
+    clock,
     // Each lane agrees on its own size, also one that is added later.
     maxBlockBytes: manyLanes ? LARGEST_BLOCK_BYTES : own.maxBlockBytes,
     warn: (text) => log.line('warn', text, { event: 'producer' }),
@@ -50,7 +51,7 @@ export async function producersOf(
     const warn = (text: string): void => log.line('warn', text, { event: 'producer', lane }, `results of ${lane}`);
     const warnOfBackup = (text: string): void => log.line('warn', text, { event: 'backup', lane }, 'backed history');
     // With --trust-state, the operator has said that this build is meant to differ.
-    const comparing = trustsState ? undefined : { clock: systemClock, warn: warnOfBackup };
+    const comparing = trustsState ? undefined : { clock, warn: warnOfBackup };
     const options = {
       host,
       identity,
@@ -60,7 +61,7 @@ export async function producersOf(
       warn,
       rests,
       replay,
-      clock: systemClock,
+      clock,
       chain: new ChildChain({ store, backup }, comparing),
     };
     return exec.applies ? applyProducer(options) : execProducer(options);

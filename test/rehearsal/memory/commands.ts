@@ -64,8 +64,6 @@ class RunInMemory extends Run {
     const { machine, log, signal, isSpread } = this.process;
     const around = await this.surroundings();
     const settings = await runSettings(around.sources, around.clusterSettings(), [], this['child'], CONFIG.version);
-    // The stage has no child and no backup process. The host still publishes that it has them.
-    Object.assign(settings, { exec: null, backup: null });
     if (isSpread) settings.hostname = `host-${settings.id}`;
     await runHost(around, settings, log, signal, machine);
     return null;

@@ -142,7 +142,7 @@ export class ServerPort implements NodePort {
 
   constructor(
     private readonly options: PortOptions,
-    private readonly servers: ReadonlyMap<string, Server>,
+    private readonly servers: Pick<ReadonlyMap<string, Server>, 'get'>,
     private readonly life: Life,
   ) {
     this.id = options.id;

@@ -6,11 +6,13 @@ import { lineOf } from '../../../src/core/adapters/log/lines.js';
 import type { SeqLog } from '../../../src/core/adapters/log/log.js';
 import type { StoredRunRecord } from '../../../src/core/adapters/store/run-record-file.js';
 import type { SeqEvent } from '../../../src/core/base/events.js';
-import type { Item, NodePort, Receipt } from '../../../src/core/base/ports.js';
+import type { Item, NodePort, Receipt, SequencerApi } from '../../../src/core/base/ports.js';
 import { Prng } from '../../sim/random.js';
 import { SimClock } from '../../sim/sim-clock.js';
+import { virtualChild } from '../../support/virtual-child.js';
 import type { CopyKind, Running, Stage } from '../stage.js';
 import type { Story } from '../story.js';
+import { Backups } from './backups.js';
 import { runCommand, type Commands } from './commands.js';
 import { Disks } from './disks.js';
 import { Server, ServerPort } from './servers.js';
@@ -18,6 +20,7 @@ import { Life, useVirtualTime } from './time.js';
 import { Web } from './web.js';
 
 const SUBMIT_LIMIT_MS = 3000;
+const idIn = (words: readonly string[]): string => words[words.indexOf('--id') + 1]!;
 const urlOf = (name: string): string => `redis://${name}.test:6379`;
 
 export class MemoryStage implements Stage {
@@ -26,6 +29,9 @@ export class MemoryStage implements Stage {
   private readonly world = new Life(this.time);
   private readonly web = new Web(this.world);
   private readonly disks = new Disks();
+  private readonly backups = new Backups(this.disks);
+  /** By sequencer, the URL of a server that it cannot reach. */
+  private readonly blocked = new Map<string, string>();
   private readonly servers = new Map<string, Server>();
   private readonly runRecords = new Map<string, StoredRunRecord>();
   private readonly lives = new Set<Life>();
@@ -74,7 +80,13 @@ export class MemoryStage implements Stage {
     const life = new Life(this.time);
     const stop = new AbortController();
     const { isSpread } = this.story.deployment;
-    const own = { life, isSpread, machine: this.machineOf(life), log: this.logOf(words, life), signal: stop.signal };
+    const own = {
+      life,
+      isSpread,
+      machine: this.machineOf(life, idIn(words)),
+      log: this.logOf(words, life),
+      signal: stop.signal,
+    };
     process.env['SEQ_NODE'] = nodes;
     this.lives.add(life);
     return {
@@ -128,8 +140,21 @@ export class MemoryStage implements Stage {
   }
 
   /** Undefined if no process at this address has opened the lane. */
+  laneAt(address: string, lane: string): SequencerApi | undefined {
+    return this.web.at(address)?.lanes.get(lane);
+  }
+
   roleOf(address: string, lane: string): string | undefined {
-    return this.web.at(address)?.lanes.get(lane)?.status().role;
+    return this.laneAt(address, lane)?.status().role;
+  }
+
+  backedUpTo(lane: string): Promise<number> {
+    return this.backups.heightOf(lane);
+  }
+
+  /** As a firewall would. Without `name`, the sequencer reaches every server again. */
+  block(id: string, name?: string): void {
+    this.blocked.set(id, name === undefined ? '' : urlOf(name));
   }
 
   setClocksBack(ms: number): void {
@@ -170,13 +195,16 @@ export class MemoryStage implements Stage {
     this.runRecords.delete(dir);
   }
 
-  private machineOf(life: Life): RunMachine {
+  private machineOf(life: Life, id: string): RunMachine {
+    const servers = { get: (url: string) => (this.blocked.get(id) === url ? undefined : this.servers.get(url)) };
     return {
       clock: life,
       random: this.random,
-      nodeOpener: async () => (options) => new ServerPort(options, this.servers, life),
+      nodeOpener: async () => (options) => new ServerPort(options, servers, life),
       storeReader: async () => (dir) => this.disks.read(dir),
       openStores: (dir) => this.disks.open(dir, life),
+      loadChildSpawner: async () => () => virtualChild(life, () => ({ adds: () => 1 })),
+      startBackup: this.backups.starterFor(life),
       runRecords: {
         read: (dir) => (this.disks.has(dir) ? this.runRecords.get(dir) : undefined),
         write: (dir, record) =>
@@ -202,7 +230,7 @@ export class MemoryStage implements Stage {
   }
 
   private logOf(words: readonly string[], life: Life): SeqLog {
-    const who = words[words.indexOf('--id') + 1];
+    const who = idIn(words);
     const line = (level: string, message: string) => {
       if (!life.isOver && level !== 'debug' && level !== 'trace') this.tell?.(`${who}: ${message}`);
     };

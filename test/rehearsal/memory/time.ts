@@ -1,8 +1,10 @@
 // Puts this whole process into virtual time. A sequencer has the clock of its machine, which ends with it. Commands and
 // HTTP routes also read the time of the process, and one real timer or file operation would make a seed unrepeatable.
+import { createHash, subtle } from 'node:crypto';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
+import zlib from 'node:zlib';
 import type { Clock, Random } from '../../../src/core/base/ports.js';
 import { systemClock, systemRandom } from '../../../src/core/nodes/system-clock.js';
 import type { SimClock } from '../../sim/sim-clock.js';
@@ -93,6 +95,12 @@ export function useVirtualTime(clock: Clock, random: Random): void {
   // The real event loop gets a turn only after thousands of timers, which may be a minute of a story.
   const later = (ms: number, value?: unknown) => new Promise((resolve) => clock.after(ms, () => resolve(value)));
   Object.assign(timers, { setTimeout: later, setImmediate: (value?: unknown) => later(0, value) });
+  // A backup hashes and compresses on other threads, whose answers would wait for such a turn too.
+  const digest = async (_: string, bytes: Uint8Array) => createHash('sha256').update(bytes).digest();
+  Object.defineProperty(subtle, 'digest', { value: digest, configurable: true });
+  const gzip = (bytes: Uint8Array, options: zlib.ZlibOptions, done: (error: null, packed: Buffer) => void) =>
+    done(null, zlib.gzipSync(bytes, options));
+  Object.defineProperty(zlib, 'gzip', { value: gzip });
   syncBuiltinESMExports();
   Date.now = () => clock.wall();
   performance.now = () => clock.now();

@@ -1,7 +1,7 @@
 // What happens when one host is restarted with one setting dropped or changed. That host leads, and makes the backup.
 import type { SettingName } from '../../../src/cli/support/settings-table.js';
 
-/** `harmless`: every lane commits, and `status` is OK. A code is that of a finding or a notice of `status`. */
+/** `harmless`: every lane commits, the child answers, and `status` is OK. A code is that of a finding or a notice of `status`. */
 export type Outcome = 'harmless' | 'refused' | Uppercase<string>;
 
 /** The flag's new value, where `true` is a switch and null drops it, and the outcomes for one lane and for groups. */

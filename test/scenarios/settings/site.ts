@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { MemoryStage } from '../../rehearsal/memory/stage.js';
 import { ScriptedSite } from '../../rehearsal/scripted.js';
 import type { Service } from '../../rehearsal/site.js';
 import { makeCertificates } from '../../support/certificates.js';
@@ -14,6 +15,8 @@ interface Reported {
   reason: string;
 }
 
+const CHILD_START_MS = 3000;
+const BACKUP_EVERY_MS = 4000;
 const SECRETS = makeCertificates(['seq']);
 export const TOKEN: string = 'secret-token-'.repeat(3);
 export const CHILD_ARGUMENT = 'secret-argument';
@@ -24,6 +27,7 @@ const ON_EVERY_HOST: Flags = {
   eager: true,
   apply: true,
   keep: '90d',
+  'backup-every': `${BACKUP_EVERY_MS}ms`,
   'http-token-file': join(SECRETS, 'token'),
   'http-cert': join(SECRETS, 'seq.crt'),
   'http-key': join(SECRETS, 'seq.key'),
@@ -32,6 +36,7 @@ const ON_EVERY_HOST: Flags = {
 };
 
 export class SettingsSite extends ScriptedSite {
+  declare readonly stage: MemoryStage;
   /** What differs from the usual flags of a host, by id. */
   private readonly changed = new Map<string, Flags>();
 
@@ -81,7 +86,7 @@ export class SettingsSite extends ScriptedSite {
   async restart(id: string, flags: Flags = {}): Promise<void> {
     await this.end(this.host(id), 'SIGTERM');
     // A successor leads by then. In an election, a process with its id could displace it.
-    await this.stage.sleep(200);
+    await this.stage.sleep('id' in flags ? 5000 : 200);
     this.changed.set(id, flags);
     this.start(this.host(id));
     await this.stage.sleep(600);
@@ -90,6 +95,32 @@ export class SettingsSite extends ScriptedSite {
   /** A fleet does this by itself, because a has the lowest priority number. */
   async makeLeader(id: string): Promise<void> {
     if (!this.isFleet) await this.type(['stepdown', '--to', id, '--yes']);
+  }
+
+  /** The lane that a runs. */
+  get lane(): string {
+    return this.isFleet ? 'l1' : '';
+  }
+
+  /** Whether a answers a query from a state that has applied items. It may still be loading that state. */
+  async hasWorkingChild(): Promise<boolean> {
+    for (let waitedMs = 0; waitedMs < CHILD_START_MS; waitedMs += 200) {
+      const answer = await this.stage.laneAt(this.host('a').address, this.lane)?.machine?.query('{}', 1, 200);
+      if (answer?.outcome === 'answered' && JSON.parse(answer.json).total > 0) return true;
+      await this.stage.sleep(200);
+    }
+    return false;
+  }
+
+  /** Whether a new item reaches a backup within one interval. */
+  async hasWorkingBackup(): Promise<boolean> {
+    await this.commit(this.lane);
+    const { height } = this.stage.laneAt(this.host('a').address, this.lane)!.status();
+    for (let waitedMs = 0; waitedMs <= BACKUP_EVERY_MS + 1000; waitedMs += 1000) {
+      await this.stage.sleep(1000);
+      if ((await this.stage.backedUpTo(this.lane)) >= height) return true;
+    }
+    return false;
   }
 
   async status(...flags: string[]): Promise<{ verdict: string; reported: Reported[] }> {

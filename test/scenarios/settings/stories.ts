@@ -1,7 +1,8 @@
 // Wrong flags on one host, with the shipped commands and hosts in virtual time. `npm run rehearse -- --settings [TEXT]`
-// plays the stories whose names contain TEXT. The stage starts neither a child process nor a backup process.
+// plays the stories whose names contain TEXT. Children and backups run in memory, and the stage has no TLS.
 import assert from 'node:assert/strict';
 import { HOST_SETTINGS } from '../../../src/core/inspect/view/findings/host-settings.js';
+import type { Answer } from '../../rehearsal/answer.js';
 import type { Commands } from '../../rehearsal/memory/commands.js';
 import { playStories, type ScriptedStory } from '../../rehearsal/scripted.js';
 import { PEER_URL, ROWS, type Outcome, type Row } from './rows.js';
@@ -21,9 +22,12 @@ async function tryRow(site: SettingsSite, name: string, value: Row[0], outcome: 
   await site.restart('a', { [name]: value === PEER_URL ? `http://${site.host('b').address}` : value });
   if (outcome === 'refused') return site.until('the start is refused', () => (host.last?.exit ?? 0) > 0);
   await site.makeLeader('a');
-  if (outcome !== 'harmless') return assert.match(await site.expectReported(outcome), /\ba\b/);
-  await site.expectQuiet();
-  for (const lane of site.servedLanes()) await site.commit(lane);
+  if (outcome === 'harmless') await site.expectQuiet();
+  else assert.match(await site.expectReported(outcome), /\ba\b/);
+  const isHarmless = outcome === 'harmless';
+  for (const lane of isHarmless ? site.servedLanes() : []) await site.commit(lane);
+  if (isHarmless || name === 'apply') assert.equal(await site.hasWorkingChild(), isHarmless, 'the child works');
+  if (name === 'backup') assert.equal(await site.hasWorkingBackup(), isHarmless, 'the backup works');
   assert.equal(host.last, undefined);
 }
 
@@ -37,6 +41,8 @@ async function tryEveryRow(site: SettingsSite): Promise<void> {
         if (outcome === 'harmless' || outcome === 'refused') continue;
         await site.restart('a');
         await site.expectQuiet();
+        if (name === 'apply') assert(await site.hasWorkingChild());
+        if (name === 'backup') assert(await site.hasWorkingBackup());
       } catch (error) {
         assert.fail(`--${name} ${value} (${outcome}): ${(error as Error).message} ${site.host('a').last?.code}`);
       }
@@ -142,6 +148,28 @@ const STORIES: [name: string, play: Play][] = [
   ],
 ];
 
+/** Lines of progress come before the JSON. */
+function warningsIn({ text }: Answer): string {
+  return JSON.parse(text.slice(text.indexOf('{'))).warnings.join('\n');
+}
+
+async function placeAmongUnequalGroups(site: SettingsSite): Promise<void> {
+  const move = ['lane', 'move', 'l1', '--to', 'two', '--across-groups'];
+  for (const id of ['c', 'd']) await site.restart(id, { keep: '30d' });
+  for (const flags of [['--dry-run'], []])
+    assert.match(warningsIn(await site.succeed(...move, ...flags)), /two has --keep 30d.*\n.*two backs up to \/mnt\/c/);
+  // Group one has no lanes now, so it would get the next ones.
+  await site.restart('a', { backup: null });
+  const added = await site.succeed('lane', 'add', 'l3');
+  assert.deepEqual([added.data!['lanes'], warningsIn(added)], [[{ name: 'l3', how: 'made', group: 'two' }], '']);
+  await site.end(site.host('d'), 'SIGTERM');
+  for (const flags of [['--dry-run'], []])
+    assert.match(
+      warningsIn(await site.succeed('lane', 'add', 'l4', ...flags)),
+      /^l4: .*--backup.* in group one .*group two/,
+    );
+}
+
 /** Returns the exit code. */
 export function rehearse(args: string[], commands: Commands): Promise<number> {
   const stories = STORIES.flatMap(([name, play]): ScriptedStory<SettingsSite>[] => [
@@ -149,5 +177,6 @@ export function rehearse(args: string[], commands: Commands): Promise<number> {
     [`groups: ${name}`, GROUPS, play],
   ]);
   stories.push(['groups: no step repeats a mistyped --group', GROUPS, tryMistypedGroup]);
+  stories.push(['groups: a move and a new lane warn of what the group lacks', GROUPS, placeAmongUnequalGroups]);
   return playStories(stories, SettingsSite, args, commands);
 }

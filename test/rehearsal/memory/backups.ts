@@ -1,0 +1,56 @@
+// The backups of a story: the shipped writer and reader on targets in memory. The writer runs inside the sequencer's
+// process, because the stage starts no other one. It neither prunes nor fails.
+import { folderSource } from '../../../src/cli/compose/backups.js';
+import type { RunMachine } from '../../../src/cli/compose/run-machine.js';
+import { BackupReader } from '../../../src/core/backup/backed-blocks.js';
+import { readCatalog } from '../../../src/core/backup/catalog.js';
+import { headOf } from '../../../src/core/backup/holdings.js';
+import { BackupWriter } from '../../../src/core/backup/save.js';
+import type { BackupTarget } from '../../../src/core/backup/target.js';
+import { memoryTarget, watcher } from '../../support/backups.js';
+import { MemorySnapshots } from '../../support/memory-snapshots.js';
+import type { Disks } from './disks.js';
+import type { Life } from './time.js';
+
+const FIRST_ROUND_MS = 2000;
+
+export class Backups {
+  private readonly targets = new Map<string, BackupTarget>();
+
+  constructor(private readonly disks: Disks) {}
+
+  /** The highest block of the lane in any target. */
+  async heightOf(lane: string): Promise<number> {
+    const catalogs = await Promise.all([...this.targets.values()].map((target) => readCatalog(target, {})));
+    return Math.max(0, ...catalogs.flatMap(({ chains }) => chains.filter((one) => one.lane === lane).map(headOf)));
+  }
+
+  /** The rounds end with `life`. */
+  starterFor(life: Life): RunMachine['startBackup'] {
+    return ({ target: name, everyMs }, { dir, facts }) => {
+      if (!this.targets.has(name)) this.targets.set(name, memoryTarget());
+      const target = this.targets.get(name)!;
+      const writer = new BackupWriter(life, { repeats: true, takesTurns: true });
+      const reader = new BackupReader(async () => target);
+      const startedAtMs = life.wall();
+      const saved = new Map<string, number>();
+      const round = async (): Promise<void> => {
+        cancel = life.after(everyMs, () => void round());
+        const source = folderSource(this.disks.read(dir), () => new MemorySnapshots());
+        if (source.chains.length === 0) return;
+        const { lanes, asOfMs } = await writer.save(target, source, watcher);
+        for (const { lane, height } of lanes) saved.set(lane, height);
+        facts.backupLagMs = life.wall() - asOfMs;
+      };
+      let cancel = life.after(FIRST_ROUND_MS, () => void round());
+      return {
+        blocksOf: (identity) => ({
+          ...reader.lane(identity),
+          startedAtMs,
+          savedTo: () => saved.get(identity.lane) ?? 0,
+        }),
+        stop: () => cancel(),
+      };
+    };
+  }
+}
