@@ -103,6 +103,7 @@ test.each([
   ['LANE_LIMIT', 'nothing', '409 LANE_LIMIT', 'LANE_LIMIT', 'nothing'],
   ['LANE_OTHER_CLUSTER', 'some', '409 LANE_OTHER_CLUSTER', 'LANE_OTHER_CLUSTER', 'unknown'],
   ['NO_QUORUM', 'nothing', '503 NO_QUORUM', 'NO_PROGRESS', 'nothing'],
+  ['LANE_IN_USE', 'nothing', '504 OUTCOME_UNKNOWN', 'OUTCOME_UNKNOWN', 'unknown'],
   ['LANE_IN_USE', 'some', '504 OUTCOME_UNKNOWN', 'OUTCOME_UNKNOWN', 'unknown'],
 ] as const)('the host throws %s, changed %s → %s; the client: %s, %s', async (thrown, effect, http, code, changed) => {
   const { url, send, remove } = await serveFleet();

@@ -137,7 +137,7 @@ describe('lanes that are removed', () => {
     ]);
   });
 
-  test('lane rm: while a sequencer is there → closed, LANE_IN_USE, its blocks are kept; then it is removed', async () => {
+  test('lane rm: while a sequencer is there → LANE_IN_USE, its blocks are kept; then it is removed', async () => {
     const { data } = await seq(['lane', 'rm', 'one', '--dry-run']);
     const remove = ['lane', 'rm', 'one', '--confirm', data!.digest, '--timeout'];
     const running = startSequencer(home, [...led, ...lab.nodeFlags.flatMap((flag) => ['--node', flag])]);

@@ -1,9 +1,10 @@
 // One change in many lanes: which lanes are changed, in which order, and what is said when some are not. And where the
 // members of a lane are found. Real servers: test/long/lanes-members.test.ts.
 import { seq } from '../../src/core/base/steps.js';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { EXIT, SeqError } from '../../src/core/base/errors.js';
 import { changeEveryLane, type EveryLaneOptions } from '../../src/core/change/members/every-lane.js';
+import { upgradeCluster, type UpgradeOptions } from '../../src/core/change/upgrade.js';
 import { findLane, type FoundLane, type LaneAccess } from '../../src/core/nodes/find-lane.js';
 import { lanesHeld } from '../../src/core/fleet/lanes-held.js';
 import { requireWithinReach } from '../../src/core/change/members/within-reach.js';
@@ -48,6 +49,23 @@ describe('the members of a lane', () => {
     const { members } = await findLane(accessTo(views), 'a');
     expect(members.map(({ url }) => url).join(' ')).toBe(urls);
   });
+
+  test('upgrade: the leader is admitting a member → it is refused before any record is raised', async () => {
+    const led = { ...knows(1, 'r1=m@1 r2=m@2 r3=m@3'), lock: { owner: 'a/1' }, sequencers: [] };
+    const changing = vi.fn();
+    const options = {
+      ...accessTo({ 1: led, 2: led, 3: { ...led, admission: 'admitting' } }),
+      home: 'a',
+      otherLanes: async () => [],
+      again: seq('status'),
+      signal: new AbortController().signal,
+      step: vi.fn(),
+      confirm: vi.fn(),
+      changing,
+    } as unknown as UpgradeOptions;
+    await expect(upgradeCluster(options)).rejects.toMatchObject({ code: 'ONE_AT_A_TIME', changed: 'nothing' });
+    expect(changing).not.toHaveBeenCalled();
+  });
 });
 
 describe('a change of every lane', () => {
@@ -60,7 +78,7 @@ describe('a change of every lane', () => {
     next: [],
   });
 
-  type More = Partial<EveryLaneOptions & { dryRun: boolean }>;
+  type More = Partial<EveryLaneOptions & { dryRun: boolean; isHomeFirst: boolean }>;
 
   /** A lane's name says how it fares. Returns what happened, in order; `-` is the default lane. */
   async function story(names: string[], more: More): Promise<string> {
@@ -77,6 +95,7 @@ describe('a change of every lane', () => {
       wanted: (lane) => !lane.endsWith('unwanted'),
       confirm: async () => void told.push('asked'),
       change: {
+        isHomeFirst: more.isHomeFirst === true,
         plan: async ({ lane }) =>
           lane === 'refused' ? Promise.reject(noLeader) : lane.startsWith('done') ? null : { text: '' },
         make: async ({ lane }) => {
@@ -99,6 +118,8 @@ describe('a change of every lane', () => {
     [['refused', 'b'], {}, 'asked b PARTIAL'],
     [['fails', 'b'], {}, 'asked b PARTIAL'],
     [['refused', 'done'], {}, 'NO_LEADER'],
+    [['a', 'b'], { isHomeFirst: true }, 'asked - a b'],
+    [['a', 'b'], { isHomeFirst: true, home: 'fails' }, 'asked NO_LEADER'],
   ])('every lane: %j %j → %s', async (names, more, expected) => {
     expect(await story(names, more)).toBe(expected);
   });

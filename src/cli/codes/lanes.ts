@@ -80,9 +80,7 @@ export const LANES = {
     ],
   },
   LANE_IN_USE: {
-    meaning:
-      'The lane cannot be removed yet, because a sequencer is still running it. The lane is now closed, and its ' +
-      'data has not been deleted.',
+    meaning: 'The lane cannot be removed yet, because a sequencer is still running it. Its data has not been deleted.',
     causes: [
       'a sequencer was started for this lane with --lane',
       'a sequencer stopped a few seconds ago, and its heartbeat has not expired yet',

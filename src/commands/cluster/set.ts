@@ -74,6 +74,8 @@ export default class ClusterSet extends ChangeCommand<'cluster.set'> {
       useCase: changingSettings(settings),
       // Its sequencers cannot join this roster, so the setting would keep all of them from leading.
       isOfOneCluster: on === true,
+      // `status` finds an interrupted switch by the default lane, so that lane has the setting while any other does.
+      isHomeFirst: on === true,
       ...membersChange(this.asGiven, cluster.settings.context),
     };
     // A lane's settings are its own: other lanes are changed only where a pattern names them.

@@ -22,6 +22,7 @@ import { releasesOf, releasesText, type SequencerRelease } from '../format/skew.
 import { askAll } from '../nodes/ask-all.js';
 import { auditChange } from '../nodes/audit-record.js';
 import { changeMembers } from './operate/change-members.js';
+import { requireNoAdmission } from './operate/new-server.js';
 import type { NodePort } from '../base/ports.js';
 import { PROCESS_LANE } from '../format/process-lane.js';
 import { incarnationNamed, parseConfiguration, quorumFor } from '../protocol/configuration.js';
@@ -180,6 +181,9 @@ function isLed(found: FoundLane): boolean {
 async function raiseLane(found: FoundLane, options: UpgradeOptions): Promise<{ warnings: string[] }> {
   // The operator took time to confirm, and an older sequencer may have been started since.
   refuseOlder(releasesOf(memberViews(found)));
+  // The leader records nothing during an admission, and raised records cannot be taken back.
+  if (isLed(found) && found.configuration?.settings.level !== FORMAT_LEVEL)
+    requireNoAdmission(memberViews(found).map(({ node, admission }) => ({ id: node, admission })));
   const nodes = await openFound(options, found);
   try {
     const warnings = await raiseRecords(nodes, options);

@@ -1,6 +1,11 @@
 // A change of many lanes → lines before the question, and Result. Lanes that fare alike are one row. Pure. The names in
 // `data` are a contract (schemas/lanes.change.json).
-import { laneNamesText, type EveryLaneDone, type LaneOutcome } from '../../../core/change/members/every-lane.js';
+import {
+  laneNamesText,
+  partialWarnings,
+  type EveryLaneDone,
+  type LaneOutcome,
+} from '../../../core/change/members/every-lane.js';
 import type { NextStep } from '../../../core/base/steps.js';
 import type { Data, Kind } from '../../output/outputs.js';
 import type { Result, ResultOf, Table } from '../result.js';
@@ -20,7 +25,8 @@ function rowsOf(lanes: readonly LaneOutcome[]): { state: string; count: number; 
 }
 
 export function everyLaneLines(plan: readonly LaneOutcome[]): string[] {
-  return rowsOf(plan).map(({ state, lanes, what }) => `  ${state}: ${lanes}${what === '' ? '' : `: ${what}`}`);
+  const rows = rowsOf(plan).map(({ state, lanes, what }) => `${state}: ${lanes}${what === '' ? '' : `: ${what}`}`);
+  return [...rows, ...partialWarnings(plan)].map((line) => `  ${line}`);
 }
 
 /** The answer of `--lanes`. `digest`: null where --yes confirms. */

@@ -89,7 +89,7 @@ export function removedResult(
       purge: purge || undefined,
       pendingStores,
     },
-    warnings: purge && removed === null ? PURGE_EFFECTS : warnings,
+    warnings: purge && removed === null ? [...PURGE_EFFECTS, ...warnings] : warnings,
     facts: [
       removed === null
         ? [purge ? 'would purge' : 'would remove', `${countText(lanes.length, 'lane')} (digest ${digest.slice(0, 8)})`]

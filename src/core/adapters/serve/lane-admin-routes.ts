@@ -144,6 +144,7 @@ function toHttpFailure(error: SeqError): HttpFailure {
   const isTransient = error.retryable || TRANSIENT_EXITS.includes(error.exit);
   if (!isTransient) return { ...failure, status: 409, facts: { changed: error.changed } };
   const retry = { ...failure, next: ['send the same request again, to any process'], retryable: true };
-  // In this API, 503 promises that the request had no effect.
-  return error.changed === 'nothing' ? { ...retry, status: 503 } : { ...retry, status: 504, code: 'OUTCOME_UNKNOWN' };
+  // In this API, 503 promises that the request had no effect. For a lane in use, 504 is the released answer.
+  const hadNoEffect = error.changed === 'nothing' && error.code !== 'LANE_IN_USE';
+  return hadNoEffect ? { ...retry, status: 503 } : { ...retry, status: 504, code: 'OUTCOME_UNKNOWN' };
 }

@@ -37,6 +37,8 @@ export interface ClusterChange<Done> {
   node?: { id: string; url: string | null; isNew: boolean };
   /** It leaves out lanes that `cluster init --lane` has made clusters of their own. */
   isOfOneCluster?: boolean;
+  /** See `LaneChange.isHomeFirst`. Only for a change that concerns no node. */
+  isHomeFirst?: boolean;
   /** It is confirmed by a digest, not by --yes. */
   decidesData?: boolean;
 }
@@ -107,6 +109,7 @@ export async function changeCluster<Done extends { warnings: string[] }>(
   const skipsHome = node === undefined && pattern !== undefined && !scope.wanted('');
   const inScope: LaneChange<Done> = {
     ...inEach,
+    isHomeFirst: change.isHomeFirst === true,
     ...(change.isOfOneCluster && { holdsHome: ({ state }: LaneOutcome<Done>) => state === 'refused' }),
     plan: async (found, before) =>
       skipsHome && found.lane === DEFAULT_LANE
@@ -139,7 +142,11 @@ export async function changeCluster<Done extends { warnings: string[] }>(
     access,
     change: guarded,
     review,
-    confirm: (plan) => request.confirm(plan, digest),
+    confirm: async (plan) => {
+      await request.confirm(plan, digest);
+      // With --lanes, each lane stands alone.
+      if (pattern === undefined) await inEach.checkLeaders(plan);
+    },
     relist,
   });
   const home = dryRun || node === undefined ? null : await findLane(await seekingAlso(cluster, node), scope.home);

@@ -30,6 +30,8 @@ export interface LaneChange<Result = unknown> {
   make(found: FoundLane, planned: LaneOutcome<Result>): Promise<{ warnings: string[]; result?: Result }>;
   /** Whether the home lane must wait for this one. By default it waits for every lane that is not done. */
   holdsHome?(lane: LaneOutcome<Result>): boolean;
+  /** The home lane is changed before the others, and they are left as they are if that fails. */
+  isHomeFirst?: boolean;
 }
 
 export interface LaneOutcome<Result = unknown> extends Omit<LanePlan<Result>, 'state'> {
@@ -81,7 +83,7 @@ export async function changeEveryLane<Result>(options: EveryLaneChange<Result>):
   const lanes = await planLanes(options);
   const warnings = (await options.review?.(lanes)) ?? [];
   const isAnyPlanned = lanes.some(({ state }) => state === 'planned');
-  if (options.dryRun && isAnyPlanned) return { lanes, warnings };
+  if (options.dryRun && isAnyPlanned) return { lanes, warnings: [...warnings, ...partialWarnings(lanes)] };
   if (isAnyPlanned) await options.confirm(lanes);
   const done = await applyLanes(lanes, options);
   requireFinished(done.lanes, options.again);
@@ -89,6 +91,13 @@ export async function changeEveryLane<Result>(options: EveryLaneChange<Result>):
   const all = [...late.lanes, ...done.lanes];
   requireFinished(all, options.again);
   return { lanes: all, warnings: [...new Set([...warnings, ...done.warnings, ...late.warnings])] };
+}
+
+/** For a plan that changes some lanes although others are refused. */
+export function partialWarnings(plan: readonly LaneOutcome[]): string[] {
+  const refused = plan.filter(({ state }) => state === 'refused');
+  if (refused.length === 0) return [];
+  return [`${laneNamesText(refused)} cannot be changed now; the command changes the others, and ends with PARTIAL`];
 }
 
 /** The home lane is changed by now, so lanes that are added from here on begin with the change. */
@@ -115,7 +124,7 @@ export async function planLanes<Result>(options: EveryLaneOptions<Result>): Prom
   return [...others, heldBack(await planLane(options, home, others), others, options)];
 }
 
-/** Carries out what is `planned`, the home lane last. A lane that fails is `refused`, with its error. */
+/** Carries out what is `planned`, as a rule the home lane last. A lane that fails is `refused`, with its error. */
 export async function applyLanes<Result>(
   plan: readonly LaneOutcome<Result>[],
   options: EveryLaneOptions<Result>,
@@ -142,8 +151,9 @@ export async function applyLanes<Result>(
       return { ...one, ...refusal(error, signal) };
     }
   };
-  const others = await inTurns(plan.slice(0, -1), LANES_AT_ONCE, make);
-  const last = await make(heldBack(plan.at(-1)!, others, options));
+  const first = change.isHomeFirst ? await make(plan.at(-1)!) : undefined;
+  const others = first?.state === 'refused' ? plan.slice(0, -1) : await inTurns(plan.slice(0, -1), LANES_AT_ONCE, make);
+  const last = first ?? (await make(heldBack(plan.at(-1)!, others, options)));
   return { lanes: [...others, last], warnings: [...warnings] };
 }
 

@@ -9,8 +9,15 @@ import { replaceNode, type ReplaceDone } from '../operate/replace-node.js';
 import type { NodePort } from '../../base/ports.js';
 import { memberOf, parseConfiguration, type Configuration, type SettingsChange } from '../../protocol/configuration.js';
 import { isDone as isNoted } from '../../protocol/reconfigure.js';
-import type { LaneChange } from './every-lane.js';
-import { memberViews, openFound, type FoundLane, type LaneAccess, type NodeAt } from '../../nodes/find-lane.js';
+import type { LaneChange, LaneOutcome } from './every-lane.js';
+import {
+  findLane,
+  memberViews,
+  openFound,
+  type FoundLane,
+  type LaneAccess,
+  type NodeAt,
+} from '../../nodes/find-lane.js';
 import { hasNoMembers, hasOtherIds } from '../../fleet/lanes-held.js';
 
 /** What all lanes share. `nodes`, `expectedCluster` and `expect` are those of the home lane. */
@@ -23,6 +30,17 @@ export interface LaneUseCase<Done> {
   run(options: SharedOptions, open: (node: NodeAt) => Promise<NodePort>, planned?: Done): Promise<Done>;
   /** What happens to the lane, in words that lanes in the same state share. */
   text(done: Done): string;
+  /** A check that only a lane's leader can make. `run` makes it too, but other lanes may be changed by then. */
+  leaderCheck?: {
+    /** Undefined if the lane needs no check. */
+    leaderOf(planned: Done): string | undefined;
+    run(options: SharedOptions, open: (node: NodeAt) => Promise<NodePort>): Promise<unknown>;
+  };
+}
+
+export interface ChangeInEachLane<Done> extends LaneChange<Done> {
+  /** Asks each leader once, and throws the first refusal. It changes no lane. */
+  checkLeaders(plan: readonly LaneOutcome<Done>[]): Promise<void>;
 }
 
 export interface HomeLane {
@@ -38,8 +56,11 @@ export function inEachLane<Done extends { warnings: string[] }>(
   useCase: LaneUseCase<Done>,
   shared: SharedOptions,
   home: HomeLane,
-): LaneChange<Done> {
-  const run = async (found: FoundLane, dryRun: boolean, planned?: Done): Promise<Done> => {
+): ChangeInEachLane<Done> {
+  const inLane = async <T>(
+    found: FoundLane,
+    use: (options: SharedOptions, open: (node: NodeAt) => Promise<NodePort>) => Promise<T>,
+  ): Promise<T> => {
     const { lane, cluster } = found;
     const isHome = lane === home.lane;
     const opened = isHome ? [] : await openFound(shared, found);
@@ -49,12 +70,26 @@ export function inEachLane<Done extends { warnings: string[] }>(
       return opened.at(-1)!;
     };
     try {
-      return await useCase.run({ ...shared, ...(!isHome && own), dryRun }, open, home.isAlone ? planned : undefined);
+      return await use({ ...shared, ...(!isHome && own) }, open);
     } finally {
       await Promise.all(opened.map((node) => node.close()));
     }
   };
+  const run = (found: FoundLane, dryRun: boolean, planned?: Done): Promise<Done> =>
+    inLane(found, (options, open) => useCase.run({ ...options, dryRun }, open, home.isAlone ? planned : undefined));
   return {
+    checkLeaders: async (plan) => {
+      const { leaderCheck } = useCase;
+      if (leaderCheck === undefined) return;
+      const lanes = new Map<string, string>();
+      for (const { lane, state, result } of plan) {
+        const leader = state === 'planned' ? leaderCheck.leaderOf(result!) : undefined;
+        if (leader !== undefined) lanes.set(leader, lane);
+      }
+      // A single leader refuses in every lane alike.
+      if (lanes.size < 2) return;
+      for (const lane of lanes.values()) await inLane(await findLane(shared, lane), leaderCheck.run);
+    },
     plan: async (found) => {
       const needsNothing = hasNoMembers(found) || hasOtherIds(found, shared.nodes) || useCase.isDone(found);
       if (needsNothing && !(found.lane === home.lane && home.isAlwaysRun)) return null;
@@ -82,12 +117,14 @@ export function replacing(to: NodeAt, oldIsGone: boolean): LaneUseCase<ReplaceDo
       const confirm = async (plan: ReplaceDone['plan']): Promise<void> => {
         if (planned !== undefined && plan.digest !== planned.plan.digest)
           throw refused('PLAN_STALE', 'the old or the new server changed since the plan was made', STALE);
-        // Once the address is agreed, the old server is out, and there is nothing left to spare.
-        if (plan.from !== plan.to && plan.successor === 'empty')
-          warnings.push(...(await requireLeaderReaches(successor, options)));
+        if (needsReachCheck(plan)) warnings.push(...(await requireLeaderReaches(successor, options)));
       };
       const done = await replaceNode({ ...options, id: to.id, successor, oldIsGone, confirm });
       return { ...done, warnings: [...warnings, ...done.warnings] };
+    },
+    leaderCheck: {
+      leaderOf: ({ plan }) => (needsReachCheck(plan) ? plan.leader : undefined),
+      run: async (options, open) => requireLeaderReaches(await open(to), options),
     },
     text: ({ plan }) => {
       const old =
@@ -97,6 +134,11 @@ export function replacing(to: NodeAt, oldIsGone: boolean): LaneUseCase<ReplaceDo
       return `${old}; node failures tolerated: ${plan.margin} now, ${plan.marginMeanwhile} during the replacement`;
     },
   };
+}
+
+/** Once the address is agreed, the old server is out, and there is nothing left to spare. */
+function needsReachCheck({ from, to, successor }: ReplaceDone['plan']): boolean {
+  return from !== to && successor === 'empty';
 }
 
 const STALE = 'a plan is applied only if the cluster has not changed since the plan was made';

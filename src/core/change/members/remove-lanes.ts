@@ -6,6 +6,7 @@ import { advice, seq, type GivenStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { clusterIdOf, clusterNamed, familyOf, isRetired } from '../../format/generation.js';
 import { requireLevel } from '../../format/level.js';
+import { runsManyLanes } from '../../format/presence.js';
 import { LIST_WAS_LOST } from '../../format/process-lane.js';
 import { ANY_CHAIN, MARK_VERSION_STEP, PURGE_LEVEL } from '../../fleet/purge-mark.js';
 import { awaitPurge } from './await-purge.js';
@@ -54,6 +55,12 @@ export interface RemoveLanesDone {
   warnings: string[];
 }
 
+interface LaneUsers {
+  name: string;
+  ids: string[];
+  isLocked: boolean;
+}
+
 const AT_ONCE = 16;
 const FIRST_POLL_MS = 100;
 const MAX_POLL_MS = 250;
@@ -72,15 +79,23 @@ export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLa
   options.step('reading the state of the lanes from every node');
   const probes = await inTurns(names, AT_ONCE, (name) => findLane(options, name));
   const plan = planOf(options, lanes, probes);
-  if (options.dryRun) return { plan, removed: null, changed: false, warnings: [] };
+  const busy = probes.map((found) => usersOf(found, { isClosed: false })).filter(({ ids }) => ids.length > 0);
+  if (options.dryRun) return { plan, removed: null, changed: false, warnings: stopWarnings(busy) };
   await options.confirm(plan);
+  const endAt = options.clock.now() + options.timeoutMs;
+  if (busy.length > 0)
+    await untilUnused(
+      options,
+      busy.map(({ name }) => name),
+      { isClosed: false, endAt },
+    );
   options.changing('unknown', []);
   await setState(options, 'closed');
   options.changing(
     'some',
     options.nodes.map(({ id }) => id),
   );
-  await untilNobodyIsThere(options);
+  await untilUnused(options, names, { isClosed: true, endAt });
   // A lane grew until its leader had read that it is closed.
   await inTurns(plan.lanes, AT_ONCE, async (lane) => {
     lane.height = Math.max(lane.height, heightOf(await findLane(options, lane.name)));
@@ -100,6 +115,13 @@ export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLa
   const seen = probes.flatMap(memberViews).flatMap(({ sequencers, absent = [] }) => [...sequencers, ...absent]);
   const sequencers = [...new Set(seen.map(({ id }) => id))];
   return { ...done, pendingStores: await awaitPurge({ ...options, sequencers }, purge.deletionMs) };
+}
+
+function stopWarnings(busy: readonly LaneUsers[]): string[] {
+  const ids = [...new Set(busy.flatMap((one) => one.ids))];
+  return ids.length === 0
+    ? []
+    : [`stop ${namesText(ids)} first; a sequencer started with --lane does not stop by itself`];
 }
 
 /** Nodes that were emptied after the removal no longer know the lane's cluster id. */
@@ -166,30 +188,40 @@ async function setState(
   return entries.length > 0;
 }
 
-async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
-  const { names, clock, timeoutMs, command } = options;
-  const endAt = clock.now() + timeoutMs;
+/** The sequencers that run the lane. One that is stopping has released its lock, and does not lead again. */
+function usersOf(found: FoundLane, { isClosed }: { isClosed: boolean }): LaneUsers {
+  const views = memberViews(found);
+  const running = views.flatMap((view) => view.sequencers).filter(({ role }) => role !== 'stopping');
+  // A fleet stops a lane by itself, but only after the lane is closed.
+  const ids = running.filter((one) => isClosed || !runsManyLanes(one)).map(({ id }) => id);
+  return { name: found.lane, ids: [...new Set(ids)], isLocked: isClosed && views.some(({ lock }) => lock !== null) };
+}
+
+/** Throws LANE_IN_USE. Before the lanes are closed, it waits only for the sequencers that were started with --lane. */
+async function untilUnused(
+  options: RemoveLanesOptions,
+  lanes: readonly string[],
+  { isClosed, endAt }: { isClosed: boolean; endAt: number },
+): Promise<void> {
+  const { names, clock, command } = options;
   const graceEndAt = Math.min(endAt, clock.now() + LOCK_GRACE_MS);
-  let open = [...names];
+  let open = [...lanes];
   for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(2 * pollMs, MAX_POLL_MS)) {
     options.step(`waiting for all sequencers to stop running ${namesText(open)}`);
-    const present = await inTurns(open, AT_ONCE, async (name) => {
-      const views = memberViews(await findLane(options, name));
-      // A sequencer that is stopping has released its lock, and does not lead again.
-      const there = views.flatMap((view) => view.sequencers).filter(({ role }) => role !== 'stopping');
-      return { name, ids: [...new Set(there.map(({ id }) => id))], isLocked: views.some(({ lock }) => lock !== null) };
-    });
+    const present = await inTurns(open, AT_ONCE, async (name) => usersOf(await findLane(options, name), { isClosed }));
     const now = clock.now();
     const inUse = present.filter(({ ids, isLocked }) => ids.length > 0 || (isLocked && now < graceEndAt));
     if (inUse.length === 0) return;
     if (now >= endAt) {
-      const [{ name, ids }] = inUse as [(typeof inUse)[number]];
+      const [{ name, ids }] = inUse as [LaneUsers];
       throw new SeqError({
         code: 'LANE_IN_USE',
         message: `${inUse.length} of ${names.length} lanes are still in use (lane ${name} by ${ids.join(', ')})`,
-        why: 'the lanes are now closed, but a sequencer started with --lane does not stop by itself',
-        changed: 'some',
-        changedNodes: options.nodes.map(({ id }) => id),
+        why: isClosed
+          ? 'the lanes are now closed, but their blocks are deleted only after every sequencer has stopped running them'
+          : 'a sequencer started with --lane does not stop by itself',
+        changed: isClosed ? 'some' : 'nothing',
+        changedNodes: isClosed ? options.nodes.map(({ id }) => id) : [],
         next: [advice(`stop ${ids.join(', ')}`), command],
         retryable: true,
       });

@@ -94,7 +94,7 @@ export async function takeUpLeftOver(server: NodePort, options: OperatorChange<n
   });
 }
 
-export function requireNoAdmission(rows: readonly NodeRow[]): void {
+export function requireNoAdmission(rows: readonly Pick<NodeRow, 'id' | 'admission'>[]): void {
   const busy = rows.find(({ admission }) => admission === 'admitting');
   if (busy === undefined) return;
   throw refused(
