@@ -184,12 +184,7 @@ const rows: Row[] = [
     state: 'r3 is paused',
     change: async () => servers[2]!.pause(),
     code: 'NODE_DOWN',
-    shows: [
-      /r3 is unreachable \(no response/,
-      /r3 +DOWN +seq-a\?/,
-      /0 can fail/,
-      /next: seq node list --on r3 --node-timeout 5s/,
-    ],
+    shows: [/r3 is unreachable \(no response/, /r3 +DOWN +seq-a\?/, /0 can fail/, /resume the Redis server of r3/],
   },
   {
     state: 'r2 as well',

@@ -5,11 +5,13 @@ import { ownSummary } from '../../src/cli/run/own-summary.js';
 import { PER_HOST_SETTINGS } from '../../src/cli/support/settings-table.js';
 import { GroupReach } from '../../src/core/adapters/serve/relay/group-reach.js';
 import { nextHistory } from '../../src/core/base/run-history.js';
+import { stepTexts } from '../../src/core/base/step-lines.js';
 import type { FleetMember } from '../../src/core/fleet/processes.js';
 import type { HostFacts } from '../../src/core/format/presence.js';
 import type { SettingsSummary } from '../../src/core/format/settings-summary.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { HOST_SETTINGS } from '../../src/core/inspect/view/findings/host-settings.js';
+import { additionSteps } from '../../src/core/inspect/view/findings/restart.js';
 import type { SequencerRow } from '../../src/core/inspect/view/presence.js';
 import { SimClock } from '../sim/sim-clock.js';
 
@@ -31,6 +33,7 @@ const older = (id: string, more: object = {}): SequencerRow => host(id, [{}], { 
 const BACKUP = { backup: '/b' };
 const CHILD = { child: 'apply' };
 const HTTP = { http: 'h:80' };
+const GROUP = { group: 'one' };
 const FLEET = { lanes: 'many' };
 const REJECTING = { httpErrors: [{ route: 'query', code: 'NO_STATE_MACHINE', requests: 9 }] };
 
@@ -51,11 +54,25 @@ test.each<[string, running: SequencerRow[], absent: SequencerRow[], codes: strin
   ['the producer was switched', [host('a', [{ child: 'exec' }, {}])], [], []],
   ['a standby lost its address', [host('a', [HTTP]), host('b', [HTTP, {}])], [], ['SETTING_DROPPED']],
   ["a fleet's standby lost its address", [host('a', [HTTP], FLEET), host('b', [HTTP, {}], FLEET)], [], ['ADDRESS_LOST']],
+  ['a member lost its group', [host('a', [GROUP], FLEET), host('b', [GROUP, {}], FLEET)], [], ['SETTING_DROPPED']],
   ['a random port became a fixed one', [host('a', [{ http: 'h:0' }, { http: 'h:80' }])], [], []],
   ['the host got a new address', [host('a', [{ http: 'h:80' }, { http: 'i:80' }])], [], []],
 ])('host settings: a leads, and %s', (_, sequencers, absent, codes) => {
   const facts = { lane: sequencers[0]!.lanes ? 'l' : '', leader: { id: 'a' }, sequencers, absent } as unknown as Facts;
   expect(HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined }).map(({ code }) => code)).toEqual(codes);
+});
+
+const NEW = 'seq run --id NEW --http HOST:PORT';
+
+// prettier-ignore
+test.each<[string, leader: SequencerRow, steps: string[]]>([
+  ['only an address', host('a', [HTTP]), [NEW]],
+  ['unknown settings', older('a'), [NEW]],
+  ['a child', host('a', [CHILD]), [`${NEW} --apply -- CMD`]],
+  ['a backup and a guard', host('a', [{ ...BACKUP, 'http-token-file': '/t' }]), [NEW, 'add the other flags of a, above all --backup and --http-token-file']],
+])('a new sequencer beside a leader with %s → the step keeps what the lane relies on', (_, leader, steps) => {
+  const facts = { producer: 'batch:1', leader, sequencers: [leader], absent: [] } as unknown as Facts;
+  expect(stepTexts(additionSteps(facts))).toEqual(steps);
 });
 
 test('doctor: addresses, file names and explicit defaults are no difference, and an older release is unknown', () => {

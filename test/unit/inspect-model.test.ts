@@ -278,7 +278,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     ['. . .', said([], { lane: 'solo', absent: { 'seq-b': 42_000 } }), '3 of 3 nodes are empty, but seq-b had blocks from these nodes', 'seq cluster recover --store DIR --dry-run'],
     ['. . .', said([announced('seq-b', 'follower')]), '3 of 3 nodes have lost their data; the chain can be recovered from seq-b', 'seq cluster recover --dry-run'],
     // redis-cli would wait for ever for a server that hangs.
-    ['x9@3 x9@3 hung', said([leads, waits]), 'r3 is unreachable (no response within 100 ms)', 'seq node list --on r3 --node-timeout 5s --timeout 30s'],
+    ['x9@3 x9@3 hung', said([leads, waits]), 'r3 is unreachable (no response within 100 ms)', 'resume the Redis server of r3 (redis://127.0.0.1:7002) if it is paused (kill -CONT), or restart it if it keeps hanging'],
     // Whoever announced the block has it. It leads, or comes back, or its store is lost.
     ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower')], SET_BACK), `${SET_BACK_TEXT}; it restores the missing blocks when it leads`, 'seq wait --for height=12 --timeout 1m'],
     ['x9@3 x9@3 x9@3', said([leads, waits], SET_BACK), `${SET_BACK_TEXT}; it restores the missing blocks when it leads`, 'seq stepdown --to seq-b'],
@@ -502,9 +502,9 @@ test.each<[string, string, string[]]>([
 test('inspect: r2 is half re-admitted, and r3 hangs → the loss is named, and a terminal shows the remedy', () => {
   const { next, findings } = withR2('x9@3 x9@3 hung', { admission: 'admitting', pending: 'nonce', lock: null });
   expect(bestStep(next).lines.map(({ text }) => text)).toEqual([
-    expect.stringMatching(/^seq node list --on r3/),
     expect.stringMatching(/^resume the Redis server of r3/),
   ]);
+  expect(stepTexts(next)).toContain('seq node list --on r3 --node-timeout 5s --timeout 30s');
   expect(findings.find(({ code }) => code === 'NODE_NOT_ADMITTED')!.reason).toContain('had lost its data');
 });
 

@@ -11,6 +11,9 @@ const KEPT_MS = 86_400_000;
 const MAX_ENTRIES = 128;
 const MAX_CACHED_TEXTS = 256;
 
+/** The settings that keep callers out, or check whom a sequencer calls. */
+export const GUARDS = ['http-token-file', 'http-cert', 'http-client-ca', 'http-ca'];
+
 /** A setting that differs from the previous start. '' stands for the default. */
 interface SettingChange {
   name: string;

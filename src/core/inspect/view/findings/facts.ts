@@ -48,9 +48,11 @@ export function letIn(node: NodeRow, options: SummarizeOptions): NextStep {
 }
 
 /** The steps for nodes that show no state. A command can only test the connection, so advice comes first. */
-export function restoreNodes(nodes: readonly NodeRow[], options: SummarizeOptions): NextStep[] {
+export function restoreNodes(nodes: readonly NodeRow[], { answered }: Facts, options: SummarizeOptions): NextStep[] {
   const probes = nodes.map((node) => letIn(node, options));
-  return [...startStopped(nodes, options), ...probes, ...resumeHanging(nodes, options)];
+  const resumes = resumeHanging(nodes, options);
+  // If no node responds, the route of this command may only be slow.
+  return [...startStopped(nodes, options), ...(answered > 0 ? [...resumes, ...probes] : [...probes, ...resumes])];
 }
 
 export function startStopped(nodes: readonly NodeRow[], options: SummarizeOptions): NextStep[] {

@@ -3,8 +3,9 @@
 import { restartedId } from '../../../base/launch.js';
 import { advice, blank, essential, isSeq, seq, type NextStep } from '../../../base/steps.js';
 import type { SummarizeOptions } from '../cluster-view.js';
-import { runStep, type Facts } from './facts.js';
-import { withoutRetired } from './known-stores.js';
+import type { Facts } from './facts.js';
+import { describeRetired, retiredIds, withoutRetired } from './known-stores.js';
+import { additionSteps } from './restart.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
@@ -40,8 +41,8 @@ function observeStandby(facts: Facts, options: SummarizeOptions): Observation[] 
   const { leader, sequencers, absent } = withoutRetired(facts, options);
   // NO_STANDBY reports a standby that the lane remembers.
   if (options.group?.runners.length !== 1 || leader === null || sequencers.length + absent.length > 1) return [];
-  const start = runStep(facts, { id: blank('NEW'), http: blank('HOST:PORT') });
-  return [observed('GROUP_NO_STANDBY', `no sequencer can take over if ${leader.id} fails`, [], [start])];
+  const reasons = [`no sequencer can take over if ${leader.id} fails`, ...describeRetired(retiredIds(facts, options))];
+  return [observed('GROUP_NO_STANDBY', reasons.join('; '), [], additionSteps(facts))];
 }
 
 function observeMove({ blockedMove }: SummarizeOptions): Observation[] {

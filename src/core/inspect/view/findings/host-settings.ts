@@ -3,7 +3,7 @@
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { duration } from '../../../base/duration.js';
 import { advice, seq, type NextStep } from '../../../base/steps.js';
-import { hasBackup, hasChild, type SettingsSummary } from '../../../format/settings-summary.js';
+import { GUARDS, hasBackup, hasChild, type SettingsSummary } from '../../../format/settings-summary.js';
 import type { SummarizeOptions } from '../cluster-view.js';
 import type { AbsentSequencer, SequencerRow } from '../presence.js';
 import { isFresh } from '../summaries.js';
@@ -61,7 +61,7 @@ const FINDINGS = {
   SETTING_DROPPED: {
     kind: 'notice',
     explanation: {
-      meaning: 'A sequencer lacks a guard, an address, a bound or a child process that an earlier start had.',
+      meaning: 'A sequencer lacks a guard, an address, a bound, a group or a child process that an earlier start had.',
       causes: ['a flag was forgotten at a restart'],
       todo: ['restart it with that flag', 'or restart it with `--intended NAME`'],
     },
@@ -89,9 +89,8 @@ export const HOST_SETTINGS: Topic<typeof FINDINGS> = {
 
 /** A backup host that is patched or rebooted is back within this time. */
 const BACKUP_HOST_AWAY_MS = 3_600_000;
-const GUARDS = ['http-token-file', 'http-cert', 'http-client-ca', 'http-ca'];
 /** Their loss does no harm yet. It is noticed while another sequencer of the lane still has them. */
-const SHARED_SETTINGS = ['child', 'http', 'admin', 'keep'];
+const SHARED_SETTINGS = ['child', 'http', 'admin', 'keep', 'group'];
 
 /** A fleet only holds the default lane, without a child or an address. */
 function serves({ lanes }: { lanes?: 'many' }, { lane }: Facts): boolean {

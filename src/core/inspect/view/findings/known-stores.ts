@@ -29,13 +29,22 @@ export function withoutRetired(facts: Facts, options: SummarizeOptions): Facts {
   };
 }
 
+export function retiredIds(facts: Facts, options: SummarizeOptions): string[] {
+  const { sequencers, absent } = withoutRetired(facts, options);
+  const isExpected = (id: string): boolean => [...sequencers, ...absent].some((one) => one.id === id);
+  return [...facts.sequencers, ...facts.absent].flatMap(({ id }) => (isExpected(id) ? [] : id));
+}
+
+/** One reason, or none. */
+export function describeRetired(ids: string[]): string[] {
+  return ids.length === 0 ? [] : [`${list(ids)} ${verb(ids, 'was', 'were')} retired by a drain or by seq store forget`];
+}
+
 /** Without a leader, a retired sequencer is still the last resort. So its start stays, after those of the others. */
 export function withRetiredLast(finding: Observation, facts: Facts, options: SummarizeOptions): Observation {
   if (finding.code !== 'NO_LEADER') return finding;
-  const { sequencers, absent } = withoutRetired(facts, options);
   const idsIn = (steps: readonly NextStep[]): string[] => steps.flatMap((step) => restartedId(step) ?? []);
-  const isExpected = (id: string): boolean => [...sequencers, ...absent].some((one) => one.id === id);
-  const retired = [...facts.sequencers, ...facts.absent].flatMap(({ id }) => (isExpected(id) ? [] : id));
+  const retired = retiredIds(facts, options);
   const late = finding.next.filter((step) => retired.includes(restartedId(step) ?? ''));
   const others = finding.next.filter((step) => !late.includes(step));
   const at = others.findLastIndex((step) => restartedId(step) !== undefined) + 1;
@@ -44,8 +53,8 @@ export function withRetiredLast(finding: Observation, facts: Facts, options: Sum
   const marked = late.map((step) =>
     step.kind === 'advice' ? { ...step, text: `${step.text} only as a last resort, because it was retired` } : step,
   );
-  const why = `${list(ids)} ${verb(ids, 'was', 'were')} retired by a drain or by seq store forget`;
-  return { ...finding, reason: `${finding.reason}; ${why}`, next: others.toSpliced(at, 0, ...marked) };
+  const reason = [finding.reason, ...describeRetired(ids)].join('; ');
+  return { ...finding, reason, next: others.toSpliced(at, 0, ...marked) };
 }
 
 /** Puts the real directory into each restart. It stays a blank, because the command still lacks the other flags. */

@@ -19,10 +19,10 @@ import {
 import { isHeld } from '../standstill.js';
 import { firstHttpAddress, idsOf, isSilent, known, list, members, restoreNodes, runStep, type Facts } from './facts.js';
 import { restartWith } from './host-settings.js';
-import { restartSteps } from './restart.js';
+import { additionSteps, restartSteps } from './restart.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { describeUnmatched } from './unmatched-lane.js';
-import { withoutRetired } from './known-stores.js';
+import { describeRetired, retiredIds, withoutRetired } from './known-stores.js';
 
 const FINDINGS = {
   LEADER_UNKNOWN: {
@@ -172,7 +172,7 @@ function leaderUnknown(facts: Facts, options: SummarizeOptions): Observation {
   return {
     code: 'LEADER_UNKNOWN',
     nodes: idsOf(silent),
-    next: restoreNodes(silent, options),
+    next: restoreNodes(silent, facts, options),
     reason: `the leader is unknown, because too few nodes responded; ${list(idsOf(silent))} may hold its lock`,
   };
 }
@@ -359,7 +359,7 @@ function replaceExcluded(excluded: readonly AbsentSequencer[], facts: Facts, { g
     return summary && before ? restartWith(summary, 'lanes', before.value).slice(0, 1) : [];
   });
   const lanes = group?.pattern ?? blank('PATTERN');
-  return [...corrections, runStep(facts, { lanes, id: blank('NEW'), http: blank('HOST:PORT') })];
+  return [...corrections, ...additionSteps(facts, { lanes })];
 }
 
 /** A sequencer whose child is still loading needs no help, unless the child waits for a block that nobody has. */
@@ -447,7 +447,7 @@ function standbyFindings(all: Facts, options: SummarizeOptions): Observation[] {
   const gone = absent.filter((one) => one.id !== leader.id);
   if (others.length + gone.length === 0) return [];
   if (others.some(canLead)) return [];
-  const reasons = [...others.map(whyUnable), ...gone.map(lastSeen)];
+  const reasons = [...others.map(whyUnable), ...describeRetired(retiredIds(all, options)), ...gone.map(lastSeen)];
   return [
     {
       code: 'NO_STANDBY',

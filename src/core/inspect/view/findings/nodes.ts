@@ -235,7 +235,7 @@ function nodeFinding(
         'NODE_DOWN',
         `${id} ${isAtClientLimit(n) ? 'accepts no new connections' : 'is unreachable'} (${note})`,
         [id],
-        restoreNodes([n], options),
+        restoreNodes([n], facts, options),
       );
     case 'REFUSED':
       return observed('NODE_REFUSED', `${id} rejects requests (${note})`, [id], [letIn(n, options)]);

@@ -45,7 +45,7 @@ export function noQuorum(facts: Facts, options: SummarizeOptions): Observation |
   const enoughWithSilent = admitted.length + silent.length >= quorum;
   // Before anything is recovered: what somebody wrote by hand is undone, and these nodes are as they were.
   const undone = out.flatMap((n) => undoByHand(facts, n));
-  const bringBack = restoreNodes(silent, options);
+  const bringBack = restoreNodes(silent, facts, options);
   // A plan would have nothing to go on with.
   const hasNoSource = facts.sequencers.length === 0 && admitted.length === 0 && out.every((n) => n.state === 'EMPTY');
   const sources = [
@@ -107,7 +107,7 @@ function tooFewWrite(facts: Facts, options: SummarizeOptions): Observation | nul
   const notes = others.map(({ id, note }) => `${id}: ${note}`).join('; ');
   return observed('NO_QUORUM', `${noQuorumText(facts)}; ${notes}`, idsOf(others), [
     ...others.filter((n) => n.admitted).flatMap((n) => (isNearEnd(n) ? deleteEpoch(n.url, facts.lane) : letWrite(n))),
-    ...restoreNodes(others.filter(isSilent), options),
+    ...restoreNodes(others.filter(isSilent), facts, options),
   ]);
 }
 

@@ -1,8 +1,18 @@
-// The steps that start sequencers again. Every finding takes them from here. Pure.
+// The steps that start sequencers again, or add one. Every finding takes them from here. Pure.
 import { startStep, type Launch } from '../../../base/launch.js';
-import { blank, essential, manual, type NextStep, type Word } from '../../../base/steps.js';
+import {
+  advice,
+  blank,
+  essential,
+  manual,
+  seq,
+  type NextStep,
+  type StepFlags,
+  type Word,
+} from '../../../base/steps.js';
+import { GUARDS } from '../../../format/settings-summary.js';
 import type { SummarizeOptions } from '../cluster-view.js';
-import { runStep, type Facts } from './facts.js';
+import { list, runStep, type Facts } from './facts.js';
 
 type KnownSequencers = Pick<Facts, 'sequencers' | 'absent'>;
 type StartOptions = Pick<SummarizeOptions, 'startSequencers' | 'hosts'>;
@@ -44,4 +54,20 @@ export function restartSteps(
     launches[at] ? startStep(id as string, launches[at]) : runStep(facts, { id, store: blank('DIR') }),
   );
   return launches.includes(undefined) ? [...steps, WITH_ALL_FLAGS] : steps;
+}
+
+/** Adds a sequencer that runs like the leader. Without the leader's child, backup or guards, it would harm the lane. */
+export function additionSteps(facts: Facts, flags: StepFlags = {}): NextStep[] {
+  const own = { ...flags, id: blank('NEW'), http: blank('HOST:PORT') };
+  const candidates = [...facts.sequencers.filter(({ id }) => id === facts.leader?.id), ...facts.sequencers];
+  const model = [...candidates, ...facts.absent].find(({ summary }) => summary !== undefined)?.summary;
+  if (model === undefined) return [runStep(facts, own)];
+  const { id, settings } = model;
+  const start: NextStep =
+    settings['child'] === 'apply'
+      ? { ...seq('run', { ...own, apply: true }), child: [blank('CMD')] }
+      : runStep(facts, own);
+  const needed = ['backup', 'keep', ...GUARDS].flatMap((name) => (settings[name] === undefined ? [] : `--${name}`));
+  if (needed.length === 0) return [start];
+  return [start, essential(advice(`add the other flags of ${id}, above all ${list(needed)}`))];
 }
