@@ -11,6 +11,7 @@ import { inferOutages } from '../../src/core/inspect/report/outages.js';
 import type { Term } from '../../src/core/inspect/report/term-timeline.js';
 import { reportForLane } from '../../src/core/inspect/survey/scoped-report.js';
 import type { CallerSummary } from '../../src/core/inspect/view/callers.js';
+import { clausesOf } from '../../src/core/inspect/view/clauses.js';
 import { buildReport, laneFindings } from '../../src/core/inspect/view/cluster-report.js';
 import type { ClusterView, Finding, SummarizeOptions } from '../../src/core/inspect/view/cluster-view.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
@@ -304,4 +305,14 @@ test.each([
     [],
   );
   expect(entries.map(({ at }) => at)).toEqual(times);
+});
+
+test.each([
+  [['a', 'b']],
+  [['a (b; c)', 'd']],
+  [['a', 'b is not ready (failed; needs x (5 failures; 3 s))', 'c']],
+  [['a :-)', 'b (c; d)']],
+  [['a', 'b (cut off; c']],
+])('the clauses %j are joined → they are found again', (clauses) => {
+  expect(clausesOf(clauses.join('; '))).toEqual(clauses);
 });

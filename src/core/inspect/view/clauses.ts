@@ -3,8 +3,15 @@
 /** Lanes are read a moment apart, so their times differ without a difference in what has happened. */
 const DURATION = /\d+(?:\.\d+)? ?(?:ms|s|min)\b/g;
 
+/** A semicolon inside parentheses ends no clause. They may be nested, or unbalanced in the text of a child process. */
 export function clausesOf(reason: string): string[] {
-  return reason.split(/; (?![^(]*\))/);
+  const clauses: string[] = [];
+  let depth = 0;
+  for (const part of reason.split('; ')) {
+    clauses.push(depth > 0 ? `${clauses.pop()}; ${part}` : part);
+    for (const [mark] of part.matchAll(/[()]/g)) depth = Math.max(0, depth + (mark === '(' ? 1 : -1));
+  }
+  return clauses;
 }
 
 /** The clauses of `reason` that one of the `others` lacks. */
