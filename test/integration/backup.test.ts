@@ -18,6 +18,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { readOffline } from '../../src/cli/compose/archives.js';
 import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
 import { openTarget, storeSource } from '../../src/cli/compose/backups.js';
+import { BackupMark } from '../../src/cli/run/backup-mark.js';
 import { RunningBackup } from '../../src/cli/run/running-backup.js';
 import { toSeqError } from '../../src/cli/support/failure.js';
 import { DeadlinePassed } from '../../src/cli/support/interrupt.js';
@@ -412,6 +413,21 @@ test('run --backup: one lane is damaged → only the others may be trimmed, and 
   expect(['damaged', 'sound'].map((lane) => backup.blocksOf({ cluster: 'c1.2', lane }).savedTo())).toEqual([0, 10]);
   vi.advanceTimersByTime(180_000);
   expect(facts.backupBehind).toContain('lane damaged was not backed up');
+});
+
+test.each([
+  ['has no lane yet', true, undefined],
+  ['is missing', false, expect.stringContaining('there is no store')],
+])('run --backup: the store %s → only a missing store is a failure', async (_, exists, failure) => {
+  if (exists) await grow('a', {});
+  else mkdirSync(at('a'));
+  await new BackupMark(at('a'), at('backup')).write({ asOfMs: Date.now(), failure: 'earlier' });
+  const facts = {} as HostFacts;
+  const host = { dir: at('a'), facts, log: { line: vi.fn() }, openTarget };
+  const running = new RunningBackup({ target: at('backup'), everyMs: 60_000 }, host);
+  onTestFinished(() => running.stop());
+  await expect.poll(() => facts.backupFailure).not.toBe('earlier');
+  expect(facts.backupFailure).toEqual(failure);
 });
 
 test('backup: one lane is asked for → no file of another is listed, and a list that is in use is kept', async () => {

@@ -33,7 +33,7 @@ const MOST_REASON_CHARACTERS = 200;
 interface Envelope<Data> {
   data?: Data | null;
   warnings?: string[];
-  error?: { code: string; message: string; why: string } | null;
+  error?: { code: string; message: string; why: string; retryable?: boolean } | null;
 }
 
 type Round = Envelope<{
@@ -166,6 +166,8 @@ export class RunningBackup {
 
   private take({ data, error, warnings = [] }: Round): void {
     this.isForeign = [error, ...(data?.failures ?? [])].some((one) => one?.code === 'BACKUP_FOREIGN');
+    // A process that has no lane yet has nothing to save. A store that is missing is no retryable error.
+    if (error?.code === 'STORE_NOT_FOUND' && error.retryable) return this.succeeded(systemClock.wall());
     if (error) return this.failed(error.code, `${error.message}: ${error.why}`);
     if (!data) return;
     for (const text of warnings) this.host.log.line('warn', `backup: ${text}`, { event: 'backup' }, text);
@@ -181,9 +183,12 @@ export class RunningBackup {
     if (!this.isForeign)
       this.prune({ lanes: data.lanes.length, hasWritten: data.lanes.some(({ addedBlocks }) => addedBlocks > 0) });
     // The saved lanes may be trimmed, but the lag goes on growing until a round has saved them all.
-    if (failure) return;
+    if (!failure) this.succeeded(Date.parse(data.asOf));
+  }
+
+  private succeeded(asOfMs: number): void {
     if (this.failure !== '') this.host.log.line('info', 'backups are succeeding again', { event: 'backup' });
-    this.asOfMs = Date.parse(data.asOf);
+    this.asOfMs = asOfMs;
     this.failure = '';
     this.earlierFailure = '';
     this.noteLag();
