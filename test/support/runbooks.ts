@@ -226,7 +226,15 @@ export const STATES: Record<string, () => Promise<unknown>> = {
   'A divergent node': () => onNode('r3', (redis) => redis.eval(EDIT, 1, 'seq:block:stream')),
   'A pending block': () => halfWritten().then(() => noLeader()),
   // No leader makes two blocks at one height under one epoch: somebody wrote this one by hand.
-  'A conflict': () => halfWritten({ rival: true }).then(() => noLeader()),
+  'A conflict': async () => {
+    await halfWritten({ rival: true });
+    await noLeader();
+    // While the last heartbeat of a sequencer is fresh, a repair asks its address, and waits for a response.
+    await waitUntil({ what: 'the heartbeats to end', timeoutMs: 120_000, everyMs: 200 }, async () => {
+      const { sequencers } = (await data('status -c lab')) as unknown as { sequencers: { alive: boolean }[] };
+      return sequencers.some(({ alive }) => alive) ? undefined : true;
+    });
+  },
   Flapping: () =>
     done(
       'stepdown -c lab --yes --timeout 30s',

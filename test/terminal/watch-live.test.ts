@@ -253,8 +253,8 @@ async function agrees(state: string, code: string): Promise<void> {
     if (data === null && error.exit === 69 && code === 'NO_QUORUM') return;
     const screen = terminal.screen();
     const text = screen.join(' ').replace(/\s+/g, ' ');
-    // No command starts a server, so that step is advice.
-    const start = (data.advice as string[] | undefined)?.find((one) => one.startsWith('start the Redis'));
+    // No command starts or resumes a server, so that step is advice.
+    const start = (data.advice as string[] | undefined)?.find((one) => /^(start|resume) the Redis/.test(one));
     const said = [
       `${data.verdict} `,
       data.margin < 0 ? 'no quorum' : `${data.margin} can fail`,
