@@ -67,7 +67,7 @@ describe('watch: a real terminal', () => {
           verdict(s) === 'WARN' &&
           s.some((row) => /r3 +DOWN/.test(row)) &&
           s.some((row) => row.includes('0 can fail')) &&
-          s.some((row) => /^ next: seq node list/.test(row)),
+          s.some((row) => /^ advice: resume the Redis server of r3/.test(row)),
       );
       await agrees(t, 'WARN');
       // Nobody asked for the bell.

@@ -8,7 +8,7 @@ import { absentMembers, formerGroups } from '../../fleet/remembered.js';
 import { readFleetSummaries } from '../../nodes/summaries.js';
 import { requireProcessViews, type ProcessAccess } from '../steer/fleet-state.js';
 
-/** Returns the group for a new lane and what the lane lacks there, and counts it. Undefined if no live group matches. */
+/** Counts a new lane, and returns its group and what it lacks there. Undefined if no live group matches. */
 export type AssignLane = (lane: string) => { group: string; missing: string[] } | undefined;
 
 /** `pending` has the groups of the lanes that this process is adding, which the registry may not show yet. */
