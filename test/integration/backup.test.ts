@@ -11,6 +11,7 @@ import fs, {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -46,7 +47,8 @@ import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
 let base: string;
 const at = (...names: string[]): string => join(base, ...names);
 beforeEach(() => void (base = mkdtempSync(join(tmpdir(), 'seq-backup-'))));
-afterEach(() => rmSync(base, { recursive: true, force: true }));
+// A running backup writes its mark without waiting for the disk.
+afterEach(() => rm(base, { recursive: true, force: true, maxRetries: 5 }));
 
 const watcher = { signal: new AbortController().signal, progress: () => {} };
 
