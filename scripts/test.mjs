@@ -24,9 +24,11 @@ import { COMMITTED_TIMES, MEASURED_TIMES, queueLongestFirst, readTimes, recordTi
 /** Slower files are named, so that whoever slows `npm test` down sees it. */
 const SLOW_FILE_MS = 8000;
 const STILL_MINUTES = 8;
+/** A search gets only the CPU time that other tests leave. */
+const STILL_MINUTES_SEARCH = 16;
 /** In test/long one test is one search of up to half an hour. */
 const STILL_MINUTES_LONG = 40;
-const SEARCH_NICENESS = 7;
+const SEARCH_NICENESS = 5;
 
 const argv = process.argv.slice(2);
 const names = argv.filter((word) => !word.startsWith('-'));
@@ -92,7 +94,7 @@ async function runTests(suite, files, workers) {
       ...skipArguments(omittedTitles(files)),
       '--no-isolate',
       // A search takes as long as the machine needs. A test that hangs is still found, below.
-      ...(suite.cpuBound ? ['--testTimeout=0'] : []),
+      ...(suite.cpuBound ? ['--testTimeout=0', '--hookTimeout=0'] : []),
       `--maxWorkers=${workers}`,
       ...(workers > 1 ? ['--fileParallelism'] : []),
       `--reporter=${join(root, 'scripts', 'heartbeat-reporter.mjs')}`,
@@ -123,7 +125,7 @@ async function runTests(suite, files, workers) {
   };
   child.stdout.on('data', keep);
   child.stderr.on('data', keep);
-  const still = suite.ci === false ? STILL_MINUTES_LONG : STILL_MINUTES;
+  const still = suite.ci === false ? STILL_MINUTES_LONG : suite.cpuBound ? STILL_MINUTES_SEARCH : STILL_MINUTES;
   let size = 0;
   let movedAt = performance.now();
   let saidAt = performance.now();

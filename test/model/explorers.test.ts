@@ -11,11 +11,7 @@ it.each<[string, Partial<ModelConfig>]>([
   ['other lists of nodes', { strays: 0, giveUps: 0, otherLists: true, staleStores: false }],
   ['one member more or less', { nodes: 2, strays: 0, giveUps: 0, heights: 2, resizes: 1, staleStores: false }],
   ['a wipe', { strays: 0, giveUps: 0, wipes: 1, staleStores: false }],
-])(
-  'model: %s, explored in pieces and as whole states → the same number of states',
-  (_, bounds) => {
-    const cfg: ModelConfig = { ...BASE, name: 'equal', sameTerms: false, patient: false, ...bounds };
-    expect(explore(cfg).states).toBe(exploreDirectly(cfg).states);
-  },
-  300_000,
-);
+])('model: %s, explored in pieces and as whole states → the same number of states', (_, bounds) => {
+  const cfg: ModelConfig = { ...BASE, name: 'equal', sameTerms: false, patient: false, ...bounds };
+  expect(explore(cfg).states).toBe(exploreDirectly(cfg).states);
+});

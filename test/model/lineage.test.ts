@@ -87,7 +87,7 @@ const START: World = { production: [recovered(1, 0, serversAt(0))], drill: [], i
 
 test(`lineage: every history of ${DEPTH} steps → drills are foreign, and production's stores are not`, () => {
   expect(search(beganElsewhere, START)).toBeUndefined();
-}, 300_000);
+});
 
 const withoutTime = (one: Lineage): Lineage => ({ ...one, origin: { ...one.origin, timeUs: 0n } });
 

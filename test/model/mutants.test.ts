@@ -421,19 +421,15 @@ const PAIRS: { rules: string; cfg: Partial<ModelConfig>; finds: RegExp; trace?: 
 ];
 
 describe('mutants', () => {
-  it.each(FOUND)(
-    'model: $rule → found',
-    ({ rule, cfg, finds, liveness = false }) => {
-      const config = { ...BASE, name: rule, ...cfg };
-      const { finding } = walk(config, { runs: 60_000, expect: finds, liveness });
-      expect(finding, 'the mutant was not found').not.toBeNull();
-      const shortest = minimised(config, finding!);
-      expect(narrate(config, shortest)).toMatch(
-        finds.source.startsWith('^') ? new RegExp(finds.source.replaceAll('^', '')) : finds,
-      );
-    },
-    300_000,
-  );
+  it.each(FOUND)('model: $rule → found', ({ rule, cfg, finds, liveness = false }) => {
+    const config = { ...BASE, name: rule, ...cfg };
+    const { finding } = walk(config, { runs: 60_000, expect: finds, liveness });
+    expect(finding, 'the mutant was not found').not.toBeNull();
+    const shortest = minimised(config, finding!);
+    expect(narrate(config, shortest)).toMatch(
+      finds.source.startsWith('^') ? new RegExp(finds.source.replaceAll('^', '')) : finds,
+    );
+  });
 
   it.each(MEMBERS)(
     'model: $rule → found by exploration; with the rule kept, the whole space is safe',
@@ -444,7 +440,6 @@ describe('mutants', () => {
       const { finding, complete } = explore({ ...config, mutant: {}, variation: '' });
       expect({ why: finding?.why ?? '', complete }).toEqual({ why: '', complete: true });
     },
-    300_000,
   );
 
   it.each([
@@ -535,7 +530,6 @@ describe('mutants', () => {
       const { complete, finding } = explore(config);
       expect({ complete, why: finding?.why ?? '' }).toEqual({ complete: true, why: '' });
     },
-    300_000,
   );
 
   // Every call of a whole admission arrives a second time. The node has been through this admission before, and has
@@ -564,28 +558,18 @@ describe('mutants', () => {
 
   // Each of these rules is backed by another rule. With one of them broken, the whole space is safe. With both broken,
   // the same space has a violation (PAIRS).
-  it.each(COVERED)(
-    'model: $rule alone, explored completely → safe',
-    ({ spaces }) => {
-      for (const { cfg, states } of spaces) {
-        const { finding, complete, states: counted } = explore({ ...BASE, name: 'alone', ...cfg }, { expect: /^I\d/ });
-        expect({ why: finding?.why ?? '', complete, states: counted }).toEqual({ why: '', complete: true, states });
-      }
-    },
-    300_000,
-  );
+  it.each(COVERED)('model: $rule alone, explored completely → safe', ({ spaces }) => {
+    for (const { cfg, states } of spaces) {
+      const { finding, complete, states: counted } = explore({ ...BASE, name: 'alone', ...cfg }, { expect: /^I\d/ });
+      expect({ why: finding?.why ?? '', complete, states: counted }).toEqual({ why: '', complete: true, states });
+    }
+  });
 
-  it.each(PAIRS)(
-    'model: $rules together, in a space where each alone is safe → found',
-    ({ cfg, finds, trace }) => {
-      const config: ModelConfig = { ...BASE, name: 'together', ...cfg };
-      const why =
-        trace === undefined
-          ? explore(config, { expect: finds }).finding?.why
-          : replay(config, traceOf(trace), finds).why;
-      expect(why).toMatch(finds);
-      if (trace !== undefined) expect(replay({ ...config, mutant: {} }, traceOf(trace), finds).why).toBe('');
-    },
-    300_000,
-  );
+  it.each(PAIRS)('model: $rules together, in a space where each alone is safe → found', ({ cfg, finds, trace }) => {
+    const config: ModelConfig = { ...BASE, name: 'together', ...cfg };
+    const why =
+      trace === undefined ? explore(config, { expect: finds }).finding?.why : replay(config, traceOf(trace), finds).why;
+    expect(why).toMatch(finds);
+    if (trace !== undefined) expect(replay({ ...config, mutant: {} }, traceOf(trace), finds).why).toBe('');
+  });
 });

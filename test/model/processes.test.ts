@@ -18,13 +18,12 @@ describe('model', () => {
       expect(why).toBe('');
       expect([...endings].sort()).toEqual(['BOOTSTRAP_BROKEN_OFF', 'NODE_UNREACHABLE', 'made']);
     },
-    300_000,
   );
 
   it('bootstrap: a late first try of phase 1, a repeated phase 2, the node used and flushed in between → it stays out', async () => {
     const { why } = await exploreProcesses(bootstrapConfig(1, { unknowns: 2, wipes: 1 }));
     expect(why).toBe('');
-  }, 300_000);
+  });
 
   it(
     'recovery: the old generation stays active → no block that it committed is dropped, and it changes no node of ' +
@@ -34,11 +33,10 @@ describe('model', () => {
       expect(why).toBe('');
       expect(endings).toContain('recovered model.2');
     },
-    300_000,
   );
 
   it('recovery: nodes that changed after the plan was made are marked anyway → a committed block is dropped', async () => {
     const { why } = await exploreProcesses(recoveryConfig(1, { unknowns: 0 }, 'moved-nodes-are-marked'));
     expect(why).toMatch(/^I4: committed block 2/);
-  }, 300_000);
+  });
 });

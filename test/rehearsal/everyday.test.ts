@@ -14,9 +14,9 @@ const FAILED_BEFORE = {
 test('everyday faults: the operator follows the first step → every story ends well', async () => {
   const seeds = [...Array.from({ length: 24 }, (_, at) => at + 1), ...Object.values(FAILED_BEFORE)];
   expect(await rehearse('--everyday', '--only', seeds.join())).toMatch(/^30 passed, 0 failed\n$/m);
-}, 300_000);
+});
 
 test('everyday faults: the order of the steps is reversed → a story fails', async () => {
   const printed = await rehearse('--everyday', '--fault', 'steps-reversed', '--seeds', '24', '--first');
   expect(printed).toMatch(/^seed \d+ \(.*\) fails: the steps /m);
-}, 300_000);
+});

@@ -7,7 +7,7 @@ import { WRITTEN_STORIES } from './written-stories.js';
 
 test('rehearsal: stories in virtual time → none fails', async () => {
   expect(await rehearse('--from', '6', '--seeds', '8')).toMatch(/^8 passed, 0 failed\n$/m);
-}, 300_000);
+});
 
 test.each(Object.entries(FAULTS))('the fault %s → each of its edits fits the source once', (_, edits) => {
   for (const [file, from] of edits)
@@ -20,7 +20,7 @@ test('rehearsal: the written stories → none fails, and only the fork without a
   expect(printed).toContain('seed fork-without-witness meets a stated limit');
   expect(printed).toContain('1 plans name two chains, and the operator keeps the other one');
   expect(printed).toContain(`\n${names.length - 1} passed, 0 failed\n`);
-}, 300_000);
+});
 
 test.each([
   ['partial-forgets-nothing', 'partial-recovery', 2],
@@ -32,13 +32,9 @@ test.each([
   ['unused-cluster-stays', 'init', 2],
   ['paused-store-unreported', 'init-paused', 1],
   ['report-stops-used-cluster', 'init-fresh-disk-first', 9],
-])(
-  'the fault %s → the story %s fails condition %i',
-  async (fault, name, condition) => {
-    expect(await rehearse('--fault', fault, '--only', name, '--whole')).toContain(`fails condition ${condition}`);
-  },
-  300_000,
-);
+])('the fault %s → the story %s fails condition %i', async (fault, name, condition) => {
+  expect(await rehearse('--fault', fault, '--only', name, '--whole')).toContain(`fails condition ${condition}`);
+});
 
 const MENDED = [
   ['a store returns to a generation that it has given up', 36],
@@ -135,7 +131,7 @@ describe.each(batches)('rehearsal, batch $number', ({ stories }) => {
   let printed: string;
   beforeAll(async () => {
     printed = await rehearse('--only', stories.map(([, seed]) => seed).join(), '--whole');
-  }, 300_000);
+  });
 
   test.each(stories)('%s → it ends well', (_, seed) => {
     expect(printed).toMatch(/^\d+ passed, \d+ failed$/m);

@@ -35,7 +35,7 @@ test(`${SEEDS} seeded changes of logic, by a roll or a stop of all → named at 
     if (isNamed) expect(await lane.findings()).toEqual([expect.stringMatching(/version "2" .* version "1" /)]);
     else await lane.until(() => lane.leader !== undefined);
   }
-}, 300_000);
+});
 
 test('a sound version is rolled forth and back under load, with nodes cut off → no alarm, and all is agreed', async () => {
   for (let seed = 1; seed <= SEEDS / 10; seed++) {
@@ -55,7 +55,7 @@ test('a sound version is rolled forth and back under load, with nodes cut off �
     for (const { store } of lane.running.values())
       expect(store.history.mark().agreed, `seed ${seed}`).toBeGreaterThanOrEqual(lane.given.at(-1)!.height);
   }
-}, 300_000);
+});
 
 test('all have the changed build → nobody leads or answers, until the old one is back or an operator trusts it', async () => {
   const lane = await Deployment.of('abc', V1);

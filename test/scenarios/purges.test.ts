@@ -4,4 +4,4 @@ import { rehearse } from '../support/rehearse.js';
 
 test('purges: a store deletes a lane if and only if its own cluster has marked it', async () => {
   expect(await rehearse('--purges')).toMatch(/^[1-9]\d* passed, 0 failed\n$/m);
-}, 300_000);
+});

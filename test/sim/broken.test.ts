@@ -29,14 +29,10 @@ describe('simulation', () => {
     },
   );
 
-  it.each(broken.filter(({ by }) => by !== ''))(
-    '$name → found by $by',
-    async ({ name, args, by }) => {
-      const said = await simulate(['--break', name, ...args]);
-      expect(said).toMatch(new RegExp(`^  ${by}: `, 'm'));
-    },
-    300_000,
-  );
+  it.each(broken.filter(({ by }) => by !== ''))('$name → found by $by', async ({ name, args, by }) => {
+    const said = await simulate(['--break', name, ...args]);
+    expect(said).toMatch(new RegExp(`^  ${by}: `, 'm'));
+  });
 
   it('a leader far ahead of its disk dies, with every rule kept → no anomaly', async () => {
     expect(check((await run(slowDiskScenario(1))).history)).toEqual([]);

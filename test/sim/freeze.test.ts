@@ -13,4 +13,4 @@ test('no item commits above a confirmed freeze, and every item commits after it'
     if (history.entries.some(({ is }) => is === 'freeze')) confirmed += 1;
   }
   expect(confirmed).toBeGreaterThanOrEqual(6);
-}, 300_000);
+});
