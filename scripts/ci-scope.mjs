@@ -1,5 +1,5 @@
-// What `npm run test:long` runs before a release, and `.ci/run` leaves out. With all of it, CI needs about two hours on
-// two 2 GHz cores, and its limit is 90 minutes. CI keeps every suite, and what guards against forks and lost data.
+// What `npm run test:long` runs before a release, and `.ci/run` leaves out. With all of it, CI needs more than its limit
+// of 90 minutes on two 2 GHz cores. CI keeps part of every suite, above all the tests against forks and lost data.
 
 /** Whole files. */
 export const FILES_NOT_IN_CI = [
