@@ -1,28 +1,34 @@
 // The tables of how long callers wait during a failover, a recovery, an overload or a move.
-import { fromBench, type TableBuilder } from './cells.js';
+import { Cells, fromBench, type TableBuilder } from './cells.js';
 
-type FailoverRow = [label: string, table: string, side: string];
+type LatencyRow = [label: string, table: string, side: string];
 
-const CRASH: FailoverRow = [
+const CRASH: LatencyRow = [
   '`kill -9` of the leader, from the end of its lease to the next commit',
   'kill -9',
   'end of the lease → next commit',
 ];
-const HANDOVER: FailoverRow = [
+const HANDOVER: LatencyRow = [
   "SIGTERM, from the last commit to the successor's first block with items",
   'planned',
   '*first of items',
 ];
+const STATUS: LatencyRow = ['`seq status` on three nodes, from start to exit', 'From start to end', 'seq status'];
 
-function failoverTable(...rows: FailoverRow[]): TableBuilder {
-  return fromBench('failover', (bench) => [
-    ['failover', 'p50', 'p99'],
-    ...rows.map(([label, table, side]) => [label, bench.latency(table, side), bench.latency(table, side, 'p99')]),
-  ]);
+function latencyCells(bench: Cells, [label, table, side]: LatencyRow): string[] {
+  return [label, bench.latency(table, side), bench.latency(table, side, 'p99')];
+}
+
+function failoverTable(...rows: LatencyRow[]): TableBuilder {
+  return fromBench('failover', (bench) => [['failover', 'p50', 'p99'], ...rows.map((row) => latencyCells(bench, row))]);
 }
 
 export const AVAILABILITY_TABLES: Record<string, TableBuilder> = {
-  'headline failover': failoverTable(CRASH, HANDOVER),
+  'headline times': (recording) => [
+    ['time', 'p50', 'p99'],
+    ...[CRASH, HANDOVER].map((row) => latencyCells(new Cells(recording, 'failover'), row)),
+    latencyCells(new Cells(recording, 'startup'), STATUS),
+  ],
 
   failover: failoverTable(
     CRASH,

@@ -142,4 +142,24 @@ export const COMPARISON_TABLES: Record<string, TableBuilder> = {
       bench.figureSpread(`${workload}: items/s`),
     ]),
   ]),
+
+  'release commands': fromBench('startup', (bench) => [
+    ['command', 'time ÷ that of the previous release'],
+    ...['status', 'check all', 'stream inspect', 'watch, to its first frame', 'run, to its first block'].map((what) => [
+      what.replace(/^[^,]+/, '`seq $&`'),
+      bench.figure(`seq ${what}: time over`),
+    ]),
+  ]),
+
+  'one client': fromBench('many-lanes', (bench) => {
+    const sides = (cell: (side: string) => string): string[] => ['seq', 'JetStream'].map(cell);
+    const liveDelay = (side: string): string =>
+      ['p50', 'p99'].map((quantile) => bench.figure(`live delay*${side}, ${quantile}`)).join(', ');
+    return [
+      ['1,000 lanes', '`seq`', 'JetStream'],
+      ['Reading 100 items of each, items/s', ...sides((side) => bench.rate('catching up on 1,000', side))],
+      ['To a live consumer at 50 items/s, p50 and p99', ...sides(liveDelay)],
+      ['64 callers with a lane each, items/s', ...sides((side) => bench.rate('64 callers', side))],
+    ];
+  }),
 };

@@ -15,7 +15,7 @@ const TABLES: Record<string, TableBuilder> = { ...COMPARISON_TABLES, ...AVAILABI
 
 const TEXTS: Record<string, (recording: Recording) => string> = {
   machine: ({ machine: { seq, processors, memory } }) =>
-    `All figures are of release ${seq}. Servers, sequencers and clients shared one machine (${processors} cores, ${memory}).`,
+    `All figures are of release ${seq}. Servers, sequencers and clients shared one machine (${memory}, CPU cores: ${processors}).`,
   software: ({ machine: { system, node, redis, 'nats-server': nats = NOT_MEASURED, etcd = NOT_MEASURED } }) =>
     `The software was ${system?.split(',')[0]}, Node.js ${node}, Redis ${redis}, NATS ${nats} and etcd ${etcd}.`,
   commands: ({ outcomes }) => ['```sh', ...outcomes.map(({ command }) => command), '```'].join('\n'),

@@ -94,10 +94,10 @@ test.each([
     const refused = await hosts.run(TODAY, 'cluster', 'upgrade', '--yes', '--json');
     expect([refused.code, JSON.parse(refused.stdout).error]).toMatchObject([
       76,
-      { code: 'OLDER_SEQUENCER', changed: 'nothing', message: expect.stringContaining('0.1.0 (c) and 0.6.0 (a, b)') },
+      { code: 'OLDER_SEQUENCER', changed: 'nothing', message: expect.stringContaining('0.1.0 (c) and 0.7.0 (a, b)') },
     ]);
     for (const command of ['status', 'doctor'])
-      expect((await hosts.run(TODAY, command)).stdout, command).toContain('0.1.0 (c) and 0.6.0 (a, b)');
+      expect((await hosts.run(TODAY, command)).stdout, command).toContain('0.1.0 (c) and 0.7.0 (a, b)');
     await step('c upgraded', () => replace('c', TODAY));
     await step('a taken back', async () => {
       await hosts.stop('a');
