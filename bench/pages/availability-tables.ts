@@ -13,14 +13,17 @@ const HANDOVER: LatencyRow = [
   'planned',
   '*first of items',
 ];
+const FAILOVERS: LatencyRow[] = [
+  CRASH,
+  ['The same, to the next commit with items', 'kill -9', '*next commit of items'],
+  ["SIGTERM, from the last commit to the successor's first block, which is empty", 'planned', '*first of the other'],
+  HANDOVER,
+  ["`seq stepdown`, from the last commit to the successor's first block", 'seq stepdown', 'last commit'],
+];
 const STATUS: LatencyRow = ['`seq status` on three nodes, from start to exit', 'From start to end', 'seq status'];
 
 function latencyCells(bench: Cells, [label, table, side]: LatencyRow): string[] {
   return [label, bench.latency(table, side), bench.latency(table, side, 'p99')];
-}
-
-function failoverTable(...rows: LatencyRow[]): TableBuilder {
-  return fromBench('failover', (bench) => [['failover', 'p50', 'p99'], ...rows.map((row) => latencyCells(bench, row))]);
 }
 
 export const AVAILABILITY_TABLES: Record<string, TableBuilder> = {
@@ -30,13 +33,10 @@ export const AVAILABILITY_TABLES: Record<string, TableBuilder> = {
     latencyCells(new Cells(recording, 'startup'), STATUS),
   ],
 
-  failover: failoverTable(
-    CRASH,
-    ['The same, to the next commit with items', 'kill -9', '*next commit of items'],
-    ["SIGTERM, from the last commit to the successor's first block, which is empty", 'planned', '*first of the other'],
-    HANDOVER,
-    ["`seq stepdown`, from the last commit to the successor's first block", 'seq stepdown', 'last commit'],
-  ),
+  failover: fromBench('failover', (bench) => [
+    ['failover', 'p50', 'p99'],
+    ...FAILOVERS.map((row) => latencyCells(bench, row)),
+  ]),
 
   'power cuts': fromBench('power-cuts', (bench) => {
     const times = (name: string): string => `${bench.figure(`${name}: median`)} (${bench.figure(`${name}: longest`)})`;
