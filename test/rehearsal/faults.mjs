@@ -21,6 +21,7 @@ export const FAULTS = {
     ['inspect/view/cluster-report.ts', '? findings : [], unfinished)', '? findings : [], unfinished).toReversed()'],
   ],
   'loss-not-stated': [['change/recovery/doubts.ts', "return 'possible';", "return 'none';"]],
+  'loss-understated': [['change/recovery/unseen-blocks.ts', 'chainGeneration >= lastLossyGeneration', 'true']],
   'fork-not-reported': [['protocol/fork.ts', 'return isAfterOperator && isBeforeRecovery;', 'return false;']],
   'any-mismatch-stops': [['host/recovery/fork-report.ts', 'if (!provesFork(', 'if (false && !provesFork(']],
   'longest-chain-wins': [

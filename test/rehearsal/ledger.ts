@@ -126,8 +126,12 @@ export class Ledger {
       const dropping = storesOf(dropped.sequencers);
       // A plan that prefers an earlier generation is wrong, and the operator must not hide that.
       if (this.generationIn(keeping, lane) < this.generationIn(dropping, lane)) continue;
-      for (const one of this.receipts.get(lane)?.filter(({ mayBeLost }) => !mayBeLost) ?? [])
-        if ((await this.isHeld(lane, one, dropping)) && !(await this.isHeld(lane, one, keeping))) return true;
+      const receipts = this.receipts.get(lane)?.filter(({ mayBeLost }) => !mayBeLost) ?? [];
+      for (const one of receipts.toReversed()) {
+        // The older receipts are on the same chain, even if `--keep` has removed their blocks.
+        if (await this.isHeld(lane, one, keeping)) break;
+        if (await this.isHeld(lane, one, dropping)) return true;
+      }
     }
     return false;
   }

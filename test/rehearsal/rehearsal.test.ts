@@ -27,6 +27,7 @@ test.each([
   ['copies-await-originals', 'move', 5],
   ['drill-forgets-in-production', 'interrupted-drill', 8],
   ['fork-not-reported', 'move-originals-first', 1],
+  ['loss-understated', 'only-abandoned-store-left', 1],
   ['init-ignores-reports', 'init-after-report', 9],
   ['first-term-ignores-reports', 'init', 1],
   ['unused-cluster-stays', 'init', 2],
@@ -118,6 +119,7 @@ const MENDED = [
   ['a store is copied before it has joined the roster', 4934],
   ['a moved store is lost, and the recovery continues the abandoned chain of its original', 752],
   ['all stores are moved while automatic recovery is off in the stores, but on in the lanes', 3237],
+  ['a plan names two chains, and --keep has removed their common receipts from the current one', 1564],
 ] as const;
 
 /** One process runs a batch, which must end before the test runner takes the suite for hung. */

@@ -127,6 +127,14 @@ export const WRITTEN_STORIES: Record<string, Story> = {
   'move-originals-started': story({}, { ...MOVE, originals: 'started' }, CUT),
   'move-originals-return': story({}, MOVE, BACK, BACK, { is: 'wait', ms: 6000 }, CUT),
   'move-newer-original-returns': story({}, { ...MOVE, isCopiedEarly: true }, BACK),
+  // The moved store is lost, and its original has a longer chain, which the move has abandoned.
+  'only-abandoned-store-left': story(
+    { sequencers: [DEFAULT] },
+    { ...MOVE, nodes: 'restarted', isCopiedEarly: true },
+    BACK,
+    { is: 'wait', ms: 6000 },
+    { ...CUT, casualty: { at: 1, is: 'lost' } },
+  ),
   'move-originals-first': story({}, MOVE, { ...CUT, apartMs: 8000 }),
   // The forgotten originals recover their chain, and the power fails again before the current stores report the fork.
   'two-chains-unreported': {

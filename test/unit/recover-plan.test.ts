@@ -600,6 +600,12 @@ describe('recover: the risk of data loss', () => {
   test.each<[string, Parameters<typeof planned>, string, [string, number][]]>([
     ['empty nodes, every store of the roster', ['w', {}], 'none', []],
     ['a store of the roster is away', ['w', { others: AWAY }], 'possible', [['store b', 9]]],
+    [
+      'it is away, and only the roster knows of a later generation',
+      ['w', { others: AWAY, least: { generation: 2, height: 5 } }],
+      'possible',
+      [['store b', 0]],
+    ],
     ['only a copy of a store', ['w', { copies: ['store a'] }], 'possible', [['the original of store a', 9]]],
     [
       'a forgotten store had more',
@@ -615,6 +621,33 @@ describe('recover: the risk of data loss', () => {
   ])('%s', (_, evidence, risk, holders) => {
     const loss = dataLossOf([planned(...evidence)]);
     expect([loss.risk, loss.holders.map(({ source, aboveHeight }) => [source, aboveHeight])]).toEqual([risk, holders]);
+  });
+
+  describe.each([
+    ['a sequencer that the nodes remember', { unreadProcesses: ['b'] }, []],
+    ['a store on the roster', { roster: { ...ALL_READ, others: AWAY } }, []],
+    ['the original of a copy', { roster: { ...ALL_READ, copies: ['store a'] } }, []],
+    ['a forgotten store', { roster: { ...ALL_READ, least: { generation: 1, height: 12 } } }, []],
+    ['a store that does not respond', {}, [{ ...store('9', 1), chain: null }]],
+  ])('a chain of generation 1 ends at 9, and %s is not read', (_, unread, silent) => {
+    test.each([
+      ['no later generation is known', 'c.1', '', 9],
+      ['only automatic recoveries followed', 'c.3', 'lossless=1-3 ', 9],
+      ['a recovery began at its head', 'c.2', `began=2@9:${hash(9).slice(0, 16)} `, 9],
+      ['a recovery began below its head', 'c.2', `began=2@6:${hash(6).slice(0, 16)} `, 6],
+      ['a recovery began on another chain', 'c.3', `began=3@8:${hash(8, 'b').slice(0, 16)} `, 0],
+      ['a recovery began at an unknown block', 'c.2', '', 0],
+      ['an automatic recovery followed a manual one', 'c.3', 'lossless=2-3 ', 0],
+    ])('%s → the height above which items are at risk', (_, cluster, settings, height) => {
+      const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'w'));
+      const provenance = { generation: 1, timeUs: '1' };
+      const read = { ...MEMBER, cluster, provenance, config: config.replace('|', `${settings}|`) };
+      const decision = decideRecovery({ nodes, stores: [read, ...silent], oldGone: ['r1', 'r2', 'r3'], ...unread }, '');
+      if (decision.outcome !== 'plan') throw new Error(JSON.stringify(decision));
+      const { risk, holders, statement } = dataLossOf([{ lane: '', ...decision.plan }]);
+      expect([risk, holders.map(({ aboveHeight }) => aboveHeight)]).toEqual(['possible', [height]]);
+      expect(/lower heights/.test(statement)).toBe(height > 0);
+    });
   });
 
   test('several lanes → the worst of them, and the stores that were read', () => {

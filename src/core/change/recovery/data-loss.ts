@@ -23,7 +23,7 @@ export interface DataLoss {
 
 type LanePlan = { lane: string } & Pick<
   RecoveryPlan,
-  'doubts' | 'unproven' | 'hasRoster' | 'top' | 'storesRead' | 'isFromBackup'
+  'doubts' | 'unproven' | 'hasRoster' | 'top' | 'riskFloor' | 'storesRead' | 'isFromBackup'
 > &
   Partial<Pick<RecoveryPlan, 'chains'>>;
 
@@ -43,6 +43,9 @@ export function dataLossOf(plans: readonly LanePlan[]): DataLoss {
       : `Check that every sequencer's store is among those that were read: ${storesRead.join(', ')}.`;
   const sentences = [
     ...holdersText(holders),
+    // Only the stores and nodes that took part in a recovery are sure to know of it.
+    plans.some((plan) => hasUnreadHolder(plan) && plan.riskFloor > 0) &&
+      'If all the data that was read is from before an earlier recovery, items at lower heights are at risk too.',
     plans.some(mayMissLanes) && 'A store that was not read may also hold lanes that this plan does not list.',
     restored.length > 0 &&
       `Items that were acknowledged after the backup, above ${namesText(backupHeads)}, are lost unless another ` +
@@ -54,11 +57,15 @@ export function dataLossOf(plans: readonly LanePlan[]): DataLoss {
 }
 
 /** The list of lanes is kept in the default lane, so it may be as outdated as that lane's blocks. */
-function mayMissLanes({ lane, doubts, unproven }: LanePlan): boolean {
-  return lane === DEFAULT_LANE && [...doubts, ...unproven].some(({ kind, holder }) => kind === 'unread' && holder);
+function mayMissLanes(plan: LanePlan): boolean {
+  return plan.lane === DEFAULT_LANE && hasUnreadHolder(plan);
 }
 
-function holdersOf({ lane, doubts, unproven, top }: LanePlan): DataLoss['holders'] {
+function hasUnreadHolder({ doubts, unproven }: LanePlan): boolean {
+  return [...doubts, ...unproven].some(({ kind, holder }) => kind === 'unread' && holder);
+}
+
+function holdersOf({ lane, doubts, unproven, riskFloor }: LanePlan): DataLoss['holders'] {
   const forkBase = doubts.find(({ holder }) => holder?.isSideOfFork)?.holder?.aboveHeight;
   // A fork names the losing chain once, for all its nodes and stores. Only an exact, lower height adds to that.
   const isCoveredByFork = ({ kind, holder }: Doubt): boolean =>
@@ -67,11 +74,12 @@ function holdersOf({ lane, doubts, unproven, top }: LanePlan): DataLoss['holders
     !holder?.isSideOfFork &&
     (holder?.aboveHeight || Infinity) >= forkBase;
   const all = [...doubts, ...unproven].flatMap((one) => (isCoveredByFork(one) ? [] : (one.holder ?? [])));
+  const defaultHeight = Math.min(riskFloor, forkBase ?? Infinity);
   const lowest = new Map<string, Height>();
   for (const one of all) {
     // The roster and a presence record may name the same store.
     const { name } = all.find(({ owner }) => one.name === `the store of ${owner}`) ?? one;
-    lowest.set(name, Math.min(one.aboveHeight ?? forkBase ?? top.height, lowest.get(name) ?? Infinity));
+    lowest.set(name, Math.min(one.aboveHeight ?? defaultHeight, lowest.get(name) ?? Infinity));
   }
   return [...lowest].map(([source, aboveHeight]) => ({ lane, source, aboveHeight }));
 }

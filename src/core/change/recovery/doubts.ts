@@ -11,7 +11,7 @@ export interface Holder {
   name: string;
   /** For a store that is named by its identity on the roster: the id of its sequencer. */
   owner?: string;
-  /** Where its chain may differ from the plan. Absent: above the head of the plan. */
+  /** Where its chain may differ from the plan. Absent: above the plan's `riskFloor`. */
   aboveHeight?: Height | undefined;
   /** It stands for the whole chain that loses in a reported fork. */
   isSideOfFork?: boolean;

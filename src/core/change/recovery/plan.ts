@@ -56,7 +56,7 @@ import { rosterDoubts, unreadStores } from './roster-evidence.js';
 import { sceneOf, type Scene } from './scene.js';
 import { whyStandIn } from './stand-ins.js';
 import { twoChainsOf, type TwoChains } from './two-chains.js';
-import { afterDumps, dumpedNodes, interruptedRecovery, unreadSequencers } from './unseen-blocks.js';
+import { afterDumps, dumpedNodes, interruptedRecovery, riskFloorOf, unreadSequencers } from './unseen-blocks.js';
 import { droppedCommits, votingQuorum } from './voting-quorum.js';
 
 export interface NodePlan {
@@ -95,6 +95,8 @@ export interface RecoveryPlan {
   doubts: Doubt[];
   /** Further reasons why the risk is not `none`. They need no flag, because released command lines have none. */
   unproven: Doubt[];
+  /** A store or node that was not read may hold other acknowledged blocks above this height. */
+  riskFloor: Height;
   /** A current roster names every store that can acknowledge items in this lane. */
   hasRoster: boolean;
   isForked: boolean;
@@ -410,6 +412,7 @@ function planOf(
     damage: describeDamage(scene.stores),
     moves: scene.configuration ? [] : addressWarnings(newest, configuration),
     unproven,
+    riskFloor: riskFloorOf(scene, yardstick, newest?.settings.began),
     hasRoster,
     isForked: scene.roster?.fork !== undefined,
     chains: twoChainsOf(whole, { all: candidates, others }, scene.roster?.fork),

@@ -122,18 +122,14 @@ export function rosterDoubts(
   // A resize or a replacement changes the default lane last, so a power cut may leave other lanes ahead of it.
   const isAhead = roster.isOtherLane === true && plan.newest !== null && hasMembers(plan.configuration, plan.newest);
   const isAgreed = isAhead || hasMembers(plan.configuration, parseConfiguration(roster.home));
-  // A later generation may have abandoned the end of this chain, so an unread store can differ below the plan's head.
-  const mayBeAbandoned =
-    least !== undefined && plan.provenances.every(({ generation }) => generation < least.generation);
-  const range = mayBeAbandoned ? { aboveHeight: 0 } : {};
   return [
     ...unreadStores(evidence).map(({ text: name, seat, isRunning, isReplaced }) =>
       isReplaced
         ? doubt('unread', `${name} was not read, because an empty or copied store has replaced it`, {
-            holder: { name, ...range },
+            holder: { name },
           })
         : doubt('unread', `${name} was not read, and may hold acknowledged blocks`, {
-            holder: { name, owner: seat.name, ...range },
+            holder: { name, owner: seat.name },
             remedy: isRunning ? passStore(seat) : startStore(seat),
           }),
     ),

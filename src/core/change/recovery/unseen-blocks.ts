@@ -6,8 +6,23 @@ import { runsManyLanes } from '../../format/presence.js';
 import { beginningOf } from '../../protocol/provenance.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, READ_STORES, type Doubt } from './doubts.js';
-import { topOf, withoutStore, type AnsweringNode } from './evidence.js';
+import { hashAt, topOf, withoutStore, type AnsweringNode } from './evidence.js';
+import type { Yardstick } from './judge-chains.js';
 import type { Scene } from './scene.js';
+
+/**
+ * The height above which an unread store or node may differ from the chosen chain. That is the chain's head, unless a
+ * later recovery may have abandoned its end. `began` is the agreed setting of the latest known configuration.
+ */
+export function riskFloorOf({ roster }: Scene, yardstick: Yardstick, began: string | undefined): Height {
+  const { chain, provenances, lastGeneration } = yardstick;
+  const rosterGeneration = roster?.least?.generation ?? 0;
+  const chainGeneration = Math.max(1, ...provenances.map(({ generation }) => generation));
+  const lastLossyGeneration = Math.max(rosterGeneration, yardstick.losslessSince(lastGeneration));
+  if (chainGeneration >= lastLossyGeneration) return topOf(chain).height;
+  const start = beginningOf(Math.max(rosterGeneration, lastGeneration), began);
+  return start && hashAt(chain, start.height)?.startsWith(start.hash) ? start.height : 0;
+}
 
 /** A recovery marks the nodes with the head of its chain, and empties them before it fills them. */
 export function interruptedRecovery({ newest, configuration }: Scene, top: Height): Doubt[] {
