@@ -646,7 +646,7 @@ describe('recover: the risk of data loss', () => {
       if (decision.outcome !== 'plan') throw new Error(JSON.stringify(decision));
       const { risk, holders, statement } = dataLossOf([{ lane: '', ...decision.plan }]);
       expect([risk, holders.map(({ aboveHeight }) => aboveHeight)]).toEqual(['possible', [height]]);
-      expect(/lower heights/.test(statement)).toBe(height > 0);
+      expect([/last recovery/.test(statement), /lower heights/.test(statement)]).toEqual([height < 9, height > 0]);
     });
   });
 

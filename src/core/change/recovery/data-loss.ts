@@ -43,9 +43,7 @@ export function dataLossOf(plans: readonly LanePlan[]): DataLoss {
       : `Check that every sequencer's store is among those that were read: ${storesRead.join(', ')}.`;
   const sentences = [
     ...holdersText(holders),
-    // Only the stores and nodes that took part in a recovery are sure to know of it.
-    plans.some((plan) => hasUnreadHolder(plan) && plan.riskFloor > 0) &&
-      'If all the data that was read is from before an earlier recovery, items at lower heights are at risk too.',
+    ...missedRecoveryText(plans.filter(hasUnreadHolder)),
     plans.some(mayMissLanes) && 'A store that was not read may also hold lanes that this plan does not list.',
     restored.length > 0 &&
       `Items that were acknowledged after the backup, above ${namesText(backupHeads)}, are lost unless another ` +
@@ -54,6 +52,21 @@ export function dataLossOf(plans: readonly LanePlan[]): DataLoss {
       `There is no complete list of the sequencers' stores, so the plan may have missed a store. ${compare}`,
   ];
   return { risk, statement: sentences.filter((one) => one !== false).join(' '), ...facts };
+}
+
+/** Explains a stated height that is below the plan's head, and names the assumption behind any height above 0. */
+function missedRecoveryText(plans: readonly LanePlan[]): string[] {
+  const lanes = plans.filter(({ riskFloor, top }) => riskFloor < top.height).map(({ lane }) => lane);
+  const names = namesText(lanes.map((lane) => `lane ${lane || 'default'}`));
+  const scope = lanes.every((lane) => lane === DEFAULT_LANE) ? '' : ` in ${names}`;
+  return [
+    lanes.length > 0 &&
+      `The chain that this plan keeps${scope} is older than the last recovery, so an unread store may have newer ` +
+        'items even if its chain is shorter.',
+    // Only the stores and nodes that took part in a recovery are sure to know of it.
+    plans.some(({ riskFloor }) => riskFloor > 0) &&
+      'If there was a recovery that only unread stores know of, items at lower heights are at risk too.',
+  ].filter((one) => one !== false);
 }
 
 /** The list of lanes is kept in the default lane, so it may be as outdated as that lane's blocks. */
