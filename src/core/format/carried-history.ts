@@ -1,8 +1,8 @@
 // The newest records of a lane's history, as its leader leaves them on the nodes (docs/EXEC.md, "History"). They
 // outlive the leader, so a replica that has missed those blocks meets them even when it starts alone. A text that is
 // damaged, or of another format, reads as absent. Pure.
-import { parseObject } from '../base/http-answer.js';
 import type { Hash, Height } from '../protocol/types.js';
+import { parseChecked, stringifyChecked } from './checked-json.js';
 
 const CARRIED_FORMAT = 1;
 /** 48 bits tell a block from the one that a recovery has put in its place. */
@@ -42,11 +42,11 @@ export function writeCarriedHistory({ head, ledAbove, version, records, loaded }
     digest,
     results,
   ]);
-  return JSON.stringify({ format: CARRIED_FORMAT, head, ledAbove, version, records: rows, loaded });
+  return stringifyChecked({ format: CARRIED_FORMAT, head, ledAbove, version, records: rows, loaded });
 }
 
 export function readCarriedHistory(text: string): CarriedHistory | undefined {
-  const { format, head, ledAbove, version, records: rows, loaded } = parseObject(text) ?? {};
+  const { format, head, ledAbove, version, records: rows, loaded } = parseChecked(text) ?? {};
   if (format !== CARRIED_FORMAT || !isHeight(head) || !Array.isArray(rows)) return undefined;
   const records = rows.flatMap((row: unknown): CarriedRecord[] => {
     const [height, hash, digest, results] = Array.isArray(row) ? (row as unknown[]) : [];

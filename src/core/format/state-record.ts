@@ -1,8 +1,8 @@
 // What a sequencer tells the others about its child's state: the fact `states` of its presence record (docs/EXEC.md,
-// "Divergence"). A record of another format reads as absent, so its writer is left out of the comparison.
-import { parseObject } from '../base/http-answer.js';
+// "Divergence"). A damaged record, or one of another format, reads as absent, so its writer is not compared.
 import { STATE_STANDINGS, type Dispute, type StateVote } from '../protocol/divergence.js';
 import type { Height } from '../protocol/types.js';
+import { parseChecked, stringifyChecked } from './checked-json.js';
 import { sha256 } from './sha256.js';
 
 export const STATE_FORMAT = 1;
@@ -36,11 +36,11 @@ export function printOf(digest: string): string {
 }
 
 export function writeStateRecord(record: StateRecord): string {
-  return JSON.stringify({ format: STATE_FORMAT, ...record });
+  return stringifyChecked({ format: STATE_FORMAT, ...record });
 }
 
 export function readStateRecord(text: string): StateRecord | undefined {
-  const { format, life, openedAt, prints, asks, digests, dispute, agreed, proven, trusted } = parseObject(text) ?? {};
+  const { format, life, openedAt, prints, asks, digests, dispute, agreed, proven, trusted } = parseChecked(text) ?? {};
   const isSound =
     format === STATE_FORMAT &&
     isText(life) &&
