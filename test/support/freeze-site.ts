@@ -1,11 +1,12 @@
 // A real cluster of two sequencers for the tests of `seq lane freeze` and examples/freeze-backup.sh.
 import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
 import { SequencerClient } from '../../src/client/client.js';
 import { answerOf, PATIENT, routesOf, Stage } from '../released/stage.js';
+import { STANDSTILL_MS } from './patience.js';
 import { bin, environment, root } from './spawn-seq.js';
 
 const LAYOUTS = {
@@ -46,10 +47,13 @@ export async function openFreezeSite(layout: keyof typeof LAYOUTS) {
     writeFileSync(counter, '');
     const args = ['-c', 'SCRIPT_PID=$$ exec bash "$0" "$@"', join(root, 'examples/freeze-backup.sh'), 'prod', target];
     const variables = { ...environment(stage.home), SEQ: wrapper, SEQ_NODE_TIMEOUT: '2s', FREEZE_FOR: '10m', ...env };
-    return new Promise<{ end: number | string; stdout: string; stderr: string }>((resolve) => {
-      execFile('bash', [...args, urls[1]!], { env: variables }, (error, stdout, stderr) =>
-        resolve({ end: error?.signal ?? error?.code ?? 0, stdout, stderr }),
-      );
+    return new Promise<{ end: number | string; stdout: string; stderr: string }>((resolve, reject) => {
+      const signal = AbortSignal.timeout(STANDSTILL_MS);
+      execFile('bash', [...args, urls[1]!], { env: variables, signal }, (error, stdout, stderr) => {
+        if (signal.aborted)
+          reject(new Error(`the script hung after ${readFileSync(counter).length} commands:\n${stderr}`));
+        else resolve({ end: error?.signal ?? error?.code ?? 0, stdout, stderr });
+      });
     });
   }
 
