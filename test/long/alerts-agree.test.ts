@@ -83,6 +83,8 @@ test.each(SHAPES)('planned work in $name', { timeout: TIMEOUT_MS }, ({ options, 
       await healthy(lab, scope);
     }
     for (const { name } of lab.nodes) {
+      // The matching lanes can be healthy before the default lane has re-admitted the previous node.
+      await seq(lab, 'wait --for restart-safe --timeout 1m');
       await lab.restart(name, 'SIGTERM');
       await healthy(lab, scope);
     }
