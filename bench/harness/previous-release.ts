@@ -33,6 +33,8 @@ export function startReleasedBench(
   const cases = only.map((text) => `--only=${text}`);
   const child = spawn(process.execPath, ['scripts/bench.mjs', name, '--short', '--json', ...cases], {
     cwd: folder,
+    // The benches of 0.6.0 pass this variable to the commands that they time, and this build's benches do not.
+    env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined },
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const ratios = Promise.all([text(child.stdout), once(child, 'exit')]).then(([json]) =>

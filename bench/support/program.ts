@@ -62,8 +62,9 @@ export async function runSeq(
   return run;
 }
 
+/** NODE_EXTRA_CA_CERTS slows the start of Node.js itself, which would flatter every ratio to a bare start. */
 function plain(): NodeJS.ProcessEnv {
   return Object.fromEntries(
-    Object.entries(process.env).filter(([name]) => !/^(SEQ_|NODE_OPTIONS$|NODE_ENV$)/.test(name)),
+    Object.entries(process.env).filter(([name]) => !/^(SEQ_|NODE_OPTIONS$|NODE_ENV$|NODE_EXTRA_CA_CERTS$)/.test(name)),
   );
 }
