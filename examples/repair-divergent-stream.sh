@@ -6,7 +6,7 @@ context=${1:?usage: repair-divergent-stream.sh CONTEXT}
 ask() { "${SEQ:-seq}" "$@" -c "$context" --no-input -o json; }
 
 for attempt in 1 2 3; do
-  plan=$(ask repair plan) || exit $?
+  plan=$(ask repair plan) || { status=$?; jq -r '.error.message // .' <<<"$plan" >&2; exit "$status"; }
   if [ "$(jq '.data.undecidable | length' <<<"$plan")" -gt 0 ]; then
     jq -r '.data.undecidable[] | "\(.height): \(.why)"' <<<"$plan" >&2
     exit 1

@@ -6,14 +6,14 @@ set -euo pipefail
 context=${1:?usage: rolling-restart.sh CONTEXT COMMAND…}
 shift
 : "${1:?usage: rolling-restart.sh CONTEXT COMMAND…}"
-ask() { "${SEQ:-seq}" "$@" -c "$context" --no-input -o json; }
+ask() { "${SEQ:-seq}" "$@" -c "$context" --no-input; }
 patience=${PATIENCE:-5m}
 
-list=$(ask node list)
+list=$(ask node list -o json) || { status=$?; jq -r '.error.message // .' <<<"$list" >&2; exit "$status"; }
 for node in $(jq -r '.data.nodes[].id' <<<"$list"); do
   echo "$node: waiting until it may be restarted" >&2
-  ask wait --for restart-safe --timeout "$patience" >/dev/null
+  ask wait --for restart-safe --timeout "$patience" >&2
   "$@" "$node"
   echo "$node: restarted; waiting until the cluster is healthy" >&2
-  ask wait --for healthy --timeout "$patience" >/dev/null
+  ask wait --for healthy --timeout "$patience" >&2
 done

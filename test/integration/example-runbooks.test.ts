@@ -58,8 +58,30 @@ test('runbook: a rolling restart → every node is another process, the cluster 
   const { code, stderr } = await runbook('rolling-restart.sh', 'lab', restart);
   expect([code, stderr.match(/: restarted;/g)?.length]).toEqual([0, 3]);
   expect((await pids()).filter((pid) => before.includes(pid))).toEqual([]);
-  expect((await runbook('rolling-restart.sh', 'nowhere', restart)).code).toBe(66);
 }, 600_000);
+
+test('runbook: a rolling restart while a node is down → it restarts nothing and names that node', async (context) => {
+  if (!jq) return context.skip(NO_JQ);
+  await seq('lab', 'kill', 'r3');
+  const { status, stdout, stderr } = spawnSync('bash', [join(root, 'examples/rolling-restart.sh'), 'lab', 'echo'], {
+    env: environment(home, { ...env, PATIENCE: '8s' }),
+    encoding: 'utf8',
+  });
+  await seq('lab', 'start', 'r3');
+  expect((await seq('wait', '--for', 'restart-safe', '--timeout', '5m', '-c', 'lab')).code).toBe(0);
+  expect([status, stdout]).toEqual([1, '']);
+  expect(stderr).toContain('r3');
+}, 600_000);
+
+test.for(['rolling-restart.sh', 'repair-divergent-stream.sh'])(
+  'runbook: %s with an unknown context → the exit code and the message of seq',
+  async (name, context) => {
+    if (!jq) return context.skip(NO_JQ);
+    const { code, stderr } = await runbook(name, 'nowhere', 'true');
+    expect(code).toBe(66);
+    expect(stderr).toContain('nowhere');
+  },
+);
 
 test('runbook: an entry is gone on one node and nobody leads → repaired, proven; again → nothing to do', async (context) => {
   if (!jq) return context.skip(NO_JQ);
