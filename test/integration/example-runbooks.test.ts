@@ -66,6 +66,7 @@ test('runbook: a rolling restart while a node is down → it restarts nothing an
   const { status, stdout, stderr } = spawnSync('bash', [join(root, 'examples/rolling-restart.sh'), 'lab', 'echo'], {
     env: environment(home, { ...env, PATIENCE: '8s' }),
     encoding: 'utf8',
+    timeout: 120_000,
   });
   await seq('lab', 'start', 'r3');
   expect((await seq('wait', '--for', 'restart-safe', '--timeout', '5m', '-c', 'lab')).code).toBe(0);
