@@ -183,6 +183,17 @@ export interface RegistryCopy {
   cursor?: string | undefined;
 }
 
+/**
+ * The store remembers every key above `height`, and so every key whose block is newer than `timestamp`. If the store
+ * cannot tell which older blocks had keys, for example because it never held them, both values are upper bounds.
+ */
+export interface KeyEviction {
+  height: Height;
+  timestamp: number;
+  /** The limit that evicted the keys: `dedupItems` or `dedupMs`. `unknown`: the values are only upper bounds. */
+  cause: 'count' | 'age' | 'unknown';
+}
+
 /** This sequencer's own copy of the committed chain (LMDB in production). It has one writer and many readers. */
 export interface ChainStore {
   /** Highest block appended (it may not be synced yet). When the store is empty: height 0 and the genesis hash. */
@@ -191,6 +202,8 @@ export interface ChainStore {
   first(): Height;
   /** The lowest block that the remembered keys need. */
   keysFrom(): Height;
+  /** The newest block whose keys have left the de-duplication window. Undefined: no key has ever left it. */
+  lastEviction?(): KeyEviction | undefined;
   /**
    * Removes the blocks below `first`, but never the newest synced one, nor any from `keysFrom` on. Readers see it at
    * once. Resolves when the space can be used again.
