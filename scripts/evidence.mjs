@@ -6,9 +6,9 @@ import { closeSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync
 import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { bootstrapOrEnd } from './bootstrap.mjs';
+import { currentCommit, hasChangedSince } from './commit.mjs';
 import { pendingSteps, tableRow, withTable } from './evidence/results.mjs';
-import { RUNS } from './evidence/runs.mjs';
-import { digestSource } from './evidence/source-digest.mjs';
+import { CHECKED_PATHS, RUNS } from './evidence/runs.mjs';
 import { root } from './paths.mjs';
 
 const RESULTS = join(root, 'test/evidence.json');
@@ -20,16 +20,19 @@ const say = (text) => process.stdout.write(`${text}\n`);
 const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
 
 const { version: release } = readJson(join(root, 'package.json'));
+const commit = currentCommit();
+const isOutdated = (/** @type {string} */ recorded) => hasChangedSince(recorded, CHECKED_PATHS);
+const isOfCommit = () => commit !== undefined && !hasChangedSince(commit, ['src', ...CHECKED_PATHS]);
 
 function writeTable() {
-  const rows = RUNS.map((run) => tableRow(run, readJson(RESULTS), release));
+  const rows = RUNS.map((run) => tableRow(run, readJson(RESULTS)));
   writeFileSync(PAGE, withTable(readFileSync(PAGE, 'utf8'), rows));
 }
 
 function record(step, result) {
   const results = Object.entries({ ...readJson(RESULTS), [step]: result });
   const lines = results
-    .filter(([, value]) => value.release === release)
+    .filter(([name]) => RUNS.some(({ steps }) => steps.includes(name)))
     .map(([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value)}`);
   writeFileSync(`${RESULTS}.new`, `{\n${lines.join(',\n')}\n}\n`);
   renameSync(`${RESULTS}.new`, RESULTS);
@@ -39,7 +42,6 @@ function record(step, result) {
 
 /** @param {import('./evidence/runs.mjs').Run} run */
 async function runStep(run, step) {
-  const build = builds[run.name];
   const number = run.steps.indexOf(step) + 1;
   const log = join(LOGS, `${run.name}-${number}`);
   const label = `${run.name} ${number}/${run.steps.length}`;
@@ -53,10 +55,10 @@ async function runStep(run, step) {
   // An interrupted search prints a total too, which must not count as the step's result.
   if (isInterrupted) return;
   try {
-    if ((await digestSource(run.entryPoints)) !== build.source) throw new Error('the source has changed');
+    if (!isOfCommit()) throw new Error('the source has changed');
     const counts = run.count(readFileSync(`${log}.out`, 'utf8'));
     const machine = { node: process.versions.node.split('.')[0], load: Math.round(10 * loadavg()[0]) / 10 };
-    record(step, { ...build, ...machine, passed: code === 0, counts });
+    record(step, { release, commit, ...machine, passed: code === 0, counts });
     say(`${label}: ${code === 0 ? 'ok' : 'FAILED'} ${JSON.stringify(counts)}`);
   } catch (error) {
     say(`${label}: FAILED with exit code ${code}, and not recorded: ${error.message} (see ${log}.err)`);
@@ -77,14 +79,15 @@ for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM']))
     for (const child of children) child.kill(signal);
   });
 
+if (chosen.length > 0 && !isOfCommit()) {
+  say('Each result names its commit, so commit the changes to the source first.');
+  process.exit(64);
+}
 if (chosen.length > 0) bootstrapOrEnd();
-/** @type {Record<string, import('./evidence/results.mjs').Build>} */
-const builds = {};
-for (const { name, entryPoints } of chosen) builds[name] = { release, source: await digestSource(entryPoints) };
 mkdirSync(LOGS, { recursive: true });
 // The steps of a run share the cores. A chaos run has one step, so it has the machine to itself.
 for (const run of chosen) {
-  const queue = pendingSteps(run, readJson(RESULTS), builds[run.name]).values();
+  const queue = pendingSteps(run, readJson(RESULTS), isOutdated).values();
   const work = async () => {
     for (const step of queue) if (!isInterrupted) await runStep(run, step);
   };
@@ -93,7 +96,7 @@ for (const run of chosen) {
 writeTable();
 
 const results = readJson(RESULTS);
-const pending = chosen.flatMap((run) => pendingSteps(run, results, builds[run.name]));
+const pending = chosen.flatMap((run) => pendingSteps(run, results, isOutdated));
 const done = chosen.flatMap(({ steps }) => steps).filter((step) => !pending.includes(step));
 const failed = done.filter((step) => !results[step].passed);
 for (const step of failed) say(`FAILED node ${step}`);

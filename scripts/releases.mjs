@@ -12,8 +12,9 @@ export const FOURTH = 'a1badc78';
 export const FIFTH = 'b4dcdb47';
 export const SIXTH = '313d3c07';
 export const SEVENTH = '2cca595c';
+export const EIGHTH = 'bec69701';
 /** Oldest first. A new release is added here, and then recorded: `node scripts/record-release.mjs COMMIT`. */
-export const RELEASES = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH];
+export const RELEASES = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH];
 
 /**
  * The folder of a release. The first call builds it, which takes about half a minute.

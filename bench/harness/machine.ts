@@ -29,6 +29,13 @@ export function machineOf(version: string): Machine {
   };
 }
 
+/** The commit of the program that is measured. */
+export function describeCommit(): string {
+  const git = (...args: string[]): string => spawnSync('git', args, { encoding: 'utf8' }).stdout?.trim() ?? '';
+  const isModified = git('status', '--porcelain', 'src', 'lua', 'package-lock.json') !== '';
+  return `${git('rev-parse', '--short=8', 'HEAD') || 'unknown'}${isModified ? ', modified' : ''}`;
+}
+
 function osName(): string {
   try {
     return /PRETTY_NAME="?([^"\n]+)/.exec(readFileSync('/etc/os-release', 'utf8'))?.[1] ?? process.platform;

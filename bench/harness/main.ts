@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { renderPages } from '../pages/pages.js';
 import { exitOf, judge, renew, type Baseline } from './budget.js';
-import { machineOf } from './machine.js';
+import { describeCommit, machineOf } from './machine.js';
 import { buildPreviousRelease, startReleasedBench } from './previous-release.js';
 import { addToRecording, type Recording } from './recording.js';
 import { summaryText } from './report.js';
@@ -68,7 +68,7 @@ const USAGE = `usage: npm run bench -- [NAME …] [--check] [--short] [--only TE
   --only    only cases with TEXT in their name (repeatable), e.g. 'npm run bench -- commit --only "n3 none"'
   --json    one JSON document on stdout (npm writes there, too: npm run -s bench -- --json)
   --write   puts the results into ${LATEST} and the manual, and new ratios into ${BASELINE};
-            other benches keep their results, unless those are of another release or machine
+            other benches keep their results, unless those are of another machine
   npm run bench -- watch live|beside     what the live screen costs
 `;
 
@@ -195,6 +195,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     running?.kill('SIGTERM');
   });
 const outcomes: Outcome[] = [];
+const commit = describeCommit();
 const released: Ratio[] = [];
 for (const [at, name] of names.entries()) {
   if (interrupted) break;
@@ -246,6 +247,7 @@ function write(): void {
   if (completed.length === 0) return;
   const recording = addToRecording(read<Recording>(LATEST), completed, {
     machine,
+    commit,
     cases: only ?? [],
     env: process.env,
   });

@@ -1,9 +1,11 @@
-// The content of bench/latest.json, which holds the results of one release on one machine. Pure.
+// The content of bench/latest.json, which holds the newest result of each bench on one machine. Pure.
 import type { Machine } from './machine.js';
 import type { Outcome } from './words.js';
 
 export interface RecordedOutcome extends Outcome {
-  /** The release and the processors. */
+  /** The version of seq and its commit. */
+  build: string;
+  /** The build and the processors. */
   measuredOn: string;
   /** The command line that repeats the run. */
   command: string;
@@ -16,6 +18,7 @@ export interface Recording {
 
 interface RunConditions {
   machine: Machine;
+  commit: string;
   /** The values of `--only`. */
   cases: readonly string[];
   env: NodeJS.ProcessEnv;
@@ -32,13 +35,17 @@ function formatCommand({ name, form }: Outcome, { cases, env }: RunConditions): 
   ].join(' ');
 }
 
-/** Replaces the results of these benches. Those of other benches stay only if the release and the machine are the same. */
+/** Replaces the results of these benches. Those of other benches stay only if the machine is the same. */
 export function addToRecording(before: Recording | null, outcomes: readonly Outcome[], run: RunConditions): Recording {
   const { machine } = run;
-  const measuredOn = `Release ${machine['seq']} on ${machine['processors']}`;
-  const added = outcomes.map((outcome) => ({ ...outcome, measuredOn, command: formatCommand(outcome, run) }));
+  const build = `${machine['seq']} (commit ${run.commit})`;
+  const measuredOn = `Release ${build} on ${machine['processors']}`;
+  const added = outcomes.map((outcome) => ({ ...outcome, build, measuredOn, command: formatCommand(outcome, run) }));
   // A peer's program is listed only while it is installed, so a missing entry is no difference.
-  if (before === null || Object.entries(before.machine).some(([key, value]) => (machine[key] ?? value) !== value))
+  if (
+    before === null ||
+    Object.entries(before.machine).some(([key, value]) => key !== 'seq' && (machine[key] ?? value) !== value)
+  )
     return { machine, outcomes: added };
   const kept = before.outcomes.filter(({ name }) => !added.some((outcome) => outcome.name === name));
   return { machine: { ...before.machine, ...machine }, outcomes: [...kept, ...added] };

@@ -14,12 +14,23 @@ const BLOCK = /^(<!-- bench: (.+) -->)\n[^]*?^(<!-- end -->)/gm;
 const TABLES: Record<string, TableBuilder> = { ...COMPARISON_TABLES, ...AVAILABILITY_TABLES, ...COST_TABLES };
 
 const TEXTS: Record<string, (recording: Recording) => string> = {
-  machine: ({ machine: { seq, processors, memory } }) =>
-    `All figures are of release ${seq}. Servers, sequencers and clients shared one machine (${memory}, CPU cores: ${processors}).`,
+  machine: ({ machine: { processors, memory }, outcomes }) =>
+    `${describeBuilds(outcomes)} Servers, sequencers and clients shared one machine (${memory}, CPU cores: ${processors}).`,
   software: ({ machine: { system, node, redis, 'nats-server': nats = NOT_MEASURED, etcd = NOT_MEASURED } }) =>
     `The software was ${system?.split(',')[0]}, Node.js ${node}, Redis ${redis}, NATS ${nats} and etcd ${etcd}.`,
   commands: ({ outcomes }) => ['```sh', ...outcomes.map(({ command }) => command), '```'].join('\n'),
 };
+
+/** Names the build of most benches, and then each bench that ran on another one. */
+function describeBuilds(outcomes: Recording['outcomes']): string {
+  const benchesOf = (build: string): string[] =>
+    outcomes.filter((outcome) => outcome.build === build).map(({ name }) => `\`${name}\``);
+  const [main = NOT_MEASURED, ...others] = [...new Set(outcomes.map(({ build }) => build))].sort(
+    (a, b) => benchesOf(b).length - benchesOf(a).length,
+  );
+  const exceptions = others.map((build) => ` Those of ${benchesOf(build).join(', ')} are of ${build}.`);
+  return `${others.length === 0 ? 'All' : 'Most'} figures are of release ${main}.${exceptions.join('')}`;
+}
 
 function formatTable([heading = [], ...rows]: string[][]): string {
   const formatRow = (cells: string[]): string => `| ${cells.join(' | ')} |`;

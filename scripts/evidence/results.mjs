@@ -2,7 +2,7 @@
 
 /**
  * @typedef {import('./runs.mjs').Run} Run
- * @typedef {{ release: string, source: string }} Build `source` is a digest of the code that the runs execute.
+ * @typedef {{ release: string, commit: string }} Build
  * @typedef {Build & { passed: boolean, counts: import('./runs.mjs').Counts, node: string, load: number }} Result
  * @typedef {Record<string, Result>} Results By step.
  */
@@ -10,29 +10,28 @@
 const TABLE = /(<!-- evidence: begin -->\n)[^]*(<!-- evidence: end -->)/;
 
 /**
- * A step that found an anomaly is not repeated on the same source, because a second attempt may miss the anomaly.
+ * A step that found an anomaly is not repeated on the same code, because a second attempt may miss the anomaly.
  * @param {Run} run
  * @param {Results} results
- * @param {Build} build
+ * @param {(commit: string) => boolean} isOutdated
  */
-export function pendingSteps({ steps }, results, { release, source }) {
-  return steps.filter((step) => results[step]?.source !== source || results[step].release !== release);
+export function pendingSteps({ steps }, results, isOutdated) {
+  return steps.filter((step) => results[step] === undefined || isOutdated(results[step].commit));
 }
 
 /**
  * @param {Run} run
  * @param {Results} results
- * @param {string} release
  */
-export function tableRow({ name, title, steps }, results, release) {
-  const done = steps.map((step) => results[step]).filter((result) => result?.release === release);
+export function tableRow({ name, title, steps }, results) {
+  const done = steps.flatMap((step) => results[step] ?? []);
   const start = `| ${title} | \`${name}\` | ${done.length} of ${steps.length} |`;
-  if (done.length === 0) return `${start} not run on ${release} | |`;
+  if (done.length === 0) return `${start} not run | |`;
   const sum = (what) => done.reduce((total, { counts }) => total + counts[what], 0).toLocaleString('en-US');
   const totals = Object.keys(done[0].counts).map((what) => `${sum(what)} ${what}`);
   const distinct = (field) => [...new Set(done.map((result) => result[field]))].join(' and ');
   const load = Math.max(...done.map((result) => result.load));
-  const conditions = `${release}, source ${distinct('source')}, Node.js ${distinct('node')}, load up to ${load}`;
+  const conditions = `${distinct('release')}, commit ${distinct('commit')}, Node.js ${distinct('node')}, load up to ${load}`;
   return `${start} ${done.every(({ passed }) => passed) ? '' : '**Failed.** '}${totals.join(', ')} | ${conditions} |`;
 }
 

@@ -1,12 +1,10 @@
 // The long runs behind docs/PROOF.md. A run is split into steps, so that an interruption loses only one step.
-import { REHEARSED_COMMANDS } from '../rehearsed-commands.mjs';
 
 /**
  * @typedef {Record<string, number>} Counts
  * @typedef {object} Run
  * @property {string} name
  * @property {string} title
- * @property {string[]} entryPoints Of the code that the steps execute.
  * @property {string[]} steps Arguments of `node`, relative to the repository.
  * @property {(output: string) => Counts} count Throws if the step did not reach its end.
  */
@@ -58,49 +56,49 @@ const countLanes = matching(
 );
 const countFleets = matching(/^(?<seeds>\d+) seeds, (?<lanes>\d+) lanes, .* anomalies in (?<with_anomalies>\d+)/gm);
 
-const PROGRAM = ['src/**/*.ts'];
+/** The runs are due again after a change of these paths. */
+export const CHECKED_PATHS = [
+  ...['protocol', 'lane', 'fleet', 'host', 'change', 'adapters'].map((name) => `src/core/${name}`),
+  'lua',
+  'package-lock.json',
+  'scripts/package-patches.mjs',
+];
 
 /** @type {Run[]} */
 export const RUNS = [
   {
     name: 'model',
     title: '[Model](#model)',
-    entryPoints: ['test/model/run.ts'],
     steps: MODEL_SPACES.map((space) => `scripts/model.mjs ${space}`),
     count: countModel,
   },
   {
     name: 'sim-lane',
     title: '[Simulation](#simulation) of one lane',
-    entryPoints: ['test/sim/run.ts'],
     steps: inChunks('scripts/sim.mjs --members --memory=mixed --write-errors --keep-going --seed', 5000, 250),
     count: countLanes,
   },
   {
     name: 'sim-freeze',
     title: 'Simulation of freezes',
-    entryPoints: ['test/sim/run.ts'],
     steps: inChunks('scripts/sim.mjs --freeze --keep-going --seed', 500, 250),
     count: countLanes,
   },
   {
     name: 'sim-fleet',
     title: 'Simulation of [fleets](#fleets)',
-    entryPoints: ['test/sim/lanes/run.ts'],
     steps: inChunks('scripts/sim.mjs --lanes --keep-going --seed', 2000, 100),
     count: countFleets,
   },
   {
     name: 'sim-recovery',
     title: 'Simulation of [automatic recovery](#automatic-recovery)',
-    entryPoints: ['test/sim/lanes/run.ts'],
     steps: inChunks('scripts/sim.mjs --lanes --auto-recover --keep-going --seed', 2000, 100),
     count: countFleets,
   },
   {
     name: 'sim-groups',
     title: 'Simulation of [moves between groups](#fleets)',
-    entryPoints: ['test/sim/lanes/run.ts'],
     steps: ['--groups', '--groups --auto-recover'].flatMap((flags) =>
       inChunks(`scripts/sim.mjs --lanes ${flags} --keep-going --seed`, 100, 50),
     ),
@@ -109,14 +107,12 @@ export const RUNS = [
   {
     name: 'sim-child',
     title: 'Simulation of [a child process](#a-child-process-for-many-lanes)',
-    entryPoints: ['test/sim/children/run.ts'],
     steps: inChunks('scripts/sim.mjs --children --from', 2000, 500),
     count: countChildren,
   },
   {
     name: 'rehearsal',
     title: '[Rehearsal](#rehearsal) in virtual time',
-    entryPoints: ['test/rehearsal/run.ts', ...REHEARSED_COMMANDS.map((file) => `src/commands/${file}`)],
     steps: inChunks('scripts/rehearse.mjs --whole --from', 5000, 250),
     count: (output) => ({
       ...matching(/^(?<stories_passed>\d+) passed, (?<failed>\d+) failed$/gm)(output),
@@ -126,14 +122,12 @@ export const RUNS = [
   {
     name: 'chaos-child',
     title: '[Chaos](#chaos), 30 minutes, one lane with a child',
-    entryPoints: PROGRAM,
     steps: ['bin/run.js chaos --seed 1 --duration 30m --ttl 1s --apply --keep -o json'],
     count: countChaos,
   },
   {
     name: 'chaos-fleet',
     title: '[Chaos](#chaos), 30 minutes, 100 lanes',
-    entryPoints: PROGRAM,
     steps: ['bin/run.js chaos --seed 2 --duration 30m --lanes 100 --auto-recover --keep -o json'],
     count: countChaos,
   },

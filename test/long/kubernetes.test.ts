@@ -155,11 +155,14 @@ async function runProcedures(site: Site, lanes: string): Promise<void> {
   });
 }
 
+/** The name that the guide gives to the image of this build. */
+const IMAGE = /seqctl:[\d.]+/.exec(block('Install'))![0];
+
 async function upgradeFromRelease(site: Site, lanes: string): Promise<void> {
   await site.run(
     block('Install')
       .replace('seq service', `${releasedBin(FIFTH)} service`)
-      .replace('0.7.0', '0.4.0'),
+      .replace(IMAGE, 'seqctl:0.4.0'),
   );
   site.useToken('secrets');
   if (lanes !== '') await site.run(`kubectl exec seq-prod-0 -- seqctl lane add ${lanes} --timeout 1m`);
@@ -223,7 +226,7 @@ const STORIES = Object.entries({
 if (programs === null) test.skip('Kubernetes is not available');
 else {
   // Building a release needs the network, which the inner run does not have.
-  const images = { 'seqctl:0.4.0': builtRelease(FIFTH), 'seqctl:0.7.0': root };
+  const images = { 'seqctl:0.4.0': builtRelease(FIFTH), [IMAGE]: root };
   inOwnNetwork(fileURLToPath(import.meta.url), 'the procedures of KUBERNETES.md', 2 * STORY_MS, () => {
     beforeAll(async () => {
       cluster = await startKubernetes(newHome(), programs, images);

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease, FIFTH, FOURTH, SECOND, SEVENTH, SIXTH, THIRD } from '../../scripts/releases.mjs';
+import { builtRelease, EIGHTH, FIFTH, FOURTH, SECOND, SEVENTH, SIXTH, THIRD } from '../../scripts/releases.mjs';
 import { root } from '../support/spawn-seq.js';
 import { answerOf, onStage, PATIENT, routesOf, type Receipt } from './stage.js';
 
@@ -54,7 +54,7 @@ test.each([
   }),
 );
 
-test.each([FOURTH, FIFTH, SIXTH, SEVENTH])(
+test.each([FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH])(
   'the cluster and the store of a killed sequencer → %s leads them as they are',
   (commit) =>
     onStage(async (stage) => {

@@ -9,7 +9,7 @@ import { view } from '../support/live-sequencers.js';
 import { eventually, STANDSTILL_MS } from '../support/patience.js';
 import { schemaProblems } from '../support/schemas.js';
 import { startSequencer } from '../support/sequencer-process.js';
-import { root } from '../support/spawn-seq.js';
+import { root, version } from '../support/spawn-seq.js';
 import { KeyedLoad } from './keyed-load.js';
 import { answerOf, onStage, PATIENT, type Receipt, type Stage } from './stage.js';
 
@@ -94,10 +94,14 @@ test.each([
     const refused = await hosts.run(TODAY, 'cluster', 'upgrade', '--yes', '--json');
     expect([refused.code, JSON.parse(refused.stdout).error]).toMatchObject([
       76,
-      { code: 'OLDER_SEQUENCER', changed: 'nothing', message: expect.stringContaining('0.1.0 (c) and 0.7.0 (a, b)') },
+      {
+        code: 'OLDER_SEQUENCER',
+        changed: 'nothing',
+        message: expect.stringContaining(`0.1.0 (c) and ${version} (a, b)`),
+      },
     ]);
     for (const command of ['status', 'doctor'])
-      expect((await hosts.run(TODAY, command)).stdout, command).toContain('0.1.0 (c) and 0.7.0 (a, b)');
+      expect((await hosts.run(TODAY, command)).stdout, command).toContain(`0.1.0 (c) and ${version} (a, b)`);
     await step('c upgraded', () => replace('c', TODAY));
     await step('a taken back', async () => {
       await hosts.stop('a');

@@ -7,14 +7,12 @@ import { boldIfLoss, Cells, formatValue, NOT_MEASURED } from '../../bench/pages/
 import { renderPages } from '../../bench/pages/pages.js';
 
 const recording = JSON.parse(readFileSync('bench/latest.json', 'utf8')) as Recording;
-const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
 
-test('the recorded results → all of this release and of one machine', () => {
-  const { machine, outcomes } = recording;
-  expect(machine['seq']).toBe(version);
-  expect(new Set(outcomes.map(({ measuredOn }) => measuredOn))).toEqual(
-    new Set([`Release ${version} on ${machine['processors']}`]),
-  );
+test('the recorded results → all of one machine, and each names its release and commit', () => {
+  for (const { measuredOn, build } of recording.outcomes) {
+    expect(measuredOn).toBe(`Release ${build} on ${recording.machine['processors']}`);
+    expect(build).toMatch(/^[\d.]+ \(commit [0-9a-f]{8}/);
+  }
 });
 
 test.each(renderPages(recording))('%s → shows the recorded results, and lacks none', async (path, content) => {

@@ -218,12 +218,12 @@ describe('bench report', () => {
 
 describe('the recording', () => {
   const machine = { seq: '1.0.0', processors: '2 × A', node: 'v20' };
-  const run = { machine, cases: [], env: {} };
+  const run = { machine, commit: '0123abcd', cases: [], env: {} };
 
   test.each([
     ['the same conditions', {}, ['a 1', 'b 2']],
     ['a peer that was installed since', { etcd: '3.4' }, ['a 1', 'b 2']],
-    ['another release', { seq: '1.1.0' }, ['b 2']],
+    ['another release', { seq: '1.1.0' }, ['a 1', 'b 2']],
     ['another processor', { processors: '2 × B' }, ['b 2']],
     ['another Node.js', { node: 'v22' }, ['b 2']],
   ])('a run with %s → only comparable results stay', (_, change, expected) => {
@@ -236,7 +236,12 @@ describe('the recording', () => {
   });
 
   test('a partial run → its command has the cases and the variables of the benches', () => {
-    const partial = { machine, cases: ['load', 'hot lanes'], env: { BENCH_SECONDS: '30', SEQ_TOKEN: 'secret' } };
+    const partial = {
+      machine,
+      commit: '0123abcd',
+      cases: ['load', 'hot lanes'],
+      env: { BENCH_SECONDS: '30', SEQ_TOKEN: 'secret' },
+    };
     expect(addToRecording(null, [outcome('a', [])], partial).outcomes[0]!.command).toBe(
       "BENCH_SECONDS=30 npm run bench -- a --short --only load --only 'hot lanes'",
     );
