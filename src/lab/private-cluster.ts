@@ -27,7 +27,7 @@ import {
 import { lastLines, logEnd, spawnDetached, waitForLog, waitUntil, waitUntilDead } from './processes.js';
 import { signalIfOurs, stateOf, type ProcessIdentity, type ProcessState } from './process-identity.js';
 import { findRedisServer, redisConfig } from './redis-server.js';
-import { askSelf } from './self.js';
+import { askSelf, type RunCommand } from './self.js';
 import { startTcpProxy, type TcpProxy } from './tcp-proxy.js';
 
 export interface PrivateClusterOptions extends Partial<LabSettings> {
@@ -51,6 +51,8 @@ export interface PrivateClusterOptions extends Partial<LabSettings> {
   bootstrap?: boolean;
   /** The cluster is made with `--auto-recover`. */
   autoRecover?: boolean;
+  /** Runs the commands of `ask` and of the set-up. By default, each gets a new process. */
+  runCommand?: RunCommand;
 }
 
 export interface HttpAnswer {
@@ -378,11 +380,11 @@ export class PrivateCluster {
 
   /** Runs a command of this program against these nodes. Returns the `data` of its envelope. */
   ask(args: readonly string[], limitMs = 20_000, signal?: AbortSignal): Promise<unknown> {
-    return askSelf([...args, ...this.nodes.flatMap(({ name }) => ['--node', `${name}=${this.wayTo(name)}`])], {
-      env: this.environment(),
-      limitMs,
-      signal,
-    });
+    return askSelf(
+      [...args, ...this.nodes.flatMap(({ name }) => ['--node', `${name}=${this.wayTo(name)}`])],
+      { env: this.environment(), limitMs, signal },
+      this.options.runCommand,
+    );
   }
 
   /** For commands that run beside the cluster: without any configuration of the user. */
@@ -455,13 +457,15 @@ export class PrivateCluster {
         ...agreed.flatMap((node) => ['--node', node]),
       ],
       { env: this.environment(), limitMs: 20_000 },
+      this.options.runCommand,
     );
     if (this.settings.lanes !== undefined) {
       const add = ['lane', 'add', ...laneNames(this.settings.lanes), '--node-timeout', '2s', '--timeout', '2m'];
-      await askSelf([...add, ...agreed.flatMap((node) => ['--node', node])], {
-        env: this.environment(),
-        limitMs: 150_000,
-      });
+      await askSelf(
+        [...add, ...agreed.flatMap((node) => ['--node', node])],
+        { env: this.environment(), limitMs: 150_000 },
+        this.options.runCommand,
+      );
     }
     await this.startAll(this.sequencers);
   }

@@ -19,6 +19,8 @@ export interface SelfOptions {
   signal?: AbortSignal;
 }
 
+export type RunCommand = (args: readonly string[], options: SelfOptions) => Promise<Ended>;
+
 const MOST_OUTPUT = 64 * 1024 * 1024;
 
 export function runSelf(args: readonly string[], options: SelfOptions): Promise<Ended> {
@@ -62,8 +64,12 @@ export function attachSelf(args: readonly string[]): Promise<number | null> {
 }
 
 /** Runs a command with `-o json` and returns the `data` of its envelope. Throws the error of the envelope unchanged. */
-export async function askSelf(args: readonly string[], options: SelfOptions): Promise<unknown> {
-  const { code, signal, stdout, stderr } = await runSelf([...args, '-o', 'json'], options);
+export async function askSelf(
+  args: readonly string[],
+  options: SelfOptions,
+  run: RunCommand = runSelf,
+): Promise<unknown> {
+  const { code, signal, stdout, stderr } = await run([...args, '-o', 'json'], options);
   let document: { ok?: boolean; data?: unknown; error?: WrittenError | null };
   try {
     document = JSON.parse(stdout.toString('utf8')) as typeof document;

@@ -343,10 +343,14 @@ describe('a lab', () => {
   let up: Answer[] = [];
 
   beforeAll(async () => {
-    up = await runs([
-      row(before[0] as [string, Sample], 'json'),
-      row(['wait', { args: ['-c', 'lab', '--for', 'healthy', '--timeout', '60s'] }], 'json'),
-    ]);
+    up = await runBatch(
+      home,
+      [
+        row(before[0] as [string, Sample], 'json'),
+        row(['wait', { args: ['-c', 'lab', '--for', 'healthy', '--timeout', '60s'] }], 'json'),
+      ],
+      { ownProcess: true },
+    );
   }, 300_000);
   afterAll(async () => {
     await runs([{ argv: ['lab', 'down'] }]);
@@ -559,7 +563,12 @@ describe('a lab', () => {
   }, 300_000);
 
   test('acts, as JSON → one document that fits its schema', async () => {
-    const acts = await runs(after.map((one) => row(one, 'json')));
+    // The tests above start every reading command. A command that never exits shows only in a process of its own.
+    const acts = await runBatch(
+      home,
+      after.map((one) => row(one, 'json')),
+      { ownProcess: true },
+    );
     expect(judged(acts, after, (answer) => problems(answer))).toEqual([]);
   }, 300_000);
 });

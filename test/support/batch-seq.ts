@@ -1,9 +1,5 @@
-// Runs many commands in one process. The start of a process takes 0.2 s, and one command in a running process takes a
-// tenth of that. batch-child.mjs says what such a run can and cannot show.
-import { spawn } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { environment, newHome, root } from './spawn-seq.js';
+// Runs command lines one after the other, as a reader of a page would.
+import { newHome, runUnchecked, type RunOptions } from './spawn-seq.js';
 
 export interface Case {
   argv: string[];
@@ -16,35 +12,27 @@ export interface Answer {
   stderr: string;
 }
 
-/** The answers in the order of the cases. Rejects when the process ends before the last case, and names that case. */
-export async function runBatch(home: string, cases: readonly Case[], limitMs = 290_000): Promise<Answer[]> {
-  const folder = newHome();
-  const casesFile = join(folder, 'cases.json');
-  const answersFile = join(folder, 'answers.json');
-  writeFileSync(casesFile, JSON.stringify(cases));
-  const child = spawn(process.execPath, [join(root, 'test/support/batch-child.mjs'), casesFile, answersFile], {
-    cwd: folder,
-    env: { ...environment(home), NODE_ENV: 'production' },
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  let noise = '';
-  child.stderr.on('data', (chunk: Buffer) => {
-    noise += chunk.toString();
-  });
-  const timer = setTimeout(() => child.kill('SIGKILL'), limitMs);
-  await new Promise((resolve) => {
-    child.on('close', resolve);
-  });
-  clearTimeout(timer);
-  let answers: Omit<Answer, 'argv'>[] = [];
-  try {
-    answers = JSON.parse(readFileSync(answersFile, 'utf8')) as Omit<Answer, 'argv'>[];
-  } catch {
-    /* it did not get through the first one */
+/** Each of these words stands for the last value that an earlier command printed after the flag. */
+const PLACEHOLDERS = { DIGEST: /--confirm ([0-9a-f]{8,})/, HASH: /--choose-block ([0-9a-f]{8,})/ };
+const TIMEOUT_MS = 290_000;
+
+/** The answers in the order of the cases. Rejects if a command is killed or does not end. */
+export async function runBatch(home: string, cases: readonly Case[], options: RunOptions = {}): Promise<Answer[]> {
+  const cwd = newHome();
+  const printed = new Map<string, string | undefined>();
+  const answers: Answer[] = [];
+  for (const { argv, env = {} } of cases) {
+    const words = argv.map((word) => printed.get(word) ?? word);
+    const { code, signal, stdout, stderr } = await runUnchecked(home, words, {
+      env,
+      cwd,
+      limitMs: TIMEOUT_MS,
+      ...options,
+    });
+    if (code === null) throw new Error(`seq ${argv.join(' ')} ended with ${signal}\n${stderr.slice(-2000)}`);
+    for (const [name, pattern] of Object.entries(PLACEHOLDERS))
+      printed.set(name, pattern.exec(stdout)?.[1] ?? printed.get(name));
+    answers.push({ argv, code, stdout, stderr });
   }
-  if (answers.length < cases.length)
-    throw new Error(
-      `seq ${cases[answers.length]?.argv.join(' ')}: the process ended or ${limitMs} ms passed\n${noise.slice(-2000)}`,
-    );
-  return answers.map((answer, at) => ({ argv: cases[at]?.argv ?? [], ...answer }));
+  return answers;
 }

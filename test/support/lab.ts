@@ -5,7 +5,9 @@ import type { Entry } from '../../src/core/protocol/types.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { isPortTaken } from '../../src/lab/answering.js';
 import { PrivateCluster, type PrivateClusterOptions } from '../../src/lab/private-cluster.js';
+import { runSelf, type RunCommand } from '../../src/lab/self.js';
 import { aclLines, readAclLog, watchAclLog } from './acl-rule.js';
+import { canReuseProcess, runInReusedProcess } from './command-pool.js';
 import { StagingError } from './staging.js';
 
 export type Lab = PrivateCluster;
@@ -13,6 +15,11 @@ export type LabOptions = PrivateClusterOptions;
 
 /** Short timing: a failover takes well under a second. */
 export const QUICK: LabOptions = { nodes: 3, sequencers: 2, ttlMs: 500, blockTimeMs: 100 };
+
+const runCommand: RunCommand = (argv, options) => {
+  const invocation = { argv, env: options.env ?? process.env, cwd: process.cwd(), timeoutMs: options.limitMs };
+  return !options.signal && canReuseProcess(invocation) ? runInReusedProcess(invocation) : runSelf(argv, options);
+};
 
 function throwIfStaging(error: unknown): void {
   if (error instanceof StagingError) throw error;
@@ -22,7 +29,11 @@ function throwIfStaging(error: unknown): void {
 /** A cluster that the caller closes, for tests that share one. */
 export async function startLab(options: LabOptions): Promise<Lab> {
   try {
-    const lab = await PrivateCluster.start({ ...options, redisLines: [...aclLines(), ...(options.redisLines ?? [])] });
+    const lab = await PrivateCluster.start({
+      runCommand,
+      ...options,
+      redisLines: [...aclLines(), ...(options.redisLines ?? [])],
+    });
     for (const { port } of lab.nodes) watchAclLog(port);
     return lab;
   } catch (error) {

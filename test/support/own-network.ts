@@ -30,7 +30,8 @@ export function inOwnNetwork(file: string, title: string, timeoutMs: number, def
     // In its own pid namespace, every server ends when the run does.
     const inner = spawn('unshare', ['-mnpf', '--kill-child', '--mount-proc', ...vitest], {
       cwd: root,
-      env: { ...env, SEQ_TEST_OWN_NETWORK: '1' },
+      // A reused process would remember the answers of the name servers.
+      env: { ...env, SEQ_TEST_OWN_NETWORK: '1', SEQ_TEST_SPAWN: '1' },
       stdio: ['ignore', 'inherit', 'pipe'],
     });
     // The test runner shows only the message of a failure, so that must contain the inner one.

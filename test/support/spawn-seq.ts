@@ -3,6 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { canReuseProcess, runInReusedProcess } from './command-pool.js';
 import { checkNext } from './next-lines.js';
 import { STANDSTILL_MS } from './patience.js';
 
@@ -26,6 +27,8 @@ export interface RunOptions {
   input?: string;
   cwd?: string;
   limitMs?: number;
+  /** Starts a new process even if one could be reused (command-pool.ts). `bin`, `input` and `during` imply it. */
+  ownProcess?: boolean;
   /** Called while the program runs. */
   during?: (child: ChildProcess) => void | Promise<void>;
 }
@@ -56,13 +59,13 @@ export function environment(home: string, more: Record<string, string | undefine
 }
 
 export async function runSeq(home: string, args: string[], options: RunOptions = {}): Promise<Ran> {
-  const ran = await runOnce(home, args, options);
+  const ran = await runUnchecked(home, args, options);
   // What a release advises cannot be mended any more.
   if (options.bin !== undefined) return ran;
   await checkOutput(args, ran.stdout);
   const { env, cwd } = options;
   await checkNext(args, ran, (argv) =>
-    runOnce(home, argv, { ...(env === undefined ? {} : { env }), ...(cwd === undefined ? {} : { cwd }) }),
+    runUnchecked(home, argv, { ...(env === undefined ? {} : { env }), ...(cwd === undefined ? {} : { cwd }) }),
   );
   return ran;
 }
@@ -76,13 +79,17 @@ export async function checkOutput(args: readonly string[], stdout: string): Prom
     throw new Error(`seq ${args.join(' ')} printed undeclared output:\n${problems.slice(0, 20).join('\n')}`);
 }
 
-async function runOnce(home: string, args: string[], options: RunOptions): Promise<Ran> {
+/** As `runSeq`, without the checks of the output. */
+export async function runUnchecked(home: string, args: string[], options: RunOptions = {}): Promise<Ran> {
   const startedAt = performance.now();
-  const child = spawn(process.execPath, [options.bin ?? bin, ...args], {
-    env: environment(home, options.env),
-    cwd: options.cwd ?? home,
-    stdio: ['pipe', 'pipe', 'pipe'],
-  });
+  const { cwd = home, limitMs: timeoutMs = STANDSTILL_MS } = options;
+  const env = environment(home, options.env);
+  const invocation = { argv: args, env, cwd, timeoutMs };
+  if (!(options.ownProcess || options.bin || options.input || options.during) && canReuseProcess(invocation)) {
+    const ran = await runInReusedProcess(invocation);
+    return { ...ran, stdout: ran.stdout.toString(), ms: performance.now() - startedAt };
+  }
+  const child = spawn(process.execPath, [options.bin ?? bin, ...args], { env, cwd, stdio: ['pipe', 'pipe', 'pipe'] });
   let stdout = '';
   let stderr = '';
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
@@ -93,7 +100,7 @@ async function runOnce(home: string, args: string[], options: RunOptions): Promi
   });
   child.stdin.on('error', () => undefined);
   child.stdin.end(options.input ?? '');
-  const timer = setTimeout(() => child.kill('SIGKILL'), options.limitMs ?? STANDSTILL_MS);
+  const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
   const ended = new Promise<Ran>((resolve) =>
     child.on('close', (code, signal) => resolve({ code, signal, stdout, stderr, ms: performance.now() - startedAt })),
   );
