@@ -71,6 +71,8 @@ export interface StoredLane {
   firstHeight: Height;
   height: Height;
   maxBlockBytes: number;
+  /** The lane's last configuration, as text. */
+  config?: string | undefined;
   /** Ends at the store's head. Throws BLOCK_TRIMMED, STORE_DAMAGED, or LANE_REMOVED after a purge. */
   read(from: Height): Iterable<CommittedBlock>;
   /** Those that its child wrote while the lane ran here. */

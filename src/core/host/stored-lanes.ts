@@ -38,6 +38,7 @@ export class StoredLanes {
       firstHeight: chain.first?.() ?? 1,
       height: chain.head().height,
       maxBlockBytes: (parseConfiguration(chain.config ?? '')?.settings ?? this.ports.cluster.agreed).maxBlockBytes,
+      config: chain.config,
       read: (from) => this.read(lane, chain, from),
       snapshots: this.ports.snapshots?.({ cluster: chain.cluster, lane }).folder,
     };

@@ -152,6 +152,8 @@ const TABLE = {
     format: formatFreeze,
     accepts: (value) => value === null || isFreeze(value),
   } satisfies LaneSetting<Freeze | undefined>,
+  /** `<generation>@<height>,…`: where earlier generations began that may have lost blocks (format/rewinds.ts). */
+  rewinds: optionalText('rewinds'),
 };
 
 type Table = typeof TABLE;

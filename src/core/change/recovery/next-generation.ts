@@ -2,6 +2,7 @@
 // Invariant: its number, its epochs and its fences are above all that any node or store shows.
 import { familyOf, generationAt, generationOf, losslessSince } from '../../format/generation.js';
 import { levelOf } from '../../format/level.js';
+import { carryRewinds } from '../../format/rewinds.js';
 import {
   firstConfiguration,
   parseConfiguration,
@@ -69,7 +70,7 @@ export function nextConfiguration(
   const { lossless: before, losslessFrom: _replaced, ...kept } = withSettings(known, { level });
   const record = losslessRecord(roster, lastGeneration(scene), [before, ...losslessRecords(scene)]);
   const began = beganText(generationOf(next.cluster), next.top, nextTime(scene));
-  const settings = { ...kept, ...record, began, fence: nextFenceBase(scene) };
+  const settings = { ...kept, ...record, ...carryRewinds(known), began, fence: nextFenceBase(scene) };
   return firstConfiguration(membersOf(members, nodes), settings, next.epoch);
 }
 
