@@ -1,26 +1,55 @@
-import { defineConfig } from 'vitest/config';
+import { defineConfig, type TestProjectInlineConfiguration as Project } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { INK_PACKAGES, readPatched } from './scripts/package-patches.mjs';
+import { watchedPool } from './scripts/test-pool.mjs';
+import { listTestFiles } from './scripts/test-projects.mjs';
+import { scaledTimeout } from './test/support/scale.js';
 
-// scripts/test.mjs starts vitest many times. With this folder, only the first start compiles a source file.
-const moduleCache = process.env['SEQ_TEST_MODULE_CACHE'];
+const MINUTE_MS = 60_000;
+/** On two cores, a third cluster starves the leases of the others. */
+const REAL_WORKERS = 2;
+const files = listTestFiles();
 
-// Real Redis servers run beside the tests: files run one after another, each in a process of its own. The two limits say
-// nothing about speed: on a machine that others use a test may take ten times longer. Only what stands still reaches them.
-export default defineConfig({
+// The timeouts say nothing about speed, because a test may take ten times longer on a busy machine.
+const real = { pool: watchedPool(10 * MINUTE_MS), maxWorkers: REAL_WORKERS, sequence: { groupOrder: 3 } };
+const virtual = {
+  pool: watchedPool(30 * MINUTE_MS),
+  maxWorkers: 2,
+  sequence: { groupOrder: 2 },
+  testTimeout: 0,
+  hookTimeout: 0,
+};
+const PROJECTS: Record<string, Project['test']> = {
+  virtual: { ...virtual, isolate: false, maxWorkers: 1, sequence: { groupOrder: 1 } },
+  'virtual-mocked': virtual,
+  'virtual-slow': virtual,
+  real,
+  'real-slow': real,
+  long: { pool: watchedPool(scaledTimeout(65 * MINUTE_MS)), maxWorkers: 1, sequence: { groupOrder: 4 } },
+};
+
+const projects = Object.entries(PROJECTS).map(([name, settings]): Project => ({
   plugins: [{ name: 'package-patches', enforce: 'pre', load: readPatched }],
   // React's production build has no development runtime for JSX.
   oxc: { jsx: { development: false } },
   test: {
+    name,
+    include: files.filter(({ project }) => project === name).map(({ file }) => file),
+    tags: [{ name: 'slow', description: 'Runs in CI, but not in npm test.' }],
     server: { deps: { inline: [INK_PACKAGES] } },
-    include: ['test/**/*.test.ts', 'test/**/*.test.tsx'],
-    globalSetup: 'test/support/temporary-folder.ts',
-    setupFiles: 'test/support/check-responses.ts',
+    setupFiles: ['test/support/setup.ts', 'test/support/check-responses.ts'],
     disableConsoleIntercept: true,
-    pool: 'forks',
-    fileParallelism: false,
-    testTimeout: 300_000,
-    hookTimeout: 300_000,
-    experimental: { fsModuleCache: moduleCache !== undefined, fsModuleCachePath: moduleCache },
-    expect: { poll: { timeout: 120_000 } },
+    testTimeout: 5 * MINUTE_MS,
+    hookTimeout: 5 * MINUTE_MS,
+    expect: { poll: { timeout: 2 * MINUTE_MS } },
+    ...settings,
   },
-});
+}));
+
+class LongestFirst extends BaseSequencer {
+  override async sort(specifications: TestSpecification[]): Promise<TestSpecification[]> {
+    return files.flatMap(({ file }) => specifications.filter(({ moduleId }) => moduleId.endsWith(`/${file}`)));
+  }
+}
+
+export default defineConfig({ test: { projects, sequence: { sequencer: LongestFirst } } });

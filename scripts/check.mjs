@@ -1,8 +1,8 @@
 // `npm run check`, before a commit: format, types, lint, unused exports, manifest, import rules, and the suites that
 // need no server (unit, property, model, sim).
 // `npm run check -- --fast`, while you work: checks only what differs from the last commit, or from the commit where
-// the branch left SEQ_CHECK_BASE. Types come from a cache, lint runs without the rules that need types, and only unit
-// tests that the changed files can reach are run.
+// the branch left SEQ_CHECK_BASE. Types come from a cache, lint runs without the rules that need types, and only quick
+// virtual tests that the changed files can reach are run.
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -49,7 +49,7 @@ function wholeSteps() {
     { name: 'unused exports', script: KNIP, args: ['--no-progress'] },
     { name: 'manifest', script: 'scripts/build.mjs', args: ['--check'] },
     { name: 'import rules', script: VITEST, args: ['run', 'test/unit/modules.test.ts'] },
-    { name: 'tests', script: 'scripts/test.mjs', args: ['unit', 'property', 'model', 'sim'] },
+    { name: 'tests', script: 'scripts/test.mjs', args: ['unit', 'property', 'model', 'sim', 'scenarios'] },
   ];
 }
 
@@ -73,17 +73,15 @@ function fastSteps() {
     });
   if (touches('src', 'test', 'scripts'))
     steps.push({
-      name: 'unit tests that the change reaches',
+      name: 'virtual tests that the change reaches',
       script: VITEST,
       args: [
         'related',
         '--run',
-        '--no-isolate',
         '--passWithNoTests',
         '--reporter=dot',
-        // Not --dir: the globs of vitest.config.ts start at the root, and would find no file below test/unit.
-        '--exclude',
-        'test/!(unit)/**',
+        '--project=virtual',
+        '--project=virtual-mocked',
         ...changed,
       ],
     });

@@ -3,12 +3,19 @@
 import { startVitest } from 'vitest/node';
 import { root } from './paths.mjs';
 import { RELEASES } from './releases.mjs';
+import { watchedPool } from './test-pool.mjs';
+
+const TIMEOUT_MS = 900_000;
 
 const [commit, part] = process.argv.slice(2);
 if (RELEASES.includes(commit)) {
   await startVitest('test', [], {
     root,
+    config: false,
     watch: false,
+    pool: watchedPool(TIMEOUT_MS),
+    testTimeout: TIMEOUT_MS,
+    expect: { poll: { timeout: TIMEOUT_MS } },
     include: ['test/released/record.ts'],
     testNamePattern: part,
     env: { SEQ_TEST_RECORD: commit },

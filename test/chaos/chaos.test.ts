@@ -1,3 +1,4 @@
+// @module-tag slow
 // Does `seq chaos` find no anomaly and clean up after itself? Thirty seconds on real processes, with another seed for
 // every commit. `npm run test:long` runs ten minutes, as does `seq chaos --duration 10m`.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';

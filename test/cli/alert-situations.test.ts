@@ -1,3 +1,4 @@
+// @module-tag slow
 // Which alerts fire and page, and what the dashboard's verdict is, when several sequencers report on one situation.
 // promtool evaluates the printed rules in virtual time.
 import { spawnSync } from 'node:child_process';

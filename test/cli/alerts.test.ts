@@ -1,3 +1,4 @@
+// @module-tag slow
 // What `seq alerts print` and `seq dashboard print` say, held against Prometheus' own tools, against the metrics that a
 // sequencer really exports, and against the pages of docs/RUNBOOKS.md. Whether real troubles raise the alerts:
 // test/long/alerts.test.ts.

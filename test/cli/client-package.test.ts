@@ -1,3 +1,4 @@
+// @module-tag slow
 // Another project uses the package: the packed archive alone, with the types that are in it, on a real cluster. The
 // program is the example of docs/CLIENT.md.
 import { spawn, spawnSync } from 'node:child_process';

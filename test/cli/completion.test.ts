@@ -1,3 +1,4 @@
+// @module-tag slow
 // The completion scripts as `eval` and `source` load them, and those of an earlier release with today's program.
 // test/terminal/completion.test.ts presses Tab.
 import { spawnSync } from 'node:child_process';

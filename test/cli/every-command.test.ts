@@ -1,3 +1,4 @@
+// @module-tag slow
 // The shell contract, held on every command of the manifest: nobody can add one that escapes it. Samples:
 // test/support/command-samples.ts.
 import { spawn } from 'node:child_process';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Types the code blocks of the guides into a real terminal, against real clusters. The commands come from the pages,
 // and guide-sessions.ts has their order and what they need.
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';

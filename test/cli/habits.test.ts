@@ -1,3 +1,4 @@
+// @module-tag slow
 // What operators type from habit, and what scripts do to stdin. No command here reaches a node.
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';

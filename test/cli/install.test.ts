@@ -1,3 +1,4 @@
+// @module-tag slow
 // The README's installation from an archive, which is built in a fresh clone and has its shrinkwrap.
 import { test } from 'vitest';
 import { expectToInstall } from '../support/install.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // bin/run.js from outside: version, hand-over to the other seq, help, unknown commands.
 import { spawnSync } from 'node:child_process';
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';

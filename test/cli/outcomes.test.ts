@@ -1,3 +1,4 @@
+// @module-tag slow
 // The three exits that say how far a change has come: 75 nothing, 79 some nodes, 80 not known. Made on real servers,
 // with answers lost on the way.
 import { connect, createServer, type AddressInfo, type Server } from 'node:net';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The build's changes to bundled packages: they draw the same screen, and cannot stop applying unnoticed.
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';

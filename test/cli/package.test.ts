@@ -1,3 +1,4 @@
+// @module-tag slow
 // What is published works by itself: packed, installed into an empty folder, run from there.
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';

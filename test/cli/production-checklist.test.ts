@@ -1,3 +1,4 @@
+// @module-tag slow
 // The commands under "Test the cluster" in docs/OPERATING.md, run in their order against a healthy lab.
 import { afterAll, expect, test } from 'vitest';
 import { blockWith } from '../support/guide-blocks.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Random sequences of calls and mishaps on the in-memory node and on a real redis-server: every reply and everything
 // that can be seen of the node must be equal, so that what the model and the simulator prove holds for Lua. A
 // difference is cut down to few acts and printed. SEQ_SEED=… repeats one sequence, SEQ_SEQUENCES=… sets how many.

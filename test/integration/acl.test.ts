@@ -1,3 +1,4 @@
+// @module-tag slow
 // Every command of the program under exactly the rule that `seq doctor --acl` prints, on real servers that know
 // nobody else: none is denied anything, and whatever right is missing is named with user and command, before anything
 // is done (docs/PROTOCOL.md section 8).

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Where is a node asked, when a sequencer's list and the configuration of the cluster name two addresses for it
 // (docs/PROTOCOL.md section 8)? The incarnation decides: neither address makes a wrong server a node, and none leaves the
 // right server out. On real servers and processes; links stand for addresses that not everybody reaches.

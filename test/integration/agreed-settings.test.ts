@@ -1,3 +1,4 @@
+// @module-tag slow
 // What every sequencer of a cluster does alike is decided when the cluster is made: the de-duplication window, the
 // number of remembered keys, the largest block, and the producer of a lane. On real servers and processes.
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Applications on real clusters, as docs/APPLICATIONS.md describes them: results, reads and refused items, through
 // HTTP, the client and the shell.
 import { spawnSync } from 'node:child_process';

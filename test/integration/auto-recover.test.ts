@@ -1,3 +1,4 @@
+// @module-tag slow
 // Recovery without a person, on real servers and processes (docs/PROTOCOL.md section 8).
 import { spawn, type ChildProcess } from 'node:child_process';
 import { cpSync, renameSync, rmSync } from 'node:fs';

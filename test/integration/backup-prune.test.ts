@@ -1,3 +1,4 @@
+// @module-tag slow
 // Prunes of both layouts: what is merged, what an age keeps, and what happens beside writers, readers and other prunes.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

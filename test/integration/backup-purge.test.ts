@@ -1,3 +1,4 @@
+// @module-tag slow
 // What a backup does with tombstones and purge marks (docs/PURGE.md).
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

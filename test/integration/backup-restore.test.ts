@@ -1,3 +1,4 @@
+// @module-tag slow
 // Restores of backups that have lost a part, and of lanes whose settings have changed since.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

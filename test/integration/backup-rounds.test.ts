@@ -1,3 +1,4 @@
+// @module-tag slow
 // Backups of layout 2, and what both layouts notice of their own losses. backup-prune.test.ts has the prunes.
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

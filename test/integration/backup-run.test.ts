@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq run --backup` on real servers: through a change of leader, the loss of everything, and a target that fails.
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // A backup in a real S3 server: SeaweedFS from conda-forge, on loopback.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

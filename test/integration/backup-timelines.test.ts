@@ -1,3 +1,4 @@
+// @module-tag slow
 // Drawn lives of a fleet's backup: rounds, trims, prunes, half copies, mirrors, lost files, and recoveries to an
 // earlier time that keep the target. SEQ_TEST_SEEDS sets how many.
 import { createHash } from 'node:crypto';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Backups of stores that begin above block 1, and restores that leave old blocks out.
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Backups of real stores in a directory. backup-s3.test.ts has the bucket, and backup-run.test.ts the sequencers.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // kill -9 in the middle of the commands that change a cluster, on real servers: run again, they finish. Every moment
 // of every one: test/long.
 import { describe, test } from 'vitest';

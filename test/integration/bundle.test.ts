@@ -1,3 +1,4 @@
+// @module-tag slow
 // A bundle answers as the nodes did: every look verb live and then, with the servers gone, from the file; orphans
 // listed; --on narrows. The streams differ on purpose: a lagging head, a superseded block, an entry changed by hand.
 import { readFileSync, writeFileSync } from 'node:fs';

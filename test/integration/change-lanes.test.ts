@@ -1,3 +1,4 @@
+// @module-tag slow
 // Changes that concern every lane, and drains, on real servers and processes (docs/LANES.md).
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

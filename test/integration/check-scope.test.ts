@@ -1,3 +1,4 @@
+// @module-tag slow
 // What `check` prints for cron, and what the commands say when they cannot find every lane of `cluster init --lane`.
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';

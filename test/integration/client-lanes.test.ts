@@ -1,3 +1,4 @@
+// @module-tag slow
 // An application creates, uses and purges a lane through the client, with a real server and a fleet of two processes.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The client on slow lines, behind firewalls and behind balancers (docs/CLIENT.md, "Slow and broken networks").
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterEach, expect, test, vi } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The client as a session, against real HTTP servers: many calls at once, their order, and what one call's failure
 // costs the others. Then the contract under plain JavaScript.
 import { getEventListeners } from 'node:events';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // A server that holds a copy of another node: somebody made it a replica, or copied files. It counts for nothing, and it
 // has nothing of its own to lose. What status names brings it back. On real servers and processes.
 import { spawnSync } from 'node:child_process';

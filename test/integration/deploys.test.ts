@@ -1,3 +1,4 @@
+// @module-tag slow
 // New builds and failing children, with real servers, sequencers and children (docs/EXEC.md).
 import { once } from 'node:events';
 import { readdirSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The runbooks about backups, disks and forks, line by line. They start sequencers of their own, so they have no lab.
 import { type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

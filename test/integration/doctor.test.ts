@@ -1,3 +1,4 @@
+// @module-tag slow
 // seq doctor: what is wrong with real servers, each finding with the command that mends it; and the pure part row by
 // row.
 import { Redis } from 'ioredis';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // What an operator is told around a drain, and about an exec lane that nobody runs. On real servers and processes.
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // examples/engine-api.mjs against a stand-in for an execution client. test/long/engine-api.test.ts has real ones.
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';

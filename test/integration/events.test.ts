@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq events --follow` beside real servers and sequencers, for one lane and for a fleet.
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';

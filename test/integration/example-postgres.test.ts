@@ -1,3 +1,4 @@
+// @module-tag slow
 // examples/fenced-job.sh and examples/copy-to-postgres.mjs, against a real PostgreSQL.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

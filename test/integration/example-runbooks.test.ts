@@ -1,3 +1,4 @@
+// @module-tag slow
 // The runbooks of examples/, run as they are shipped, on a lab of real processes.
 import { execFile, spawnSync } from 'node:child_process';
 import { chmodSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // examples/signer.mjs on real sequencers, with a signer that fails while a file exists.
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

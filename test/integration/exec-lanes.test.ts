@@ -1,3 +1,4 @@
+// @module-tag slow
 // Exec protocol 2: one real child for several lanes. Time is virtual, so a deadline passes only where a test says so.
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';

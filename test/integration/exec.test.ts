@@ -1,3 +1,4 @@
+// @module-tag slow
 // The exec producer with real child processes: what it tells them, what it makes of their answers, and every way they
 // fail.
 import { spawn } from 'node:child_process';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The fence across recoveries, with real servers and sequencers (docs/LOCKS.md).
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The mistakes of a first installation are named, and the printed step works on that server and only adds.
 import { rmSync } from 'node:fs';
 import { connect, createServer, type AddressInfo } from 'node:net';

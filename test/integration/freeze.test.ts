@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq lane freeze` with real processes: HTTP, recovery, and the example script. test/scenarios/freeze.test.ts has the
 // rules, and test/long/freeze-script.test.ts kills the script at every step.
 import { expect, test, vi } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The other dialect on real servers: hand-made streams for every class, read as an operator would, with a node
 // hanging, keys of the wrong type, and the proof that nothing but reading commands ever reached a server
 // (docs/FUEL.md).
@@ -301,55 +302,51 @@ describe('foreign streams', { timeout: 120_000 }, () => {
     },
   );
 
-  // Nine seconds of waiting for nodes that hang: with `npm run test:long`.
-  test.runIf(process.env['SEQ_TEST_LONG'] === '1')(
-    'nodes hanging, gone, of another type, empty, unknown key → rows and words, in time, never "no"',
-    async () => {
-      await lead(3);
-      await lay('1: A1 A1 A1', '2: A3 . A3');
-      await redis[2]!.set(`${K}:heights:index`, 'text');
-      expect((await seq('status', ...dialect)).data).toMatchObject({
-        nodes: [{ state: 'OK' }, expect.anything(), { state: 'WARN', noteCode: 'WRONG_KEY' }],
-      });
-      expect(await picture()).toEqual(['2 repairable A . ?', '1 committed A A ?']);
-      await redis[2]!.del(`${K}:heights:index`);
-      servers[1]!.pause();
-      try {
-        const { code, data } = await seq('status', ...dialect);
-        expect([code, data]).toMatchObject([
-          0,
-          {
-            verdict: 'WARN',
-            reasonCode: 'NODE_DOWN',
-            committed: { height: '2' },
-            nodes: [{}, { state: 'DOWN', error: { code: 'NO_ANSWER' } }, {}],
-          },
-        ]);
-        expect(await picture()).toEqual(['2 committed A ? A', '1 committed A ? A']);
-        servers[0]!.pause();
-        expect(await seq('status', ...dialect)).toMatchObject({
-          code: 0,
-          data: { verdict: 'CRIT', reasonCode: 'NO_QUORUM', leader: null, leaderKnown: false },
-        });
-        expect(await picture()).toEqual(['2 unknown ? ? A', '1 unknown ? ? A']);
-        expect(await seq('stream', 'verify', ...dialect, '--exit-code')).toMatchObject({
-          code: 69,
-          data: { verdict: 'UNKNOWN' },
-        });
-        servers[2]!.pause();
-        expect(await seq('stream', 'inspect', ...dialect)).toMatchObject({
-          code: 69,
-          error: { code: 'NO_ANSWER', changed: 'nothing' },
-        });
-      } finally {
-        for (const server of servers) server.unpause();
-      }
-      expect(await seq('status', '--dialect', 'fuel', '--lease-key', 'poa:leder:lock')).toMatchObject({
+  test('nodes hanging, gone, of another type, empty, unknown key → rows and words, in time, never "no"', async () => {
+    await lead(3);
+    await lay('1: A1 A1 A1', '2: A3 . A3');
+    await redis[2]!.set(`${K}:heights:index`, 'text');
+    expect((await seq('status', ...dialect)).data).toMatchObject({
+      nodes: [{ state: 'OK' }, expect.anything(), { state: 'WARN', noteCode: 'WRONG_KEY' }],
+    });
+    expect(await picture()).toEqual(['2 repairable A . ?', '1 committed A A ?']);
+    await redis[2]!.del(`${K}:heights:index`);
+    servers[1]!.pause();
+    try {
+      const { code, data } = await seq('status', ...dialect);
+      expect([code, data]).toMatchObject([
+        0,
+        {
+          verdict: 'WARN',
+          reasonCode: 'NODE_DOWN',
+          committed: { height: '2' },
+          nodes: [{}, { state: 'DOWN', error: { code: 'NO_ANSWER' } }, {}],
+        },
+      ]);
+      expect(await picture()).toEqual(['2 committed A ? A', '1 committed A ? A']);
+      servers[0]!.pause();
+      expect(await seq('status', ...dialect)).toMatchObject({
         code: 0,
-        data: { verdict: 'UNKNOWN', reasonCode: 'NO_SUCH_KEYS' },
+        data: { verdict: 'CRIT', reasonCode: 'NO_QUORUM', leader: null, leaderKnown: false },
       });
-    },
-  );
+      expect(await picture()).toEqual(['2 unknown ? ? A', '1 unknown ? ? A']);
+      expect(await seq('stream', 'verify', ...dialect, '--exit-code')).toMatchObject({
+        code: 69,
+        data: { verdict: 'UNKNOWN' },
+      });
+      servers[2]!.pause();
+      expect(await seq('stream', 'inspect', ...dialect)).toMatchObject({
+        code: 69,
+        error: { code: 'NO_ANSWER', changed: 'nothing' },
+      });
+    } finally {
+      for (const server of servers) server.unpause();
+    }
+    expect(await seq('status', '--dialect', 'fuel', '--lease-key', 'poa:leder:lock')).toMatchObject({
+      code: 0,
+      data: { verdict: 'UNKNOWN', reasonCode: 'NO_SUCH_KEYS' },
+    });
+  });
 
   test(
     'what writes is refused before anything is sent; what cannot read it says so; half given flags → ' + '64',

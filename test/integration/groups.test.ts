@@ -1,3 +1,4 @@
+// @module-tag slow
 // Groups on real servers: assignment, moves, a lost group, and what backups and recoveries make of an old copy.
 // test/sim/lanes interrupts the moves.
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Wrong flags on real processes, where sockets and a child process matter. test/scenarios/settings has every setting.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

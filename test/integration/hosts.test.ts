@@ -1,3 +1,4 @@
+// @module-tag slow
 // Where a sequencer runs: who reads its log, what ends it, and what is around it. Real processes on real servers.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';

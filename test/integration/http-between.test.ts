@@ -1,3 +1,4 @@
+// @module-tag slow
 // Somebody between the client and the sequencer: a proxy, a balancer, a login page. Only a sequencer's own JSON is its
 // word. Everything else is named as what it is, with its status and its first words, and decides nothing.
 import { afterEach, describe, expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The nginx recipe of docs/HTTP.md, as it is printed there: an EventSource without a token reads items through it.
 import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';

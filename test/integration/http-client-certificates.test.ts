@@ -1,3 +1,4 @@
+// @module-tag slow
 // A client certificate lapses under open connections, feeds and TLS sessions. The tests move the server's wall clock.
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Many consumers on one server: they leave feeds and connections to replication, and their memory is bounded.
 import { get, type IncomingMessage } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';

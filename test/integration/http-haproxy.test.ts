@@ -1,3 +1,4 @@
+// @module-tag slow
 // The HAProxy configuration of docs/HTTP.md, as it is printed there.
 import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';

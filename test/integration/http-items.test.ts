@@ -1,3 +1,4 @@
+// @module-tag slow
 // GET /v1/items over real sockets: the lines, where a feed begins, how it ends, and an EventSource that is not ours.
 import { EventSource } from 'eventsource';
 import { expect, onTestFinished, test } from 'vitest';

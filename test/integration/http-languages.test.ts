@@ -1,3 +1,4 @@
+// @module-tag slow
 // The Python and Go programs of docs/HTTP.md, as they are printed there, across a kill -9 of the leader and of each one.
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

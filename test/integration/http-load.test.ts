@@ -1,3 +1,4 @@
+// @module-tag slow
 // What one request may cost: the event loop keeps turning, memory stays bounded, and a slow caller is not cut off.
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The OpenAPI document is the one in the package, and a client that an outside generator makes from it works.
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // A process with --group serves a lane of another group, whose sequencers are in memory.
 import { once } from 'node:events';
 import { createServer as createHttpServer, request } from 'node:http';

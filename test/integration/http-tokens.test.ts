@@ -1,3 +1,4 @@
+// @module-tag slow
 // Routes × tokens × lanes, and what a change of the token file does to requests that are open.
 import { once } from 'node:events';
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';

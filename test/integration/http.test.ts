@@ -1,3 +1,4 @@
+// @module-tag slow
 // The HTTP surface over real sockets on loopback: statuses, envelopes, bounds, forwarding, feeds, health, metrics,
 // close.
 import { once } from 'node:events';

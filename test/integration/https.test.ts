@@ -1,3 +1,4 @@
+// @module-tag slow
 // Sequencers with certificates of a private authority. The follower forwards to the leader over TLS because --http-ca
 // trusts it; one that trusts another authority hands nothing over, and says why. With --http-client-ca, a caller shows a
 // certificate of that authority, and so do sequencers to each other. Built program, real server.

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The disk under the leader's store hangs for 100 s, on real processes. Another sequencer leads, and whoever waits for a
 // receipt gets it from there. How soon: test/scenarios/hung-disk.test.ts, in virtual time.
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // All nodes have lost their data while nobody ran. A new cluster on them must never pass for the old one.
 import { expect, test } from 'vitest';
 import { ALL, cluster, done, LONG_MS, run, seq } from '../support/fleet-operator.js';

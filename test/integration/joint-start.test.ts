@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq run --bootstrap-with` and SEQ_CLUSTER_ID, on which the printed manifests rely, and a mistaken initialisation.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq run --keep` on real servers: sequencers that join trimmed peers, and readers below the first block.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

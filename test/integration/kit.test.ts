@@ -1,3 +1,4 @@
+// @module-tag slow
 // The two kits, `seqctl/app` and examples/seqapp.py, as processes that are spoken to as `seq` does. One table holds
 // both to the same behaviour.
 import { spawn, spawnSync } from 'node:child_process';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // A lab that runs an application, started by the vitest set-up of docs/CLIENT.md.
 import { execFile } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The process harness on real processes: identity, signals, lock, redis-server, and the proxy between two ends.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

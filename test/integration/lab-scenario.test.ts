@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq lab scenario` on a real lab. SEQ_SCENARIO_ROUNDS=20 repeats every scenario and prints its slowest staging.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq lab` from outside, on the built program: real processes, a home of its own, every command as a person would
 // type it.
 import { execFile } from 'node:child_process';

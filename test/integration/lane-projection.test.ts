@@ -1,3 +1,4 @@
+// @module-tag slow
 // A pattern of lanes in PostgreSQL. test/long runs the same story with 1,000 lanes.
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The one disk under all lanes of a process hangs, is full, or changes a bit. Real processes on real servers.
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The lane registry on real servers that lose their data, are replaced, and are written on by hand: no entry that
 // counted is lost, no name is used twice, and what is not known is not taken for empty (docs/PROTOCOL.md section 2).
 import { Redis } from 'ioredis';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Many removed lanes on real servers: what they cost, and that their names stay taken.
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq run --lanes`: one process for many lanes, on real servers. Each lane keeps its chain, its leader and its
 // promises through what happens to processes, to nodes, and to other lanes.
 import { writeFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq lane move`, `pin`, `unpin`, `balance` and `drain` on real servers and processes. The tests are the steps of one
 // fleet's life, in order.
 import { afterAll, beforeAll, expect, test } from 'vitest';

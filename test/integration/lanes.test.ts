@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq lane add|ls|rm` against real servers: what counts stands on a quorum, what was broken off goes on, and what is
 // refused changes nothing.
 import { Redis } from 'ioredis';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // At boot, the address of `--http` may be assigned after the service has started.
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

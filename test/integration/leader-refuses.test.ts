@@ -1,3 +1,4 @@
+// @module-tag slow
 // A leader that refuses a request says so to the command that waits for it, at once. Each command here would wait for an
 // hour otherwise. On real servers.
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The example ledger on whole sequencers: transfers over HTTP, the leader killed, a child killed, and then every
 // sequencer's balances are equal, and equal to what the committed chain says when it is counted by itself.
 import { execFileSync } from 'node:child_process';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The example ledger beside another chain, as examples/README.md says: a lane of its own on the same servers. Without
 // the lane it is refused, because the default lane's blocks are made by another producer.
 import { existsSync, readFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq lock` with real servers, processes and signals (docs/LOCKS.md). No sequencer runs, unless a test says so.
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The nodes agree how many nodes there are. A list with other nodes, or with a part of them, changes no quorum
 // (docs/PROTOCOL.md section 8). Each test takes the way on which such a list once forked the chain or made a reader
 // print a block that was not committed, on real servers and processes.

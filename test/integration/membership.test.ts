@@ -1,3 +1,4 @@
+// @module-tag slow
 // Each server counts as one node, whatever a sequencer's own settings say. Each test takes the way on which sequencers
 // with different settings once forked the chain, on real servers and processes. Every process reaches the servers
 // through links of its own, so that a test can cut one of them.

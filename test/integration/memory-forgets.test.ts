@@ -1,3 +1,4 @@
+// @module-tag slow
 // Nodes that forget, on real servers and processes: every way is detected, named by `seq status`, mended by the
 // leader alone, and the node is identical to its peers afterwards (docs/PROTOCOL.md section 8). The sequencers stand
 // still while the node is looked at, so that the leader cannot mend it before anybody has seen it.

@@ -1,3 +1,4 @@
+// @module-tag slow
 // All nodes reach maxmemory together, for they hold the same: the leader keeps fewer blocks there, says so, and goes
 // on; what is forgotten there is in the stores (docs/PROTOCOL.md section 6).
 import { describe, expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Whose data does a server hold, and which epochs can a cluster have reached? (docs/PROTOCOL.md sections 4 and 8.) A
 // server that forgot what it acknowledged never counts again by itself. A number that somebody wrote by hand stops
 // nobody. On real servers and processes.

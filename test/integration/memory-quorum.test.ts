@@ -1,3 +1,4 @@
+// @module-tag slow
 // What must not happen while nodes forget: a commit that rests on an incarnation that is gone (docs/PROTOCOL.md section 8),
 // a late copy of an admission call that changes anything, a commit missed because a node is being filled again.
 import { readdirSync, statSync, truncateSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // A right that the Redis user lacks is named by every command that meets it, with the command that gives it. That
 // command is then run, and nothing is missing any more (docs/OPERATING.md, node addresses).
 import { execFile } from 'node:child_process';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // What a later release has written on the nodes is refused by name, and stays as it is. On real servers and processes.
 import { expect, test } from 'vitest';
 import {

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Nodes changed on purpose, on real servers and processes: one whose entries are damaged is set aside and admitted anew
 // (docs/PROTOCOL.md section 8), found by a follower or asked for with `seq node admit --damaged`.
 import { describe, expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // seq node replace on real servers and processes (docs/PROTOCOL.md section 8): the new server is filled and admitted
 // while the leader goes on, the old one is out for good, every sequencer that runs knows the new address, and what
 // would leave too few nodes is refused.

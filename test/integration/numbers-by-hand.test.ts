@@ -1,3 +1,4 @@
+// @module-tag slow
 // No value is fatal: a number that somebody wrote by hand on one node of three stops nobody, for every number that the
 // protocol carries. Either the leader takes the node back by itself, or status and doctor name the node and a command
 // that ends it. The rows for the epoch are in memory-identity.test.ts. On real servers and processes.

@@ -1,3 +1,4 @@
+// @module-tag slow
 // A lane is the same lane whether `seq run` names it with --lane or finds it with --lanes: its chain, its settings and
 // its rest. Real servers and processes.
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';

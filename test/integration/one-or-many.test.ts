@@ -1,3 +1,4 @@
+// @module-tag slow
 // The same operator's story on one lane and on a fleet gives the same verdicts, receipts and next steps. The operator
 // never passes --lanes to a command that judges, and follows the steps as they are printed.
 import { execSync } from 'node:child_process';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // check and wait against a real cluster in good and bad states: one exit code per verdict, formats of their own
 // (cases 31, 36, 37).
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

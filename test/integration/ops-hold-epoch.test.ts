@@ -1,3 +1,4 @@
+// @module-tag slow
 // Hold, resume and the epochs, against a real cluster: read back from a quorum, recorded, refused before anything is
 // done (cases 30, 39).
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

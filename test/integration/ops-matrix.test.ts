@@ -1,3 +1,4 @@
+// @module-tag slow
 // inspect, verify and diff on real servers whose streams really differ: partial writes, orphans, hand-edited, cut and
 // wiped ones (cases 16, 20).
 import { Redis } from 'ioredis';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Moving leadership on purpose, against a real cluster: success means effect, and a refusal changes nothing (cases
 // 30, 32, 33, 36).
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

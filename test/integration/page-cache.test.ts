@@ -1,3 +1,4 @@
+// @module-tag slow
 // Power cuts that lose the page cache, which a SIGKILL alone does not. test/long has more cuts, and the control.
 import { execFileSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The runbook of docs/PURGE.md, line by line, on a fleet of two processes with automatic recovery.
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // A change by the read-only user of docs/SECURITY.md fails, names the missing right, and claims no effect.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // /readyz of a real `seq run` that nothing could promote: 503, and what stands in the way. 200 once it is gone.
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';

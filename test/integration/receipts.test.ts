@@ -1,3 +1,4 @@
+// @module-tag slow
 // A receipt is a fencing token (docs/HTTP.md): whoever answers, the epoch of a later answer is not lower. Over HTTP, on
 // real servers and processes.
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // After a power cut, every store has a different damaged block. The cluster recovers with every receipt, and the stores
 // repair each other.
 import { expect, onTestFinished, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // One recovery for all lanes, on real servers and processes (docs/PROTOCOL.md section 8). The operator in these tests
 // does what `next` says. A key must keep its receipt, or its lane must be known to be another chain.
 import { cpSync, renameSync } from 'node:fs';

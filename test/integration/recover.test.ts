@@ -1,3 +1,4 @@
+// @module-tag slow
 // seq cluster recover on real servers: a power cut, a store that is the last copy, a recovery killed in the middle, a
 // node that comes late. No term of the old generation acts afterwards, and everything acknowledged is still there
 // (docs/PROTOCOL.md section 8).

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Each redis-cli line that seq shows is run as it stands: behind TLS with a client certificate and a password, and over a
 // unix socket.
 import { execFile } from 'node:child_process';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // seq repair while a leader works: its own term carries the plan out, asked through the request on the nodes.
 // Writes that reached too few nodes through a cut proxy, a stream edited by hand under the leader's eyes, two
 // operators at once; nothing is ever written but by that term.

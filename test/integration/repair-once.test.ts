@@ -1,3 +1,4 @@
+// @module-tag slow
 // One plan, one apply: whatever plan is applied without interference, the next plan is empty. On real servers whose
 // data was damaged in several ways at once, while nobody leads.
 import fc from 'fast-check';

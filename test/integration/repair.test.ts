@@ -1,3 +1,4 @@
+// @module-tag slow
 // seq repair on real servers whose streams really differ, while nobody leads: each divergence is seen, explained,
 // repaired by a term of the command, and verified; then all nodes are identical (cases 10, 11, 20, 22, 38, 39).
 import { createServer } from 'node:http';

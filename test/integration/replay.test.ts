@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq replay` on stores and backups that the test writes, with real children.
 import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // seq cluster resize and seq cluster set on real servers and processes (docs/PROTOCOL.md section 8): the members change
 // one by one while clients submit, sequencers follow without a restart, and a leader or a command that dies in the
 // middle changes nothing of the outcome.

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The rotation table of docs/SECURITY.md: each name, certificate and secret is replaced while `seq run`, `seq lock`,
 // `seq watch` and a client go on.
 import { afterAll, beforeAll, expect, test } from 'vitest';

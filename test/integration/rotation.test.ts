@@ -1,3 +1,4 @@
+// @module-tag slow
 // Passwords, tokens and certificates are replaced under load. Nobody notices: no request fails, and nobody else leads.
 // Real servers, real sequencers.
 import { spawn, spawnSync } from 'node:child_process';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq run --again` with a real server, store and child. test/unit/run-again.test.ts has the tables.
 import { cpSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq run` on real servers that fail themselves, one cluster of five for all: hung, restarted with their data,
 // emptied, gone for good, and a quorum lost. What was acknowledged is there once and in order, nobody commits without
 // a quorum, healed nodes are identical.

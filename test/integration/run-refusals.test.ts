@@ -1,3 +1,4 @@
+// @module-tag slow
 // What `seq run` refuses before it takes part in anything: exit code, error code, what is said, and that nothing was
 // changed. Real servers; every case is a process of its own.
 import { spawnSync } from 'node:child_process';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The commands of docs/SCALE-OUT.md on a real fleet, while callers use the process that each lane has left.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

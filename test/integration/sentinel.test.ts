@@ -1,3 +1,4 @@
+// @module-tag slow
 // A node behind Sentinel, on a real sentinel, master and replica: the sequencer finds the master, and a replica that
 // lagged when it was promoted is a node that forgot: left out by name, re-admitted by the leader, identical to its
 // peers (docs/PROTOCOL.md section 8).

@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq service print` and what `seq run` tells a service manager. The unit is checked by systemd's own tools, the signs
 // of life by a real notify socket. Manifests: what they must say, and that no secret is in them.
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Set-ups that operators really have, on real servers: a user with exactly the printed rights, every missing right
 // named, a renamed command, a unix socket, another database, TLS with a client certificate. docs/PROTOCOL.md sections
 // 8 and 11.

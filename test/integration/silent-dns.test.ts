@@ -1,3 +1,4 @@
+// @module-tag slow
 // A command ends at its timeout although a lookup is still running, and names DNS as the cause.
 import { appendFileSync, existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // A follower whose link to the nodes is slow, on real processes: the link is one for all its connections. It catches up
 // at the rate of the link, keeps up below it, may lead, and says what it cannot do.
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Snapshots and divergence with real servers, sequencers and children (docs/EXEC.md).
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

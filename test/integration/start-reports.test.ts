@@ -1,3 +1,4 @@
+// @module-tag slow
 // Sequencers that cannot start, on real servers: what they report, and what `cluster init` and a recovery make of it.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

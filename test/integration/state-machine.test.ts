@@ -1,3 +1,4 @@
+// @module-tag slow
 // The child of `seq run --apply` as a real process: what it is told, and what becomes of its results and answers.
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq status` and `seq node list` on real servers that are up, hung, gone, empty, restarted, locked
 // (docs/PROTOCOL.md section 9, case 31).
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';

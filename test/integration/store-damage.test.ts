@@ -1,3 +1,4 @@
+// @module-tag slow
 // One bit of a sequencer's store is changed while the sequencer is down. Nothing wrong leaves that store: a node is
 // filled with right blocks, a reader is refused by name, and the block is repaired from the nodes or from a peer.
 import { readFileSync, writeFileSync } from 'node:fs';

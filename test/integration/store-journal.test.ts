@@ -1,3 +1,4 @@
+// @module-tag slow
 // The journal in front of LMDB, on a real disk. A crash is a copy of the store's files, taken while its writer has not
 // given the newest blocks to LMDB. Every 61st byte is cut and changed, or every byte with SEQ_TEST_STRIDE=1.
 import { spawnSync } from 'node:child_process';

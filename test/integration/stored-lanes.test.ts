@@ -1,3 +1,4 @@
+// @module-tag slow
 // A process serves the blocks of lanes that it no longer runs, with a real server and real processes.
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';

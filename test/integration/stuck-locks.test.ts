@@ -1,3 +1,4 @@
+// @module-tag slow
 // Locks that no lease explains: a server's clock stepped back, or somebody wrote them (docs/PROTOCOL.md section 4, "A
 // stuck lock"). Real servers. Every verb says that nobody can lead, one command frees the locks, and whoever held them
 // can do nothing with what it believed. Servers that take no writes stop a cluster as quietly.

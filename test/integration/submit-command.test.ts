@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq submit` from outside, against sequencers in this process: input, resume, output, exit codes, signals.
 import { readdirSync, readFileSync, rmSync, writeFileSync, appendFileSync } from 'node:fs';
 import { join } from 'node:path';

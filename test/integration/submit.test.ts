@@ -1,3 +1,4 @@
+// @module-tag slow
 // The client side of `seq submit` against real HTTP servers: order, once, failover, resume, limits, giving up.
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';

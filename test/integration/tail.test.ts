@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq stream tail`: only committed blocks, in order, once, from nodes that lag, lie, trim, hang or come back; and
 // below the floor only what the hash chain ties to the nodes (docs/PROTOCOL.md sections 7 and 9).
 import { spawn } from 'node:child_process';

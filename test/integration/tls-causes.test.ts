@@ -1,3 +1,4 @@
+// @module-tag slow
 // A TLS connection that waiting cannot fix: the cause names the setting. Real handshakes.
 import { exec } from 'node:child_process';
 import { once } from 'node:events';

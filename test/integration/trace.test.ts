@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq trace`: what happened to one item, from real sequencers. It says where the item is, and never says that it is
 // nowhere while somebody who may know is silent.
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // A command with the default timeouts has a worse route to the nodes than the leader.
 import { expect, test } from 'vitest';
 import {

@@ -1,3 +1,4 @@
+// @module-tag slow
 // A server that lacks what safety rests on never gets a vote: not at init, not as a successor, not as one more node,
 // and not when it takes the address of a member. It is refused by name, and is not called unreachable.
 import { Redis } from 'ioredis';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Snapshots that give another state than the agreed one, with real servers, sequencers and children (docs/EXEC.md).
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Whose data is it? One row for each act that gives the data of a server another history, or another name
 // (docs/PROTOCOL.md section 8). What may have been forgotten counts no more, for any verb, now and later. What was not
 // forgotten goes on, on the connection that was there all the time; and no such act makes a node useless for ever.

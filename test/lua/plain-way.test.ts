@@ -1,3 +1,4 @@
+// @module-tag slow
 // The plain way behind two shortcuts (src/core/base/shortcuts.ts): the same tests, with every block through its script and
 // every command through ioredis. What they assert must hold with `SEQ_DISABLE=own-resp`, too.
 import { afterAll, beforeAll, describe } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Checks the model checker itself. Its fast exploration must visit as many states as the direct one.
 import { expect, it } from 'vitest';
 import { explore, exploreDirectly } from './explore.js';

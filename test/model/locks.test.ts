@@ -1,3 +1,4 @@
+// @module-tag slow
 // The search of test/model/locks.ts, and the proof that it can find something: each rule is switched off in turn.
 // SEQ_SEEDS=… sets the number of seeds.
 import { expect, test } from 'vitest';
@@ -24,17 +25,13 @@ test.each<[keyof LockMutant, string, number]>([
   ['noDoubtAfterAdmission', 'I14', 8],
   ['vouchesWithoutWait', 'I14', 3],
   ['vouchesWithoutFence', 'I15', 2],
-])(
-  'locks: the mutant %s → breaks %s',
-  async (rule, invariant, first) => {
-    const search = { withoutClocks: invariant === 'I15', mutant: { [rule]: true } };
-    let found: string | undefined;
-    for (let seed = first; found === undefined && seed < first + 400; seed++)
-      found = (await exploreLocks(seed, search)).violations[0];
-    expect(found).toMatch(new RegExp(`^${invariant}:`));
-  },
-  600_000,
-);
+])('locks: the mutant %s → breaks %s', async (rule, invariant, first) => {
+  const search = { withoutClocks: invariant === 'I15', mutant: { [rule]: true } };
+  let found: string | undefined;
+  for (let seed = first; found === undefined && seed < first + 400; seed++)
+    found = (await exploreLocks(seed, search)).violations[0];
+  expect(found).toMatch(new RegExp(`^${invariant}:`));
+});
 
 test.each([3, 5])('locks: two of %i nodes are removed, both with the lease → no second holder', async (nodes) => {
   expect(await removeNodesOfLease(nodes)).toEqual({ violations: [], grants: 1, changes: 2 });

@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 
 const script = fileURLToPath(new URL('../../scripts/model.mjs', import.meta.url));
 /** `npm test` explores two of the short spaces. `.ci/run` explores them all. */
-const [SPACES, LEAST_STATES] = process.env['SEQ_TEST_LONG'] === '1' ? [[], 700_000] : [['pair', 'repair-wipe'], 40_000];
+const [SPACES, LEAST_STATES] = process.env['SEQ_TEST_DEEP'] === '1' ? [[], 700_000] : [['pair', 'repair-wipe'], 40_000];
 
 it('model: every interleaving within the short bounds → no invariant breaks, a lone leader makes progress (n=3)', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [script, '--short', ...SPACES]);
@@ -16,9 +16,9 @@ it('model: every interleaving within the short bounds → no invariant breaks, a
   // This space has no bound on losses and late calls, so its size depends on the protocol alone.
   expect(stdout).toMatch(/^pair: 39862 states \(all\)/m);
   expect(stdout).not.toContain('VIOLATION');
-}, 450_000);
+});
 
 it('model: every higher epoch looks stray, also that of a successor → no invariant breaks', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [script, '--stray', '--quiet', 'two-heights']);
   expect(stdout).toMatch(/^two-heights: \d+ states \(all\)/m);
-}, 450_000);
+});

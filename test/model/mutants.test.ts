@@ -1,3 +1,4 @@
+// @module-tag slow
 // Does the model find what goes wrong when one rule of the protocol is broken? Seeds are fixed, so that each run finds
 // the same. Some violations are too rare for random walks: their tests follow a written path. Exhaustive exploration
 // found one of these paths (unconfirmed admission). The others were worked out by hand. The same path must be harmless

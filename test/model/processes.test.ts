@@ -1,3 +1,4 @@
+// @module-tag slow
 // Are bootstrap and recovery safe in every interleaving? The tests run the real use cases and explore each space
 // completely, within the bounds that its row names.
 import { describe, expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The model of the roster (roster.ts), and one mutant for each of its rules. SEQ_ROSTER_SEEDS raises the seeds.
 import { expect, test } from 'vitest';
 import { merged, type Post } from '../../src/core/protocol/roster.js';
@@ -10,7 +11,7 @@ test(`roster: ${SEEDS} histories → nothing acknowledged is lost or forked, and
   const runs = Array.from({ length: SEEDS }, (_, seed) => ({ seed, ...runRoster(seed) }));
   expect(runs.filter(({ violation }) => violation !== '')).toEqual([]);
   expect(runs.filter(({ recoveries }) => recoveries > 0).length).toBeGreaterThan(SEEDS / 4);
-}, 600_000);
+});
 
 const joinedAs = (post: Post, joined: boolean): Post => ({
   ...post,
@@ -72,12 +73,8 @@ const MUTANTS: Record<string, Partial<Rules>> = {
   'a generation is begun twice, on other servers': { recoversOnce: false },
 };
 
-test.each(Object.entries(MUTANTS))(
-  'roster mutant: %s → found',
-  (_, mutant) => {
-    let seed = 0;
-    while (seed < MUTANT_SEEDS && runRoster(seed, { ...RULES, ...mutant }).violation === '') seed++;
-    expect(seed).toBeLessThan(MUTANT_SEEDS);
-  },
-  600_000,
-);
+test.each(Object.entries(MUTANTS))('roster mutant: %s → found', (_, mutant) => {
+  let seed = 0;
+  while (seed < MUTANT_SEEDS && runRoster(seed, { ...RULES, ...mutant }).violation === '') seed++;
+  expect(seed).toBeLessThan(MUTANT_SEEDS);
+});

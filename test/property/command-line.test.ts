@@ -1,3 +1,4 @@
+// @module-tag slow
 // Hostile command lines: every command, any words behind it. They are taken, or refused as usage with an exit code of
 // ours and a next step; never a crash, never a password in what is said.
 import '../support/fuzz-seed.js';

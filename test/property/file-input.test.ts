@@ -1,3 +1,4 @@
+// @module-tag slow
 // Files and orders that somebody else wrote: bundles (`--from`), plans inside requests to the leader, input of `seq
 // submit`, what the lab and a submission that was broken off left on disk. Whatever they hold, they are read as what
 // they are or refused with a SeqError in bounded time; nothing throws anything else, and nothing of the refused text

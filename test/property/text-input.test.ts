@@ -1,3 +1,4 @@
+// @module-tag slow
 // Hostile texts on the command line, in files and from the producer's child: an error of ours or a value, in bounded
 // time and memory, and no secret in anything that is said.
 import '../support/fuzz-seed.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // One judge for all verbs: over generated states of a cluster, no verb contradicts another one, and none says OK where
 // the generator knows that nothing can be committed (docs/PROTOCOL.md section 9).
 import '../support/fuzz-seed.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Stories of everyday faults (docs/PROOF.md), on fixed seeds.
 import { expect, test } from 'vitest';
 import { rehearse } from '../support/rehearse.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Stories of the obedient operator (docs/PROOF.md), on fixed seeds.
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Operators keep the ACL rule that their first release printed, so today's sequencers must work under each of them.
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';

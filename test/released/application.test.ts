@@ -1,3 +1,4 @@
+// @module-tag slow
 // An application that ran on a release goes on: its roster, snapshots, trimmed store, backup, cursors and fences were
 // written by the released program (application.ts).
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

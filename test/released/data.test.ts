@@ -1,3 +1,4 @@
+// @module-tag slow
 // What a release stored opens whole: the same blocks, and the same receipts for old keys. The files were written by
 // the released programs (record.ts). Today's program is asked from outside alone, so it may migrate them as it likes.
 import { createHash } from 'node:crypto';

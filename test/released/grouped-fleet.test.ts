@@ -1,3 +1,4 @@
+// @module-tag slow
 // A fleet that a release has divided into groups goes on. The released program wrote its data (grouped-fleet.ts).
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RELEASES } from '../../scripts/releases.mjs';

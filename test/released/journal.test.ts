@@ -1,3 +1,4 @@
+// @module-tag slow
 // A sequencer of today is killed, and leaves a journal. Releases before 0.3.0 refuse its store by name, until it is
 // downgraded. Then they have every item.
 import { existsSync, readFileSync } from 'node:fs';

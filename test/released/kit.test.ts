@@ -1,3 +1,4 @@
+// @module-tag slow
 // The kit of a release and today's kit give the same digests and the same snapshot files, and load each other's.
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';

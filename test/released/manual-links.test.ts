@@ -1,3 +1,4 @@
+// @module-tag slow
 // Installed alerts, service files and programs outlive their manual, so today's manual keeps every page and section
 // that they name. When this fails, put the page back, or add `<a id="…"></a>` where the section went.
 import { execFileSync } from 'node:child_process';

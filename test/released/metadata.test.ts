@@ -1,3 +1,4 @@
+// @module-tag slow
 // Release 0.5.0 reads records that have checksums, and rewrites them without. Today's build then finds no damage.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // An earlier release, built from the history, and today's program in one cluster. Under a load of keyed items they
 // lead in turns, after a crash and on request, and each command line works on the other's sequencer. In the end every
 // acknowledged item is in the chain once, where its receipt said.

@@ -1,3 +1,4 @@
+// @module-tag slow
 // A TypeScript program that was written against a release compiles against today's package, and does the same with it.
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, symlinkSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // A test rig that was written for release 0.5.0: it flushes the nodes, its sequencer restarts once, and the rig then
 // deletes the store and initialises the nodes again.
 import { rmSync } from 'node:fs';

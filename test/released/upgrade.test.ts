@@ -1,3 +1,4 @@
+// @module-tag slow
 // docs/UPGRADING.md, step by step, with the released programs on real servers: from each release to this one, the way
 // back, and what an older program can still do after `seq cluster upgrade`.
 import { join } from 'node:path';

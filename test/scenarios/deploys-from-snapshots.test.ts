@@ -1,3 +1,4 @@
+// @module-tag slow
 // Changed logic where not every block is compared: after a snapshot, and with a large state (docs/EXEC.md, "History"
 // and "Large states"). The sequencers run in virtual time.
 import { describe, expect, test, vi } from 'vitest';

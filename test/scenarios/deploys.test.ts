@@ -1,3 +1,4 @@
+// @module-tag slow
 // New builds of a child, children that are behind, and timers, in virtual time and with the default timing
 // (docs/EXEC.md, "History", "Ready" and "Timers").
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Children that compute different states, in virtual time and with the default timing (docs/EXEC.md, "Divergence").
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Does a fleet place its lanes by the rules of docs/LANES.md, and leave them alone otherwise? The real engine with the
 // default timing, in virtual time.
 import { expect, it } from 'vitest';

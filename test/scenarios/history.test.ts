@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq history` and the log line of a leader change, compared with who really produced each block. In virtual time.
 import { expect, test } from 'vitest';
 import { lineOf } from '../../src/core/adapters/log/lines.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The inspecting commands on a chain that commits, trims and changes its leader between any two of their readings. The
 // real engine writes, and every call of a sequencer or a command takes a random amount of virtual time.
 import { describe, expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // One table: every state of a node, with and without a leader, through every command that gives a verdict. The real
 // engine builds the chain. Its clock then stands still while the commands run, so a leader has not healed anything yet.
 import { describe, expect, test } from 'vitest';

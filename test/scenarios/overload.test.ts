@@ -1,3 +1,4 @@
+// @module-tag slow
 // Slow, overloaded and unavailable children (docs/EXEC.md, docs/HTTP.md "Overload"). The real engine, in virtual time.
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../src/core/base/config.js';

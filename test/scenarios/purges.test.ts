@@ -1,3 +1,4 @@
+// @module-tag slow
 // Purges through kills, power cuts, recoveries and restore drills (purges/stories.ts).
 import { expect, test } from 'vitest';
 import { rehearse } from '../support/rehearse.js';

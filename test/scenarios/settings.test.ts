@@ -1,3 +1,4 @@
+// @module-tag slow
 // One wrong flag on one host, for every setting, and the planned changes that must stay quiet (settings/stories.ts).
 import { expect, test } from 'vitest';
 import { SETTINGS } from '../../src/cli/support/settings-table.js';
@@ -10,4 +11,4 @@ test('settings: every setting has a row that says what a mistake in it does', ()
 
 test('settings: a mistake on one host is harmless, refused or named, and planned changes raise no warning', async () => {
   expect(await rehearse('--settings')).toMatch(/^[1-9]\d* passed, 0 failed$/m);
-}, 600_000);
+});

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Are the faults gone that the simulation once found? Each title names what was wrong. The scenarios are minimised.
 import { describe, expect, it } from 'vitest';
 import { check } from '../sim/checkers/index.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Recovery without a person while one node stays silent (docs/PROTOCOL.md section 8), in virtual time.
 import { expect, test } from 'vitest';
 import { HOST_TIMES } from '../../src/core/base/times.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Does the simulation notice a broken rule? Each row of broken.mjs breaks one rule, and the run that the row names must
 // find it. The plays of acts.ts must be clean while every rule is kept.
 import { execFile } from 'node:child_process';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // I19 under random faults. broken.mjs has the mutants that the checker must find.
 import { expect, test } from 'vitest';
 import { check } from './checkers/index.js';

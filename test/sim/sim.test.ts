@@ -12,7 +12,7 @@ import { anomalyLines, asTest } from './narrate.js';
 import { drawScenario, type PlanOptions } from './plan.js';
 import { run } from './world.js';
 
-const SEEDS = process.env.SEQ_TEST_LONG === '1' ? 100 : 30;
+const SEEDS = process.env.SEQ_TEST_DEEP === '1' ? 100 : 30;
 
 /** Leaves room for the seeds that follow. */
 const firstSeed = (): number => commitSeed() * 4096;
@@ -51,7 +51,7 @@ describe('simulation', () => {
         `seconds, 0 anomalies\n`,
     );
     expect(simulatedMs).toBeGreaterThan(0);
-  }, 450_000);
+  });
 
   it.each([
     [84, false], // a candidate below the retained range of the store was called damaged

@@ -24,9 +24,7 @@ export function inOwnNetwork(file: string, title: string, timeoutMs: number, def
       '--bail=1',
       file,
     ];
-    const env = Object.fromEntries(
-      Object.entries(process.env).filter(([name]) => !/^(VITEST|SEQ_TEST_LINES)/.test(name)),
-    );
+    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('VITEST')));
     // In its own pid namespace, every server ends when the run does.
     const inner = spawn('unshare', ['-mnpf', '--kill-child', '--mount-proc', ...vitest], {
       cwd: root,

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Tab in real shells, against real nodes. After each Tab the line is run, and a stand-in for `seq` prints its arguments.
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Ctrl-C at a command that waits stops the bash script around it, and the script's trap sees 130.
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';

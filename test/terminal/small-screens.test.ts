@@ -1,3 +1,4 @@
+// @module-tag slow
 // What an operator sees on a small terminal, with trouble in the cluster: the verdict, without scrolling. The answers come
 // from a bundle that was taken of real servers, so each command meets the same state.
 import { join } from 'node:path';

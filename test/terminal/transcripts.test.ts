@@ -1,3 +1,4 @@
+// @module-tag slow
 // The transcripts of the README and the tutorial, typed into a real terminal: the program prints what the page shows.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // An open `seq watch`, and `seq status --watch` beside it, while the cluster changes under them: new members, a member
 // less, a later generation. What they say is what a new `seq status` says.
 import { spawn } from 'node:child_process';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // What an idle watch costs the servers (case 42 of test/CASES.md): a look at each node a tick, and nothing that grows
 // with the stream.
 import { Redis } from 'ioredis';

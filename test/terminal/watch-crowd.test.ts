@@ -1,3 +1,4 @@
+// @module-tag slow
 // The watch in a crowd, in a real terminal: nine servers, twenty sequencers, names of sixty characters, wide
 // characters wherever people write freely, two lanes. What was written cell by cell must be what a whole frame is.
 import { afterAll, beforeAll, expect, test } from 'vitest';

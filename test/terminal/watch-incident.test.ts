@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq watch` during an incident, on real processes: the recorded past, the load, and --allow-actions.
 import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The watch, live on real servers, through every state an operator has to tell apart. Each row changes the servers
 // under the running screen and holds what it then says against `seq status -o json` of the same moment: verdict,
 // reason, margin, `next:`.

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Readers against leaders: random terms (promote, claim, adopt, re-propose, append, backfill; locks lost at any
 // time, old terms waking) write on in-memory nodes, and after every step a reader looks at a random part of them.
 // Whatever anybody ever takes as committed at a height must be one block, and what a leader committed no full look

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The log: levels, collapsing, redaction, the last line; on a real pipe and at a reader that went away.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

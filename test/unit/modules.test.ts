@@ -1,3 +1,4 @@
+// @module-tag slow
 // The import rules (.dependency-cruiser.mjs, scripts/modules.mjs): src/ keeps them, each of them finds its violation, and
 // they allow nothing that is not needed.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

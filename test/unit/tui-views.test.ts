@@ -1,3 +1,4 @@
+// @module-tag slow
 // The screens of `seq watch`: what they show of a reading, and where the keys lead.
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterEach, describe, expect, test, vi } from 'vitest';

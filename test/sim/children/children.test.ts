@@ -1,3 +1,4 @@
+// @module-tag slow
 // Slow, hanging and crashing children of many lanes. A few seeds: `npm run sim -- --children` is the search.
 import { expect, test } from 'vitest';
 import { drawPlan } from './plan.js';

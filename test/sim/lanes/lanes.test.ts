@@ -1,3 +1,4 @@
+// @module-tag slow
 // Do random faults in a fleet break a promise of any lane, or move one too often? A few seeds: `npm run sim -- --lanes`
 // is the search, and broken.test.ts shows that it finds a broken rule.
 import { expect, test } from 'vitest';
