@@ -13,6 +13,7 @@ import { freePort } from '../../src/lab/free-port.js';
 import { eventually } from '../support/patience.js';
 import { startPrometheus, type Prometheus } from '../support/prometheus.js';
 import { done, follow, healthy, labDown, labUp, pages, rows, seq, STATES } from '../support/runbooks.js';
+import { scaled } from '../support/scale.js';
 import { newHome } from '../support/spawn-seq.js';
 
 /** The alert of each page. []: its state is no trouble. */
@@ -55,8 +56,7 @@ const ALSO: Record<string, () => Promise<void>> = {
 /** The alerts of events end some minutes later, whatever anybody does. */
 const NOT_EVENTS = 'alertname!~"Seq(Flapping|OutOfMemory|DamagedEntry|TermEnded|Alarm)"';
 
-/** An hour is asked for: SEQ_QUIET_MINUTES=60. */
-const QUIET_MINUTES = Number(process.env['SEQ_QUIET_MINUTES'] ?? 10);
+const QUIET_MINUTES = scaled(10);
 
 let checks: Server | undefined;
 let alertmanager: ChildProcess | undefined;

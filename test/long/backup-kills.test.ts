@@ -1,5 +1,5 @@
 // Prunes and restores are killed, and lose their power, beside two writers. Every block that a writer called saved can
-// be restored afterwards. SEQ_TEST_KILLS is the number of kills in each layout, and a tenth of it that of power cuts.
+// be restored afterwards.
 import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,9 +15,10 @@ import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
 import { configurationAt, damagesIn, watcher } from '../support/backups.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
+import { scaled } from '../support/scale.js';
 import { bin, environment, newHome } from '../support/spawn-seq.js';
 
-const KILLS = Number(process.env['SEQ_TEST_KILLS'] ?? 20);
+const KILLS = scaled(20, 2);
 const LIMIT_MS = 120_000 + KILLS * 30_000;
 const LANES = ['t-1', 't-2', 't-3'];
 /** Their children leave a digest of each block, and take a snapshot of every tenth. */
@@ -217,7 +218,7 @@ test.skipIf(process.getuid?.() !== 0 || !existsSync('/dev/loop-control')).each([
     execFileSync('mkfs.ext4', ['-q', at('0.img'), '64M']);
     mount(at('0.img'));
     await growStore(level);
-    for (let cut = 1; cut <= KILLS / 10; cut++) {
+    for (let cut = 1; cut <= Math.ceil(KILLS / 10); cut++) {
       await startWriters(target);
       await startJob('prune', target, restored).ended;
       const claims = new Map(claimed);

@@ -2,13 +2,16 @@
 // groups with moves and power cuts; state machines with results and reads.
 import { expect, test } from 'vitest';
 import { runChaosCommand, seedOfCommit } from '../support/chaos.js';
+import { scaled, scaledTimeout } from '../support/scale.js';
+
+const durationOf = (minutes: number): string => `${scaled(60 * minutes, 30)}s`;
 
 test.each([
-  ['10m', '3', []],
-  ['2m', '5', ['--tls', '--producer', 'exec', '--ttl', '1s']],
-  ['5m', '3', ['--lanes', '100']],
-  ['5m', '3', ['--lanes', '10', '--groups', '2', '--apply', '--auto-recover']],
-  ['3m', '3', ['--apply', '--ttl', '1s']],
+  [durationOf(10), '3', []],
+  [durationOf(2), '5', ['--tls', '--producer', 'exec', '--ttl', '1s']],
+  [durationOf(5), '3', ['--lanes', '100']],
+  [durationOf(5), '3', ['--lanes', '10', '--groups', '2', '--apply', '--auto-recover']],
+  [durationOf(3), '3', ['--apply', '--ttl', '1s']],
 ])(
   'chaos: %s of every fault, %s nodes %j → no anomaly',
   async (duration, nodes, more) => {
@@ -16,12 +19,12 @@ test.each([
     process.stdout.write(`chaos seed ${seed}\n`);
     const { ran, document } = await runChaosCommand(
       ['--duration', duration, '--nodes', nodes, '--seed', String(seed), ...more],
-      1_500_000,
+      scaledTimeout(1_500_000),
     );
     expect(ran.code).toBe(0);
-    expect(document.data.rounds).toBeGreaterThan(3);
+    expect(document.data.rounds).toBeGreaterThan(scaled(3, 0));
     const { results, answers } = document.data.counts;
     expect(results! > 0 && answers! > 0).toBe(more.some((flag) => flag === '--apply'));
   },
-  1_600_000,
+  scaledTimeout(1_600_000),
 );

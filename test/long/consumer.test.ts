@@ -1,5 +1,4 @@
 // A consumer that saves its cursor, through failovers, kills of its own, and a restore that lost blocks.
-// SEQ_TEST_ROUNDS sets the number of failovers and of kills.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -14,10 +13,11 @@ import { newHome, root, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();
 
-const ROUNDS = Number(process.env['SEQ_TEST_ROUNDS'] ?? 100);
+const ROUNDS = scaled(100, 4);
 /** One write holds the item and its cursor, as one transaction would. */
 const CONSUMER = `
 import { appendFileSync, readFileSync } from 'node:fs';
+import { scaled } from '../support/scale.js';
 import { SequencerClient } from ${JSON.stringify(join(root, 'dist/index.js'))};
 const [file, ...urls] = process.argv.slice(1);
 const after = readFileSync(file, 'utf8').split('\\n').at(-2)?.split(' ')[1];

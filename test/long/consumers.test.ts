@@ -1,4 +1,4 @@
-// 1,000 live consumers on a real leader, at 20 items a second. SEQ_CONSUMER_SECONDS sets the length (default 30). It
+// 1,000 live consumers on a real leader, at 20 items a second. It
 // prints the submit latency without and with the consumers, and the leader's resident memory.
 import { readFileSync } from 'node:fs';
 import { get } from 'node:http';
@@ -7,10 +7,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { SequencerClient } from '../../src/index.js';
 import { startLab } from '../support/lab.js';
 import { until } from '../support/patience.js';
+import { scaled } from '../support/scale.js';
 
 const CONSUMERS = 1000;
 const ITEMS_PER_SECOND = 20;
-const ITEMS = ITEMS_PER_SECOND * Number(process.env['SEQ_CONSUMER_SECONDS'] ?? 30);
+const ITEMS = ITEMS_PER_SECOND * scaled(30, 2);
 
 /** Counts the items, and notes whether each is the next one. */
 function consume(url: string): Promise<{ count: number; isInOrder: boolean }> {

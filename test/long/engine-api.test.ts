@@ -10,17 +10,18 @@ import { SequencerClient } from '../../src/index.js';
 import { ALICE, BOB, ExecutionClient, installClient, PACKAGE, transfer } from '../support/ethereum.js';
 import { withLab, type Lab } from '../support/lab.js';
 import { STANDSTILL_MS } from '../support/patience.js';
+import { scaled, scaledTimeout } from '../support/scale.js';
 import { root } from '../support/spawn-seq.js';
 
 const EXAMPLE = join(root, 'examples/engine-api.mjs');
 const NAME = `examples/engine-api.mjs (needs ${PACKAGE} and unshare): 20 kills, a restart of each client → one chain`;
-const KILLS = 20;
+const KILLS = scaled(20, 2);
 const TRANSFERS_PER_KILL = 5;
 const ALONE = ['-rn', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
 const isAlone = Object.keys(networkInterfaces()).join() === 'lo';
 const canRun = (isAlone || spawnSync('unshare', [...ALONE, 'true']).status === 0) && installClient();
 
-test.skipIf(!canRun)(NAME, { timeout: 30 * 60_000 }, isAlone ? withClients : runAlone);
+test.skipIf(!canRun)(NAME, { timeout: scaledTimeout(30 * 60_000) }, isAlone ? withClients : runAlone);
 
 async function runAlone(): Promise<void> {
   const vitest = [process.execPath, join(root, 'node_modules/vitest/vitest.mjs'), 'run', import.meta.filename];

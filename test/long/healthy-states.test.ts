@@ -1,4 +1,4 @@
-// A healthy cluster has no finding about its service. SEQ_HEALTHY_MINUTES sets how long each state is observed, and
+// A healthy cluster has no finding about its service. SEQ_TEST_SCALE sets how long each state is observed, and
 // `-t` selects a state. Run it on an otherwise idle machine: on a saturated one, such a finding may be true.
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
@@ -8,8 +8,9 @@ import { loadText } from '../../src/core/inspect/view/lane-load.js';
 import { withLab, type Lab, type LabOptions } from '../support/lab.js';
 import { loadStatus, startOpenLoad, type OpenLoad } from '../support/slowness.js';
 import { until } from '../support/patience.js';
+import { scaled } from '../support/scale.js';
 
-const OBSERVE_MS = 60_000 * Number(process.env['SEQ_HEALTHY_MINUTES'] ?? 1);
+const OBSERVE_MS = scaled(60_000, 15_000);
 /** A finding lasts for at least six seconds. */
 const STATUS_EVERY_MS = 2000;
 const PEAK_MS = 10_000;

@@ -2,9 +2,12 @@
 import { test } from 'vitest';
 import { checkProjection } from '../support/lane-projection.js';
 import { hasPostgres } from '../support/postgres.js';
+import { scaled } from '../support/scale.js';
+
+const LANES = Math.min(1000, scaled(1000, 24));
 
 test.skipIf(!hasPostgres)(
-  '1,000 lanes in two groups, with changes and kills → every item once, in order',
+  `${LANES} lanes in two groups, with changes and kills → every item once, in order`,
   { timeout: 1_800_000 },
-  () => checkProjection(1000, 15_000),
+  () => checkProjection(LANES, 15_000),
 );

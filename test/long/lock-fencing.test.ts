@@ -1,14 +1,15 @@
 // Holders of one lock follow each other through faults, and write without a pause to two tables of PostgreSQL. One
-// table checks the fence. The other is the control: it shows what the fence prevents. SEQ_ROUNDS=100 raises the count.
+// table checks the fence. The other is the control: it shows what the fence prevents.
 import { expect, test } from 'vitest';
 import { afterTest, endAllAfterEach, flagsOf, initialise, Link, redis } from '../support/live-sequencers.js';
 import { LockRun } from '../support/locks.js';
 import { until } from '../support/patience.js';
 import { hasPostgres, startPostgres } from '../support/postgres.js';
+import { scaled } from '../support/scale.js';
 
 endAllAfterEach();
 
-const ROUNDS = Number(process.env['SEQ_ROUNDS'] ?? 12);
+const ROUNDS = scaled(12, 4);
 const FAULTS = ['SIGSTOP of all', 'SIGSTOP of seq', 'SIGKILL of seq', 'a cut link'] as const;
 const TABLES = `
   CREATE TABLE fences AS SELECT 0::bigint AS fence;

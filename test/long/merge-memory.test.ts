@@ -1,14 +1,15 @@
 // A million heights on each of five real servers, merged height by height: in bounded memory, with progress, every
-// height told. The peak is what the kernel counted for the process. SEQ_LONG_HEIGHTS makes it smaller.
+// height told. The peak is what the kernel counted for the process.
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { scaled } from '../support/scale.js';
 import { bin, environment, newHome } from '../support/spawn-seq.js';
 import { loadStreams } from '../support/stream-loader.js';
 
-const HEIGHTS = Number(process.env['SEQ_LONG_HEIGHTS'] ?? 1_000_000);
+const HEIGHTS = scaled(1_000_000, 10_000);
 const NODES = 5;
 const MOST_BYTES = 200 * 1024 * 1024;
 const CLUSTER = 'c0ffee00c0ffee00.1';

@@ -1,5 +1,5 @@
 // The inspecting commands on real processes that commit as fast as they can, at the retention limit, with a handover
-// every two seconds. SEQ_INSPECT_RUNS sets how often each command runs.
+// every two seconds.
 import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
@@ -7,9 +7,10 @@ import { declarationOf } from '../../src/core/inspect/view/findings/registry.js'
 import { runBatch, type Answer } from '../support/batch-seq.js';
 import { withLab, type Lab } from '../support/lab.js';
 import { until } from '../support/patience.js';
+import { scaled } from '../support/scale.js';
 import { newHome } from '../support/spawn-seq.js';
 
-const RUNS = Number(process.env['SEQ_INSPECT_RUNS'] ?? 200);
+const RUNS = scaled(200, 10);
 const CALLERS = 8;
 const HANDOVER_PAUSE_MS = 2000;
 const TIMEOUT_MS = 60_000;

@@ -6,6 +6,9 @@ import { journalPath } from '../../src/core/adapters/store/journal/checkpoint.js
 import { mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
 import type { Lab } from '../support/lab.js';
 import { losePageCache } from '../support/page-cache-cuts.js';
+import { scaled, scaledTimeout } from '../support/scale.js';
+
+const CUTS = scaled(100);
 
 /** The journal's syncs succeed, and do nothing. */
 async function skipSyncs(lab: Lab, name: string): Promise<void> {
@@ -14,10 +17,10 @@ async function skipSyncs(lab: Lab, name: string): Promise<void> {
 }
 
 test(
-  'page cache: lost 100 times → the store has the item of every receipt',
-  { timeout: 1_800_000 },
+  `page cache: lost ${CUTS} times → the store has the item of every receipt`,
+  { timeout: scaledTimeout(1_800_000) },
   async (context) => {
-    expect(await losePageCache(context, 100)).toEqual([]);
+    expect(await losePageCache(context, CUTS)).toEqual([]);
   },
 );
 

@@ -1,10 +1,11 @@
 // How soon does a cluster with automatic recovery commit again after a power cut, and is anything lost or doubled?
-// SEQ_POWER_CUTS is the number of cuts for each row. The times are printed, and not asserted.
+// The times are printed, and not asserted.
 import { test } from 'vitest';
 import { withLab } from '../support/lab.js';
 import { powerCuts } from '../support/power-cuts.js';
+import { scaled } from '../support/scale.js';
 
-const ROUNDS = Number(process.env['SEQ_POWER_CUTS'] ?? 5);
+const ROUNDS = scaled(5);
 
 test.each([
   { persist: 'none', lanes: 1 },

@@ -1,8 +1,9 @@
-// The short form of the rehearsal's stories on real processes (docs/PROOF.md), for SEQ_REHEARSAL_MINUTES.
+// The short form of the rehearsal's stories on real processes (docs/PROOF.md).
 import { expect, test } from 'vitest';
 import { rehearse } from '../support/rehearse.js';
+import { scaled } from '../support/scale.js';
 
-const MINUTES = Number(process.env['SEQ_REHEARSAL_MINUTES'] ?? 30);
+const MINUTES = scaled(30);
 
 test(
   'rehearsal: stories on real processes → none fails',

@@ -6,9 +6,10 @@ import { SequencerClient } from '../../src/index.js';
 import { kitProgram } from '../support/kit.js';
 import { withLab } from '../support/lab.js';
 import { STANDSTILL_MS } from '../support/patience.js';
+import { scaled } from '../support/scale.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
-const CHANGES = 100;
+const CHANGES = Math.min(100, scaled(100));
 const BLOCKS = 150;
 const BANK = `(state, { text }) => {
   const [from, to, amount] = JSON.parse(text);

@@ -1,15 +1,15 @@
 // `kill -9` at random moments while a sequencer takes snapshots, and while another fetches one.
-// SEQ_TEST_KILLS raises the number of rounds.
 import { readdirSync, rmSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { endAllAfterEach } from '../support/live-sequencers.js';
 import { until } from '../support/patience.js';
 import { Replicas } from '../support/replicas.js';
+import { scaled } from '../support/scale.js';
 
 endAllAfterEach();
 
-const ROUNDS = Number(process.env['SEQ_TEST_KILLS'] ?? 25);
+const ROUNDS = scaled(25, 12);
 const BALLAST = ['--ballast-bytes', String(8 * 1024 ** 2)];
 
 test(`${ROUNDS} kills during snapshots → every item is in the state, and no snapshot is damaged`, async () => {

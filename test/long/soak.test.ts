@@ -1,6 +1,6 @@
-// Every name, certificate and secret is rotated again and again under load. SEQ_SOAK_MINUTES sets the length (default
-// 5). The heap is compared only from 30 minutes on, because a shorter run cannot tell a slow leak from noise.
-//   SEQ_SOAK_MINUTES=60 npx vitest run test/long/soak.test.ts
+// Every name, certificate and secret is rotated again and again under load. It takes five minutes at scale 1.
+// The heap is compared only from 30 minutes on, because a shorter run cannot tell a slow leak from noise.
+//   SEQ_TEST_SCALE=12 npx vitest run test/long/soak.test.ts
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -9,9 +9,10 @@ import { inOwnNetwork } from '../support/own-network.js';
 import { CHANGES, rejoinTimesMs } from '../support/rotating/changes.js';
 import { Site } from '../support/rotating/site.js';
 import { eventually } from '../support/patience.js';
+import { scaled } from '../support/scale.js';
 import { root } from '../support/spawn-seq.js';
 
-const MINUTES = Number(process.env['SEQ_SOAK_MINUTES'] ?? 5);
+const MINUTES = scaled(5);
 const TIMEOUT_MS = (MINUTES + 20) * 60_000;
 const ITEMS_PER_SECOND = 20;
 /** A sequencer keeps up to 17,476 digests and 16,384 submissions. Until it has that many, they look like a leak. */

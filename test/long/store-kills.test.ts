@@ -1,4 +1,4 @@
-// `kill -9` at random moments of a backup, a restore and a trim loses nothing. SEQ_TEST_KILLS is the number of kills of
+// `kill -9` at random moments of a backup, a restore and a trim loses nothing. KILLS is the number of kills of
 // each kind.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -14,8 +14,9 @@ import { verifyBackup } from '../../src/core/backup/verify.js';
 import { compileProgram } from '../support/compile.js';
 import { CHURN, blocksFrom } from '../support/churn-chain.js';
 import { openStore } from '../support/open-store.js';
+import { scaled } from '../support/scale.js';
 
-const KILLS = Number(process.env['SEQ_TEST_KILLS'] ?? 20);
+const KILLS = scaled(20, 2);
 const LIMIT_MS = 60_000 + KILLS * 10_000;
 const BLOCKS = 1500;
 const base = mkdtempSync(join(tmpdir(), 'seq-kills-'));

@@ -5,10 +5,13 @@ import { promisify } from 'node:util';
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
 import { packagePatches } from '../../scripts/package-patches.mjs';
+import { scaled, scaledTimeout } from '../support/scale.js';
 import { newHome } from '../support/spawn-seq.js';
 
+const FRAMES = 10 * scaled(2000, 200);
+
 test.each([1, 1000])(
-  'watch: 20,000 frames of %i lanes → the heap is flat once the histories are full',
+  `watch: ${FRAMES} frames of %i lanes → the heap is flat once the histories are full`,
   async (lanes) => {
     const outdir = newHome();
     await build({
@@ -24,10 +27,10 @@ test.each([1, 1000])(
       banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
       plugins: [packagePatches],
     });
-    const args = ['--expose-gc', join(outdir, 'watch-soak.mjs'), '20000', String(lanes)];
+    const args = ['--expose-gc', join(outdir, 'watch-soak.mjs'), String(FRAMES), String(lanes)];
     const heapsMb = (await promisify(execFile)(process.execPath, args)).stdout.trim().split('\n').map(Number);
-    process.stdout.write(`${lanes} lanes, heap in MB after each 2,000 frames: ${heapsMb.join(' ')}\n`);
+    process.stdout.write(`${lanes} lanes, heap in MB after each ${FRAMES / 10} frames: ${heapsMb.join(' ')}\n`);
     expect(Math.max(...heapsMb.slice(7)) - Math.max(...heapsMb.slice(2, 5))).toBeLessThan(1);
   },
-  1_800_000,
+  scaledTimeout(1_800_000),
 );

@@ -7,6 +7,7 @@ import { onTestFinished } from 'vitest';
 import { SequencerClient } from '../../src/client/client.js';
 import { answerOf, PATIENT, routesOf, Stage } from '../released/stage.js';
 import { STANDSTILL_MS } from './patience.js';
+import { describeProcessesWith } from './process-report.js';
 import { bin, environment, root } from './spawn-seq.js';
 
 const LAYOUTS = {
@@ -49,7 +50,13 @@ export async function openFreezeSite(layout: keyof typeof LAYOUTS) {
     const variables = { ...environment(stage.home), SEQ: wrapper, SEQ_NODE_TIMEOUT: '2s', FREEZE_FOR: '10m', ...env };
     return new Promise<{ end: number | string; stdout: string; stderr: string }>((resolve, reject) => {
       const signal = AbortSignal.timeout(STANDSTILL_MS);
+      // This listener comes before that of execFile, which kills the script.
+      signal.onabort = () => {
+        const processes = describeProcessesWith(`SEQ=${wrapper}`);
+        console.error(`the processes of the script that hung:\n${processes}`);
+      };
       execFile('bash', [...args, urls[1]!], { env: variables, signal }, (error, stdout, stderr) => {
+        signal.onabort = null;
         if (signal.aborted)
           reject(new Error(`the script hung after ${readFileSync(counter).length} commands:\n${stderr}`));
         else resolve({ end: error?.signal ?? error?.code ?? 0, stdout, stderr });
