@@ -122,7 +122,7 @@ export const PUBLIC_FILES = {
     view/findings/remedies view/forks view/inspect view/lease view/model view/no-answer view/power-cut view/presence
     view/freeze view/plan view/reach-command view/restart-safety view/standstill view/why-unable view/words`,
   'core/lane': `
-    fatal-error follow/bring-up follow/catch-up follow/disk-budget
+    copies/uncopied-budget fatal-error follow/bring-up follow/catch-up follow/disk-budget
     lead/inbox lead/queue-time lead/repair-order lead/term-driver lone-schedule
     older-blocks options own-presence require-on-chain sequencer terms/replicated-log`,
   'core/routing': 'envelope forwarded-answer leader-port read-index relay-routing submission-routing',
@@ -171,7 +171,7 @@ export const PUBLIC_FILES = {
   'core/backup': `
     ahead backed-blocks catalog chain-state current errors expire files holdings listed-lanes lost-notes
     prove-snapshots prune prune-schedule ranges read read-history recoveries restore-plan restore-refusal save segments
-    snapshots source surplus target verify`,
+    saved-ranges snapshots source surplus target verify`,
 };
 
 /** Package → modules that may import it. */

@@ -42,7 +42,7 @@ export default class Run extends SeqCommand<'run'> {
       helpValue: 'NAME[,NAME]',
       description:
         'state that dropping or changing these settings is intended, which ends their findings; for example ' +
-        'backup, child, http or group (use once)',
+        'backup, child, http or group, or backup-loss for blocks that the backup has lost (use once)',
     }),
     // Not a setting: in a variable or a file it would replace the history at every start.
     'trust-state': Flags.boolean({

@@ -483,8 +483,12 @@ export abstract class SeqCommand<K extends Kind> extends Command {
       clear: async () => (screen ? writeOut('\u001b[H\u001b[2J') : undefined),
       show: (result) => this.answer(result),
       showFailure: (error: SeqError) => this.catch(error),
-      pause: (ms) => this.deadline.bound(sleep({ clock: systemClock, signal: this.signal }, ms)),
+      pause: (ms) => this.deadline.bound(this.pauseWatch(ms)),
     });
+  }
+
+  protected pauseWatch(ms: number): Promise<void> {
+    return sleep({ clock: systemClock, signal: this.signal }, ms);
   }
 
   private async close(): Promise<void> {

@@ -73,6 +73,14 @@ export const BACKUPS_OUTPUTS = {
       },
       {
         snapshots: list(fields({ lane: text, height: digits, bytes: count })).describe('those that were added'),
+        contents: list(
+          fields({
+            lane: text,
+            held: list(fields({ heightFrom: digits, heightTo: digits })),
+            prunedBelow: digits.describe('A prune has deleted the blocks below this height.'),
+            begunAt: dateTime.nullable().describe('When the lane was first saved to this target.'),
+          }),
+        ).describe('the blocks that the backup holds of each lane in `lanes`'),
         failures: list(fields({ lane: text, code: text, why: text })).describe(
           'the lanes that are not saved; the verdict is then CRIT',
         ),

@@ -38,13 +38,27 @@ export function presentSaved(target: string, round: SavedRound): ResultOf<'backu
     code: error.code,
     why: `${laneName(lane)} was not backed up: ${error.message} (${error.why})`,
   }));
+  const contents = round.contents.map(({ lane, held, prunedBelow, begunAtMs }) => ({
+    lane,
+    held: held.map(({ from, to }) => ({ heightFrom: from, heightTo: to })),
+    prunedBelow,
+    begunAt: Number.isFinite(begunAtMs) ? new Date(begunAtMs) : null,
+  }));
   const blocks = count(sum(lanes.map(({ addedBlocks }) => addedBlocks)), 'block');
   const added = snapshots.length === 0 ? blocks : `${blocks} and ${count(snapshots.length, 'snapshot')}`;
   const columns = [LANE, number('height'), number('addedBlocks', 'ADDED BLOCKS'), number('addedBytes', 'ADDED BYTES')];
   const held = `${target} has ${count(lanes.length, 'lane')} from the source; ${added} added`;
   const lacks = missing.length === 0 ? [] : [`neither the backup nor the source has ${describeDamages(missing)}`];
   const result = {
-    data: { target, asOf: new Date(asOfMs), lanes, snapshots, failures, missing: allKeys(missing.map(damageData)) },
+    data: {
+      target,
+      asOf: new Date(asOfMs),
+      lanes,
+      contents,
+      snapshots,
+      failures,
+      missing: allKeys(missing.map(damageData)),
+    },
     warnings: [...round.warnings, ...failures.slice(1).map(({ why }) => why), ...lacks],
     verdict: ok(held),
     tables: [{ columns, rows: lanes.map((lane) => named({ ...lane })) }],

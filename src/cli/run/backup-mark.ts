@@ -3,7 +3,10 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { union, type Range } from '../../core/backup/ranges.js';
+import type { SavedRanges } from '../../core/backup/saved-ranges.js';
 import { parseObject } from '../../core/base/http-answer.js';
+import { readRange, writeRange } from '../../core/format/copy-reports.js';
 
 const FILE = 'backup-mark.json';
 
@@ -12,6 +15,8 @@ interface BackupState {
   asOfMs: number;
   /** Why no round has succeeded since then. '' while the backup keeps up. */
   failure: string;
+  /** By lane. A change must be a new map. */
+  lanes?: ReadonlyMap<string, SavedRanges> | undefined;
 }
 
 /** The mark is only a report, so a file that cannot be read or written is ignored. */
@@ -20,7 +25,7 @@ export class BackupMark {
   /** A digest, because the address of a target may hold credentials. */
   private readonly target: string;
   private isWriting = false;
-  private written = '';
+  private written: BackupState | undefined;
 
   constructor(dir: string, target: string) {
     this.path = join(dir, FILE);
@@ -30,26 +35,51 @@ export class BackupMark {
   /** Undefined if the store was not backed up to this target before. */
   read(): BackupState | undefined {
     try {
-      const bytes = readFileSync(this.path);
-      const { target, asOfMs, failure } = parseObject(bytes) ?? {};
+      const { target, asOfMs, failure, lanes } = parseObject(readFileSync(this.path)) ?? {};
       if (target !== this.target || !Number.isSafeInteger(asOfMs)) return undefined;
-      this.written = bytes.toString();
-      return { asOfMs: Math.max(0, asOfMs as number), failure: typeof failure === 'string' ? failure : '' };
+      this.written = {
+        asOfMs: Math.max(0, asOfMs as number),
+        failure: typeof failure === 'string' ? failure : '',
+        lanes: Array.isArray(lanes) ? new Map(lanes.map(decodeLane)) : undefined,
+      };
+      return this.written;
     } catch {
       return undefined;
     }
   }
 
-  /** Writes only a change, and does not wait for the disk. The next call makes up for a write that is skipped. */
-  async write({ asOfMs, failure }: BackupState): Promise<void> {
-    const text = JSON.stringify({ target: this.target, asOfMs: Math.floor(asOfMs), failure });
-    if (this.isWriting || text === this.written) return;
+  /** Writes only a change. The next call makes up for a write that is skipped or fails. */
+  async write(state: BackupState): Promise<void> {
+    const { asOfMs, failure, lanes } = state;
+    const { written } = this;
+    if (this.isWriting || (written?.asOfMs === asOfMs && written.failure === failure && written.lanes === lanes))
+      return;
+    const text = JSON.stringify({
+      target: this.target,
+      asOfMs: Math.floor(asOfMs),
+      failure,
+      lanes: lanes && [...lanes].map(encodeLane),
+    });
     this.isWriting = true;
-    this.written = text;
+    this.written = state;
     const draft = `${this.path}.new`;
-    await writeFile(draft, text, { mode: 0o600 })
+    await writeFile(draft, text, { mode: 0o600, flush: true })
       .then(() => rename(draft, this.path))
-      .catch(() => undefined);
+      .catch(() => (this.written = undefined));
     this.isWriting = false;
   }
+}
+
+function encodeLane([lane, { held, lost, accepted }]: [string, SavedRanges]): string[] {
+  return [lane, ...[held, lost, accepted].map((ranges) => ranges.map(writeRange).join())];
+}
+
+function decodeLane([lane, held, lost, accepted]: unknown[]): [string, SavedRanges] {
+  const decode = (text: unknown): Range[] =>
+    union(
+      String(text)
+        .split(',')
+        .flatMap((one) => readRange(one) ?? []),
+    );
+  return [String(lane), { held: decode(held), lost: decode(lost), accepted: decode(accepted) }];
 }

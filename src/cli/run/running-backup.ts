@@ -11,10 +11,13 @@ import { SELF } from '../../lab/plan.js';
 import { BackupReader } from '../../core/backup/backed-blocks.js';
 import { laneName } from '../../core/backup/errors.js';
 import type { ClusterIdentity } from '../../core/base/ports.js';
-import type { BackedBlocks } from '../../core/base/trimmed.js';
+import type { BackedBlocks, BackupReport } from '../../core/base/trimmed.js';
 import type { BackupTarget } from '../../core/backup/target.js';
 import { PruneSchedule } from '../../core/backup/prune-schedule.js';
+import { union, without, type Range } from '../../core/backup/ranges.js';
+import { acceptLoss, afterRound, NOTHING_SAVED, type SavedRanges } from '../../core/backup/saved-ranges.js';
 import { formatSize } from '../../core/base/units.js';
+import { EARLY_ROUND_SIGNAL } from '../support/early-round.js';
 import { shortBackupAgeWarning } from '../support/short-age.js';
 import { BackupMark } from './backup-mark.js';
 import type { BackupSettings } from './settings.js';
@@ -26,6 +29,8 @@ const BEHIND = { rounds: 3, leastMs: 10_000 };
 const FIRST_ROUND_MS = 2000;
 /** A child that has ended is started again with the next round, or after this time. The child paces its own rounds. */
 const MOST_RESTART_MS = 3_600_000;
+/** The time from the end of a round to an early one. */
+const MIN_PAUSE_MS = { afterSuccess: 1000, afterFailure: 10_000 };
 const LAG_EVERY_MS = 1000;
 const MOST_REASON_CHARACTERS = 200;
 
@@ -36,12 +41,20 @@ interface Envelope<Data> {
   error?: { code: string; message: string; why: string; retryable?: boolean } | null;
 }
 
-type Round = Envelope<{
+interface Heights {
+  heightFrom: string | null;
+  heightTo: string | null;
+}
+
+interface Saved {
   asOf: string;
   lanes: { lane: string; height: string; addedBlocks: number }[];
-  missing?: { lane: string; heightFrom: string | null; heightTo: string | null }[];
+  contents?: { lane: string; held: Heights[]; prunedBelow: string; begunAt: string | null }[];
+  missing?: (Heights & { lane: string })[];
   failures?: { lane: string; code: string; why: string }[];
-}>;
+}
+
+type Round = Envelope<Saved>;
 
 interface Pruned {
   removedFiles: number;
@@ -76,6 +89,12 @@ export class RunningBackup {
   private readonly prunes: PruneSchedule | undefined;
   /** By lane: the height up to which the last round has found or put the chain in the backup. */
   private readonly saved = new Map<string, number>();
+  /** By lane: when it was first saved to the target, which tells two targets with the same path apart. */
+  private ids = new Map<string, string | undefined>();
+  /** By lane. Unlike `saved`, it outlasts failures and restarts, and justifies no trim. */
+  private ranges: ReadonlyMap<string, SavedRanges>;
+  /** Infinity while an early round is pending, and until the child has reported, because the signal would end it. */
+  private earlyRoundAt = Infinity;
   private readonly stopped = new AbortController();
   private readonly reader = new BackupReader(() =>
     this.host.openTarget(this.settings.target, this.stopped.signal, (close) =>
@@ -92,6 +111,8 @@ export class RunningBackup {
     const marked = this.mark.read();
     this.asOfMs = Math.min(marked?.asOfMs ?? Infinity, this.startedAtMs);
     this.earlierFailure = marked?.failure ?? '';
+    this.ranges = marked?.lanes ?? new Map();
+    if (settings.acceptsLoss) this.ranges = new Map([...this.ranges].map(([lane, one]) => [lane, acceptLoss(one)]));
     this.noteLag();
     if (settings.keepMs !== undefined) this.prunes = new PruneSchedule(settings.keepMs);
     const shortAge = shortBackupAgeWarning('--backup-keep', settings.keepMs ?? Infinity);
@@ -105,7 +126,28 @@ export class RunningBackup {
 
   blocksOf(identity: ClusterIdentity): BackedBlocks {
     const { startedAtMs } = this;
-    return { ...this.reader.lane(identity), startedAtMs, savedTo: () => this.saved.get(identity.lane) ?? 0 };
+    return {
+      ...this.reader.lane(identity),
+      startedAtMs,
+      savedTo: () => this.saved.get(identity.lane) ?? 0,
+      report: () => this.report(identity.lane),
+      saveSoon: () => this.saveSoon(),
+    };
+  }
+
+  private report(lane: string): BackupReport {
+    const { held, lost } = this.ranges.get(lane) ?? NOTHING_SAVED;
+    return {
+      id: this.saved.has(lane) ? this.ids.get(lane) : undefined,
+      range: held.at(-1),
+      lost: lost[0] && { from: lost[0].from, to: lost.at(-1)!.to },
+    };
+  }
+
+  private saveSoon(): void {
+    if (this.child === undefined || systemClock.now() < this.earlyRoundAt) return;
+    this.earlyRoundAt = Infinity;
+    this.child.kill(EARLY_ROUND_SIGNAL);
   }
 
   private start(): void {
@@ -115,6 +157,7 @@ export class RunningBackup {
     // The child ends by itself when its output is closed, so it does not outlive a sequencer that was killed.
     const child = startCommand(['create', ...flags], target, (round: Round) => this.take(round));
     this.child = child;
+    this.earlyRoundAt = Infinity;
     child.on('error', (error) =>
       this.failed('BACKUP_UNREACHABLE', `could not start the backup process: ${error.message}`),
     );
@@ -165,6 +208,8 @@ export class RunningBackup {
   }
 
   private take({ data, error, warnings = [] }: Round): void {
+    const hasFailed = !data || Boolean(data.failures?.length);
+    this.earlyRoundAt = systemClock.now() + (hasFailed ? MIN_PAUSE_MS.afterFailure : MIN_PAUSE_MS.afterSuccess);
     this.isForeign = [error, ...(data?.failures ?? [])].some((one) => one?.code === 'BACKUP_FOREIGN');
     // A process that has no lane yet has nothing to save. A store that is missing is no retryable error.
     if (error?.code === 'STORE_NOT_FOUND' && error.retryable) return this.succeeded(systemClock.wall());
@@ -175,7 +220,11 @@ export class RunningBackup {
     if (failure) this.failed(failure.code, failure.why);
     this.saved.clear();
     for (const { lane, height } of data.lanes) this.saved.set(lane, Number(height));
-    const [lost] = data.missing ?? [];
+    this.remember(data);
+    const lost = data.missing?.find(
+      (one) =>
+        one.heightFrom === null || without(rangesOf([one]), this.ranges.get(one.lane)?.accepted ?? []).length > 0,
+    );
     const blocks = lost?.heightFrom ? `blocks ${lost.heightFrom} to ${lost.heightTo}` : 'all files';
     this.lacks =
       lost && `${blocks} of ${laneName(lost.lane)} are gone from the backup target, and are not in this store`;
@@ -184,6 +233,19 @@ export class RunningBackup {
       this.prune({ lanes: data.lanes.length, hasWritten: data.lanes.some(({ addedBlocks }) => addedBlocks > 0) });
     // The saved lanes may be trimmed, but the lag goes on growing until a round has saved them all.
     if (!failure) this.succeeded(Date.parse(data.asOf));
+  }
+
+  /** A lane that was neither saved nor failed has been purged, so it is forgotten. */
+  private remember({ contents = [], missing = [], failures = [] }: Saved): void {
+    const rangesBefore = (lane: string): SavedRanges => this.ranges.get(lane) ?? NOTHING_SAVED;
+    const ranges = new Map(failures.map(({ lane }) => [lane, rangesBefore(lane)]));
+    for (const { lane, held, prunedBelow } of contents) {
+      const own = missing.filter((one) => one.lane === lane);
+      const round = { held: rangesOf(held), missing: rangesOf(own), prunedBelow: Number(prunedBelow) };
+      ranges.set(lane, afterRound(rangesBefore(lane), round));
+    }
+    this.ranges = ranges;
+    this.ids = new Map(contents.map(({ lane, begunAt }) => [lane, begunAt ?? undefined]));
   }
 
   private succeeded(asOfMs: number): void {
@@ -216,7 +278,11 @@ export class RunningBackup {
     // After a planned stop the backup is old too, so its first rounds get their time unless one of them fails.
     const hasHadTime = failure !== '' || systemClock.wall() - this.startedAtMs > maxLagMs;
     const isBehind = this.isForeign || (lagMs > maxLagMs && hasHadTime);
-    void this.mark.write({ asOfMs: this.asOfMs, failure: failure || (isBehind ? 'a backup run did not finish' : '') });
+    void this.mark.write({
+      asOfMs: this.asOfMs,
+      failure: failure || (isBehind ? 'a backup run did not finish' : ''),
+      lanes: this.ranges.size > 0 ? this.ranges : undefined,
+    });
     if (isBehind) {
       // An error that no later run has repeated may have been fixed meanwhile.
       const isOld = !this.isForeign && (this.failure === '' || systemClock.now() - this.failedAt > maxLagMs);
@@ -228,6 +294,11 @@ export class RunningBackup {
     } else if (this.lacks === undefined) delete facts.backupBehind;
     else facts.backupBehind = `that is complete: ${this.lacks}`;
   }
+}
+
+function rangesOf(rows: readonly Heights[]): Range[] {
+  const known = rows.filter(({ heightFrom }) => heightFrom !== null);
+  return union(known.map(({ heightFrom, heightTo }) => ({ from: Number(heightFrom), to: Number(heightTo) })));
 }
 
 function startCommand<Data>(

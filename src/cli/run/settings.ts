@@ -36,6 +36,8 @@ export interface BackupSettings {
   everyMs: number;
   /** Of `--backup-keep`. Infinity: files are only merged. Undefined: nothing is removed. */
   keepMs?: number | undefined;
+  /** `--intended backup-loss`: the losses that were reported before this start are acknowledged. */
+  acceptsLoss?: boolean;
 }
 
 export interface RunSettings extends StartSettings {
@@ -139,15 +141,22 @@ export async function runSettings(
     if (typeof target === 'string')
       throw bad('PEER_URL', `--peer: ${target}`, 'a peer is the HTTP address of a sequencer, http://HOST:PORT');
   }
+  const backup = backupOf(get('backup'), get('backup-every'), get('backup-keep'));
+  const intended = intendedOf(sources.flags['intended'] as string | undefined);
+  if (backup && intended.includes('backup-loss')) backup.acceptsLoss = true;
   return {
     ...identity,
     lanes,
     group: groupOf(get('group')),
     timing,
     retention,
+    uncopied: {
+      capBytes: get('retain-uncopied'),
+      hasBlockLimit: setting(sources, 'retain-blocks').origin !== 'default',
+    },
     keep,
     exec,
-    backup: backupOf(get('backup'), get('backup-every'), get('backup-keep')),
+    backup,
     snapshotEvery: get('snapshot-every'),
     trustsState: sources.flags['trust-state'] === true,
     peers,
@@ -174,7 +183,7 @@ export async function runSettings(
     agreed,
     warnings,
     description: describeStart(sources, cluster, exec),
-    intended: intendedOf(sources.flags['intended'] as string | undefined),
+    intended,
     logLevel: logLevelOf(sources),
     secrets: files.tokens === undefined ? [] : files.tokens.current().map((one) => one.token),
   };
@@ -269,7 +278,9 @@ function unusedPinWarnings({ env, lastStart }: Sources, { pinned, nodesFrom }: C
 /** `apply` is accepted for `child`, because that is the flag which an operator has dropped. */
 function intendedOf(text = ''): string[] {
   const names = asList(text).map((name) => name.replace(/^--/, ''));
-  const unknown = names.find((name) => name !== 'child' && !REMEMBERED_SETTINGS.includes(name as SettingName));
+  const unknown = names.find(
+    (name) => !['child', 'backup-loss'].includes(name) && !REMEMBERED_SETTINGS.includes(name as SettingName),
+  );
   if (unknown !== undefined)
     throw usageError(`--intended: '${unknown.slice(0, 80)}' is not a setting of seq run`, [
       advice('name the flag that was dropped or changed, such as backup, http or group, or name child'),

@@ -1,6 +1,11 @@
 // Every setting, declared once. This table yields the flags, the SEQ_* variables, the keys of the config file,
 // `seq config show`, the environment of printed services and docs/SETTINGS.md.
-import { DEFAULT_LIMITS, DEFAULT_MAX_QUEUE_MS, DEFAULT_TIMING } from '../../core/base/config.js';
+import {
+  DEFAULT_LIMITS,
+  DEFAULT_UNCOPIED_BYTES,
+  DEFAULT_MAX_QUEUE_MS,
+  DEFAULT_TIMING,
+} from '../../core/base/config.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { mapNumericSettings } from '../../core/protocol/lane-settings.js';
 import type { Completion } from './completes.js';
@@ -145,11 +150,22 @@ export const RUN_GROUPS = {
     'http-ca': declare(text('FILE'), '', 'CA (PEM) that verifies the certificates of other sequencers', FILE),
   },
   'RETENTION AND BACKUP': {
-    'retain-blocks': declare(COUNT, DEFAULT_LIMITS.retainBlocks, 'maximum blocks to keep on the Redis nodes', {
-      ...EVERYWHERE,
-      flagMin: 1,
-    }),
+    'retain-blocks': declare(
+      COUNT,
+      DEFAULT_LIMITS.retainBlocks,
+      'blocks to keep on the Redis nodes; a maximum if set',
+      {
+        ...EVERYWHERE,
+        flagMin: 1,
+      },
+    ),
     'retain-bytes': declare(SIZE, DEFAULT_LIMITS.retainBytes, 'maximum payload to keep on the Redis nodes', EVERYWHERE),
+    'retain-uncopied': declare(
+      SIZE,
+      DEFAULT_UNCOPIED_BYTES,
+      'extra Redis memory for blocks that no standby or backup has yet',
+      SERVICE,
+    ),
     keep: declare(optional(BOUND), undefined, 'trim the local store by age (30d), size (10GiB) or blocks per lane', {
       ...SERVICE,
       defaultHelp: 'keep everything',

@@ -5,6 +5,7 @@ import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 import { warnOfAcceptedLoss } from '../../cli/compose/stores.js';
 import { presentSaved } from '../../cli/present/backup.js';
 import type { ResultOf } from '../../cli/present/result.js';
+import { EarlyRounds } from '../../cli/support/early-round.js';
 import { WATCH_FLAGS } from '../../cli/support/flags.js';
 import { peerSource } from '../../core/adapters/backup/peer-source.js';
 import { nothingToSave, outerTarget } from '../../core/backup/errors.js';
@@ -40,9 +41,15 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
   };
   protected readonly kind = 'backup.create';
   private writer: BackupWriter | undefined;
+  private earlyRounds: EarlyRounds | undefined;
+
+  protected override pauseWatch(ms: number): Promise<void> {
+    return this.earlyRounds?.pause(ms, this.signal) ?? super.pauseWatch(ms);
+  }
 
   protected async perform(): Promise<ResultOf<'backup.create'>> {
     const { args, flags } = await this.parse(BackupCreate);
+    if (flags['in-turns']) this.earlyRounds ??= new EarlyRounds();
     const target = await this.openTarget(args.target);
     const asOfMs = systemClock.wall();
     const source =

@@ -8,7 +8,7 @@ import { ALL_GROUPS } from '../fleet/groups.js';
 import { groupOfStore, runsElsewhere } from '../fleet/old-copies.js';
 import type { Height } from '../protocol/types.js';
 import { eachAhead } from './ahead.js';
-import { isNewerNote } from './chain-state.js';
+import { floorOf, isNewerNote } from './chain-state.js';
 import { compareChains, type Pair } from './compare.js';
 import { copySnapshot, putBackKeptSnapshot, type AddedSnapshot } from './copy-snapshots.js';
 import { TombstoneCopier } from './copy-tombstones.js';
@@ -16,9 +16,9 @@ import { copyBlocks, copyHistory, lackingOf, type Copying } from './copy.js';
 import type { Draft } from './draft.js';
 import { laneName, type Damage } from './errors.js';
 import { chainFolder, type ChainNote } from './files.js';
-import { absencesOf, childUnserved, headOf, missingOf, trimmedGaps } from './holdings.js';
+import { absencesOf, childUnserved, headOf, heldOf, missingOf, trimmedGaps } from './holdings.js';
 import { Lookout } from './lookout.js';
-import { sizeOf, within } from './ranges.js';
+import { sizeOf, within, type Range } from './ranges.js';
 import type { BackupSource } from './source.js';
 import type { BackupTarget, Watcher } from './target.js';
 
@@ -34,6 +34,8 @@ export interface SavedRound {
   /** The backup has every block that the source had then, except in the lanes that failed. */
   asOfMs: number;
   lanes: SavedChain[];
+  /** What the backup now holds of those lanes. */
+  contents: { lane: string; held: Range[]; prunedBelow: Height; begunAtMs: number }[];
   snapshots: AddedSnapshot[];
   /** The lanes that could not be saved. */
   failures: { lane: string; error: SeqError }[];
@@ -279,6 +281,12 @@ class Round {
     return {
       asOfMs,
       lanes: this.sound().map((pair) => ({ lane: pair.chain.lane, height: savedTo(pair), ...this.added.get(pair)! })),
+      contents: this.sound().map(({ chain }) => ({
+        lane: chain.lane,
+        held: heldOf(chain),
+        prunedBelow: floorOf(chain),
+        begunAtMs: chain.begunAtMs,
+      })),
       snapshots: this.snapshots.toSorted((a, b) => a.lane.localeCompare(b.lane) || a.height - b.height),
       failures: [...this.failures].map(([{ chain }, error]) => ({ lane: chain.lane, error })),
       warnings: [

@@ -186,6 +186,8 @@ export interface LaneTimes {
   rewriteMs: number;
   /** The nodes keep a presence record this long. */
   recordKeptMs: number;
+  /** A leader reads the heights of the other stores this often, and sooner under load. */
+  copyProbeMs: number;
   /** The first scrub of the store begins at a random moment within this time. */
   firstScrubMs: number;
 }
@@ -214,6 +216,8 @@ export function laneTimes({ ttlMs, blockTimeMs, nodeTimeoutMs, pollMs, retryMs }
     announceMs: TAKEOVER_MS,
     rewriteMs: 0,
     recordKeptMs: recordTtlMs,
+    // The last heartbeat of a standby that stops must not expire unread.
+    copyProbeMs: recordTtlMs / 2,
     firstScrubMs: MINUTE,
   };
 }
@@ -234,6 +238,7 @@ export function sharedLaneTimes(timing: Timing): LaneTimes {
     // The record of the process proves that the lane's record is alive.
     rewriteMs: 90 * SECOND,
     recordKeptMs: 10 * MINUTE,
+    copyProbeMs: 5 * SECOND,
     firstScrubMs: 15 * MINUTE,
   };
 }

@@ -60,6 +60,9 @@ export interface BackedBlocks {
   readonly startedAtMs?: number;
   /** This process has seen that the backup holds its chain up to here. */
   savedTo(): Height;
+  report?(): BackupReport;
+  /** Asks for a round before its time. */
+  saveSoon?(): void;
   /** The lowest height from which the backup holds every block up to `to`. Undefined when it lacks `to`. */
   firstBelow(to: Height): Promise<Height | undefined>;
   /** The lowest block of the de-duplication window at the backup's head. Undefined when it holds no block. */
@@ -68,6 +71,16 @@ export interface BackedBlocks {
   read(from: Height, to: Height): AsyncIterable<CommittedBlock>;
   /** What the lane's child made of its blocks. Undefined when the backup does not hold the lane. */
   records(): Promise<BackedRecords | undefined>;
+}
+
+/** What a process knows of one lane in its backup. The ranges outlast a restart. */
+export interface BackupReport {
+  /** Equal for processes that use the same files, which equal paths do not prove. Undefined while rounds fail. */
+  id?: string | undefined;
+  /** The newest blocks that it holds without a gap. */
+  range?: { from: Height; to: Height } | undefined;
+  /** From the first to the last block that it has lost, unless an operator has acknowledged that. */
+  lost?: { from: Height; to: Height } | undefined;
 }
 
 export interface BackedRecords {

@@ -6,6 +6,7 @@ import type { Presence } from '../protocol/types.js';
 import { FLAPPING } from '../base/flapping.js';
 import { readChildReport } from './child-report.js';
 import type { ChildReport } from '../base/child-report.js';
+import { readRange, UNCOPIED_LIMITS, writeRange, type HeightRange } from './copy-reports.js';
 import { readCordon, writeCordon, type Cordon } from './cordon.js';
 import { readCallers, readConsumers, readHttpErrors, readLinks, readUnreachedGroups } from './host-reports.js';
 import { readLoad, writeLoad, type PublishedLoad } from './load-summary.js';
@@ -45,6 +46,7 @@ const level: Fact<number> = {
   write: String,
   read: (value) => (/^[1-9]\d{0,5}$/.test(value) ? Number(value) : undefined),
 };
+const range: Fact<HeightRange> = { write: writeRange, read: readRange };
 const stateRecord: Fact<StateRecord> = { write: writeStateRecord, read: readStateRecord };
 const childReport: Fact<ChildReport> = { write: (value) => JSON.stringify(value), read: readChildReport };
 const cordon: Fact<Cordon> = { write: writeCordon, read: readCordon };
@@ -171,6 +173,10 @@ const SEQUENCER = {
   catchUp: text,
   /** The lowest block of its store. Absent in the records of releases before 0.6.0. */
   firstHeight: positive,
+  /** The lane in its backup (BackupReport). */
+  backupId: text,
+  backupRange: range,
+  backupLost: range,
   /** The digests of its child's state, and its standing among the replicas. */
   states: stateRecord,
   /** Present whenever it runs a child: its version, and what is wrong with it. */
@@ -191,6 +197,17 @@ const LEADER = {
   /** How many blocks it keeps on the nodes when that is fewer than configured, and why. */
   retention: number,
   retentionWhy: text,
+  /** Its `--retain-uncopied`. Absent in the records of releases before 0.8.0, which trim without regard to copies. */
+  uncopiedCapBytes: number,
+  /** What the nodes retain beyond the ordinary range, and how long until that reaches a limit (I20). */
+  uncopiedBlocks: positive,
+  uncopiedBytes: positive,
+  uncopiedLastsMs: number,
+  /** How many more blocks it would retain for a standby that lags. */
+  spareBlocks: number,
+  /** The blocks that the nodes have trimmed without their expected second copy, and why. */
+  singleCopy: range,
+  singleCopyLimit: oneOf(...UNCOPIED_LIMITS),
   /** The expiry of the freeze that its term enforces, and the height once all accepted items are committed (I19). */
   frozenUntilMs: positive,
   frozenHeight: positive,

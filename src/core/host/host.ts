@@ -6,7 +6,9 @@ import { SeqError } from '../base/errors.js';
 import type { EmitEvent, SeqEvent, StopCode } from '../base/events.js';
 import type { ChainStore } from '../base/ports.js';
 import { aborted } from '../nodes/pause.js';
+import { UncopiedBudget } from '../lane/copies/uncopied-budget.js';
 import { DiskBudget } from '../lane/follow/disk-budget.js';
+import type { UncopiedOptions } from '../lane/options.js';
 import type { Sequencer } from '../lane/sequencer.js';
 import { clearConfigurationCache } from '../protocol/configuration.js';
 import { HOST_TIMES } from '../base/times.js';
@@ -45,6 +47,7 @@ export class Host {
   private readonly cordon: { sync: CordonSync; evacuator: Evacuator } | undefined;
   private readonly sampler: EventSampler;
   private readonly diskBudget: DiskBudget;
+  private readonly uncopied: UncopiedOptions | undefined;
   private readonly startedAtMs: number;
   /** Aborted with a StopCode as its reason. */
   private readonly asked = new AbortController();
@@ -71,6 +74,11 @@ export class Host {
     this.instance = random.hex(8);
     this.startedAtMs = clock.wall();
     this.diskBudget = new DiskBudget(ports.facts);
+    this.uncopied = settings.uncopied && {
+      budget: new UncopiedBudget(settings.uncopied.capBytes, settings.lanes !== ''),
+      hasBlockLimit: settings.uncopied.hasBlockLimit,
+      isRetired: (id) => this.roster?.isRetired(id) ?? false,
+    };
     this.turns = new RegistryTurns(clock);
     this.lanes = new LaneSet({
       clock,
@@ -261,6 +269,7 @@ export class Host {
         seat,
         store,
         diskBudget,
+        uncopied: this.uncopied,
         roster,
         emit,
         chosenConfirmed,

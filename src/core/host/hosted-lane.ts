@@ -44,7 +44,7 @@ export interface LaneSeat {
   facts?: SequencerFacts;
 }
 
-export interface HostedLaneOptions extends Pick<SequencerOptions, 'diskBudget'> {
+export interface HostedLaneOptions extends Pick<SequencerOptions, 'diskBudget' | 'uncopied'> {
   settings: LaneSettings;
   ports: LanePorts;
   seat: LaneSeat;
@@ -186,6 +186,7 @@ function partsOf(options: HostedLaneOptions): SequencerOptions {
     backup,
     keep: settings.keep,
     diskBudget: options.diskBudget,
+    uncopied: options.uncopied,
     url: '',
     facts: { ttlMs, blockTimeMs, nodeTimeoutMs, ...limits, ...seat.facts },
     hostFacts: ports.facts,

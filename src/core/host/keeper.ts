@@ -7,15 +7,17 @@ import { HOST_TIMES } from '../base/times.js';
 import { parseEntry } from '../fleet/entries.js';
 import { groupOfStore, runsElsewhere } from '../fleet/old-copies.js';
 import type { HostFacts } from '../format/presence.js';
+import type { Sequencer } from '../lane/sequencer.js';
 import type { Height } from '../protocol/types.js';
-import { planCuts, type Bound, type Cut } from './keep-plan.js';
-import { NEEDS, type NeededBlocks } from './needed-blocks.js';
+import { planCuts, type Bound, type ChainToCut, type Cut } from './keep-plan.js';
+import { NEEDS, type Need, type NeededBlocks } from './needed-blocks.js';
 import type { HostLog } from '../base/log.js';
 
 export interface KeptLane {
   name: string;
   store: ChainStore;
   needed: Pick<NeededBlocks, 'lowest' | 'isStale' | 'askNodes'>;
+  sequencer?: Pick<Sequencer, 'uncopiedTail'>;
 }
 
 export interface KeeperOptions {
@@ -48,6 +50,14 @@ interface Seen {
   askedHeight: Height;
   isAsking: boolean;
   wasAsked?: true;
+}
+
+function hasUncopied({ sequencer }: KeptLane): boolean {
+  return (sequencer?.uncopiedTail?.blocks ?? 0) > 0;
+}
+
+function lastingNeed(lane: KeptLane): Need {
+  return lane.needed.lowest({ withoutUncopied: hasUncopied(lane) });
 }
 
 export class Keeper {
@@ -111,12 +121,27 @@ export class Keeper {
     this.askNodes(waiting);
     // Otherwise the lanes that were asked first would lose new blocks while others keep old ones.
     if (bound.unit === 'bytes' && waiting.some(({ store }) => !this.seen.get(store)!.wasAsked)) return;
-    this.judge(lanes, cuts);
+    this.judge(lanes, held.some(hasUncopied) ? this.planWithoutUncopied(lanes, chains, cuts) : cuts);
     // All lanes of one round share a transaction.
     const trims = lanes.flatMap(({ store }, at) =>
       cuts[at]!.first > store.first() ? store.trim(cuts[at]!.first) : [],
     );
     await Promise.all(trims);
+  }
+
+  /**
+   * Blocks that wait on the nodes for a second copy also stay in the leader's store. They may exceed a count or an age
+   * without a warning. A size protects the disk, so the nodes give them up when nothing else can be deleted.
+   */
+  private planWithoutUncopied(lanes: readonly KeptLane[], chains: readonly ChainToCut[], cuts: readonly Cut[]): Cut[] {
+    const { bound, usedBytes } = this.options;
+    const unbound = lanes.map((lane, at) => ({ ...chains[at]!, neededFrom: () => lastingNeed(lane).from }));
+    const wanted = planCuts(bound, unbound, usedBytes);
+    if (bound.unit === 'bytes' && cuts.every(({ isHeld }) => isHeld))
+      lanes.forEach(({ sequencer }, at) => {
+        if (wanted[at]!.first > cuts[at]!.first) sequencer?.uncopiedTail?.yieldTo(wanted[at]!.first);
+      });
+    return wanted;
   }
 
   /** Not the clock of this machine: one that leaps ahead must not remove a month of blocks. */
@@ -169,7 +194,7 @@ export class Keeper {
     this.overSince ??= clock.now();
     if (clock.now() - this.overSince < HOST_TIMES.overBoundMs) return;
     this.overSince = clock.now();
-    const { by } = over.needed.lowest();
+    const { by } = lastingNeed(over);
     const dormant = bound.unit === 'bytes' ? this.describeDormant() : '';
     // It has no numbers that change: every lane announces a new text.
     const text = `more than --keep ${bound.text}; old blocks cannot be deleted, because ${NEEDS[by]}${dormant}`;

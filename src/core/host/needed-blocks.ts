@@ -34,14 +34,15 @@ export class NeededBlocks {
     private readonly status: () => Pick<SequencerStatus, 'config'>,
   ) {}
 
-  lowest(): Need {
+  /** `withoutUncopied`: as if the nodes retained only the ordinary range. */
+  lowest({ withoutUncopied = false } = {}): Need {
     const { store, producer, backup } = this.lane;
     const needs: Need[] = [
       { by: 'keys', from: store.keysFrom() },
       { by: 'child', from: neededBy(producer) },
       { by: 'backup', from: backup ? backup.savedTo() + 1 : Infinity },
       // The floor's own block stays, too: the nodes prove it to a sequencer that joins.
-      { by: 'nodes', from: Math.min(this.nodesFloor, this.ownFloor()) },
+      { by: 'nodes', from: Math.min(withoutUncopied ? Infinity : this.nodesFloor, this.ownFloor()) },
     ];
     return needs.reduce((lowest, need) => (need.from < lowest.from ? need : lowest));
   }

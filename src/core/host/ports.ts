@@ -54,6 +54,8 @@ export interface HostSettings extends LaneSettings {
   hostname: string;
   /** The pattern of --lanes. '': the host runs the one lane that its cluster was opened for. */
   lanes: string;
+  /** `--retain-uncopied`, and whether `--retain-blocks` was set. Absent: copies are not tracked. */
+  uncopied?: { capBytes: number; hasBlockLimit: boolean } | undefined;
   /** `--group`. */
   group?: string | undefined;
   /** Its share of a fleet's lanes, relative to the other processes. */

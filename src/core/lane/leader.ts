@@ -5,6 +5,7 @@ import { lastingFailure, replayLine, withLastWords } from '../format/child-repor
 import { fenceOf } from '../protocol/fence.js';
 import type { Block, Epoch, Height } from '../protocol/types.js';
 import type { Commits } from './commits.js';
+import type { SecondCopy } from './copies/second-copy.js';
 import type { DiskWatch } from './disk-watch.js';
 import type { ElectionDriver } from './election-driver.js';
 import type { Failure } from './fatal-error.js';
@@ -30,6 +31,7 @@ export interface LeaderParts {
   chainTime: ChainTime;
   clusterState: ClusterState;
   commits: Commits;
+  copies: SecondCopy | undefined;
   disk: DiskWatch;
   election: ElectionDriver;
   eligibility: Eligibility;
@@ -147,6 +149,7 @@ export class Leader {
     const counts = ({ node }: MemoryFact): boolean =>
       claimed.some(({ id }) => id === node) || retention.refusedBy(node);
     retention.learn(facts.filter(counts), askedAt);
+    this.parts.copies?.learnMemory(facts.filter(counts));
     if (retention.effectiveAt > this.options.store.head().height) blockBuilder.requireHeight(retention.effectiveAt);
   }
 

@@ -1,11 +1,21 @@
 // The local store as the protocol sees it (LocalChain), and the retention rule (docs/PROTOCOL.md sections 4 and 10).
 // The nodes keep the newest retainBlocks blocks or retainBytes payload bytes, whichever is less. They always keep the
 // two newest blocks. They never trim a block that is not on this disk yet: if the leader died, the only copy would be
-// lost.
+// lost. Blocks without a second copy stay longer (copies/).
 import type { Limits } from '../base/config.js';
 import type { ChainStore } from '../base/ports.js';
 import type { LocalChain } from '../protocol/term-state.js';
-import type { Block } from '../protocol/types.js';
+import type { Block, Height } from '../protocol/types.js';
+
+/** Lowers the floor of the ordinary retention. */
+export interface ExtraRetention {
+  /** The height to which the append of a block with this payload trims. */
+  trimTo(ordinaryFloor: Height, nextBytes: number): Height;
+  /** The height above which an empty node is filled. */
+  refillFloor(ordinaryFloor: Height): Height;
+  /** Whether an append would release blocks. */
+  canShrink(): boolean;
+}
 
 export function localChain(
   store: ChainStore,
@@ -13,11 +23,13 @@ export function localChain(
   limits: () => Pick<Limits, 'retainBlocks' | 'retainBytes'>,
   synced: () => number,
   seen?: (height: number, hash: string) => Block | undefined,
+  extra?: ExtraRetention,
 ): LocalChain {
   // The block below the first one of a trimmed store is known as a parent.
   const hashAt = (height: number) =>
     height === 0 ? genesis : (store.header(height)?.hash ?? store.header(height + 1)?.parent);
   let waits = false;
+  let trim: ReturnType<LocalChain['trimFor']>;
   return {
     head: () => store.head(),
     first: () => store.first(),
@@ -27,18 +39,22 @@ export function localChain(
       const { retainBlocks, retainBytes } = limits();
       const floor = store.retainedFloor({ blocks: retainBlocks - 1, bytes: Math.max(0, retainBytes - next.size) });
       const due = Math.min(floor, next.height - 2); // never past last committed − 1
-      const to = Math.min(due, synced());
-      waits = to < due;
+      const ordinary = Math.min(due, synced());
+      waits = ordinary < due;
+      const to = extra?.trimTo(ordinary, next.size) ?? ordinary;
+      if (trim?.to === to) return trim;
       const hash = to > 0 ? hashAt(to) : undefined;
-      return hash === undefined ? undefined : { to, hash };
+      trim = hash === undefined ? undefined : { to, hash };
+      return trim;
     },
-    trimWaits: () => waits,
+    trimWaits: () => waits || extra?.canShrink() === true,
     retainedFloor() {
       const { retainBlocks, retainBytes } = limits();
-      const height = Math.max(
+      const ordinary = Math.max(
         0,
         Math.min(store.retainedFloor({ blocks: retainBlocks, bytes: retainBytes }), store.head().height - 1),
       );
+      const height = extra?.refillFloor(ordinary) ?? ordinary;
       return { height, hash: hashAt(height) ?? genesis };
     },
   };

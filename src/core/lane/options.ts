@@ -10,9 +10,19 @@ import type { BackedBlocks, Bound } from '../base/trimmed.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { Schedule } from '../base/schedule.js';
 import type { SnapshotPorts } from '../base/snapshots.js';
+import type { UncopiedBudget } from './copies/uncopied-budget.js';
 import type { CatchUpOptions } from './follow/catch-up.js';
 import type { DiskBudget } from './follow/disk-budget.js';
 import type { Inbox } from './lead/inbox.js';
+
+/** How the lanes of a process retain blocks that have no second copy. */
+export interface UncopiedOptions {
+  budget: UncopiedBudget;
+  /** The operator has set `--retain-blocks`, which is then a maximum. */
+  hasBlockLimit: boolean;
+  /** Whether the store of this sequencer was forgotten, so that nobody expects it back. */
+  isRetired(id: string): boolean;
+}
 
 export interface SequencerOptions {
   id: string;
@@ -54,6 +64,8 @@ export interface SequencerOptions {
   eventLoop?: EventLoopDelays | undefined;
   timing: Timing;
   limits: Limits;
+  /** Absent: the nodes are trimmed to `limits`, and copies are not tracked. */
+  uncopied?: UncopiedOptions | undefined;
   /** Bytes of items that fit into one block of this producer. */
   maxItemsBytes: number;
   eager: boolean;

@@ -9,6 +9,7 @@ import { AgreedWindow } from './agreed-window.js';
 import { ClockWatch } from './clock-watch.js';
 import { Commits } from './commits.js';
 import { Contradictions } from './contradictions.js';
+import { SecondCopy } from './copies/second-copy.js';
 import { DiskWatch } from './disk-watch.js';
 import { ElectionDriver } from './election-driver.js';
 import { Failure } from './fatal-error.js';
@@ -76,6 +77,7 @@ export class Parts {
   readonly laneSettings: LaneSettings;
   readonly freeze: LaneFreeze;
   readonly retention: Retention;
+  readonly copies: SecondCopy | undefined;
   readonly requests: LeaderRequests;
   readonly blockBuilder: BlockBuilder;
   readonly leadership: Leadership;
@@ -123,6 +125,7 @@ export class Parts {
     this.laneSettings = makeLaneSettings(options, this.membership);
     this.freeze = new LaneFreeze(options, this);
     this.retention = makeRetention(options, this.membership);
+    this.copies = options.uncopied && new SecondCopy(options, options.uncopied, this);
     this.requests = makeRequests(options, this.membership, this);
     this.blockBuilder = makeBlockBuilder(options, this.commits, this);
     this.leadership = makeLeadership(
@@ -375,6 +378,7 @@ function makeLeadership(
         () => parts.retention.limits(),
         () => parts.commits.pipeline.height,
         (height, hash) => parts.follower.seen(height, hash),
+        parts.copies,
       ),
     stopping: () => parts.role.stopping.aborted,
     promoting: () => parts.role.become('promoting', 'the lease is free'),
@@ -388,6 +392,7 @@ function makeLeadership(
     },
     over: (reason) => {
       parts.freeze.onLeadershipEnded();
+      parts.copies?.onLeadershipEnded();
       parts.role.become('follower', reason);
       parts.eligibility.ended(reason);
     },

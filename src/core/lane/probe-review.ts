@@ -13,6 +13,7 @@ import { describeDuplicate, type DuplicateIdWatch } from '../nodes/duplicate-id.
 import type { Vote } from '../protocol/election.js';
 import type { ClockWatch } from './clock-watch.js';
 import type { Contradictions } from './contradictions.js';
+import type { SecondCopy } from './copies/second-copy.js';
 import type { ElectionDriver } from './election-driver.js';
 import type { Failure } from './fatal-error.js';
 import type { ClusterState } from './follow/cluster-state.js';
@@ -33,6 +34,7 @@ export interface ProbeReviewParts {
   clocks: ClockWatch;
   clusterState: ClusterState;
   contradictions: Contradictions;
+  copies: SecondCopy | undefined;
   damage: DamageReports;
   election: ElectionDriver;
   eligibility: Eligibility;
@@ -76,6 +78,7 @@ export class ProbeReview {
     presences.checkSoon();
     this.learn(seen);
     this.parts.child.probed(seen);
+    this.parts.copies?.learn(seen);
     role.searchLeader();
     this.keepFloorKnown();
     damage.repeat(seen);

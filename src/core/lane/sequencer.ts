@@ -13,6 +13,7 @@ import type {
 } from '../base/ports.js';
 import type { Height } from '../protocol/types.js';
 import type { HandOver } from '../base/schedule.js';
+import type { UncopiedTail } from './copies/uncopied-tail.js';
 import type { DiskWatch } from './disk-watch.js';
 import { handOver, type HandOverOrder } from './hand-over.js';
 import type { SequencerOptions } from './options.js';
@@ -49,6 +50,11 @@ export class Sequencer implements SequencerApi {
 
   get disk(): DiskWatch {
     return this.parts.disk;
+  }
+
+  /** Undefined unless it leads. */
+  get uncopiedTail(): Pick<UncopiedTail, 'blocks' | 'yieldTo'> | undefined {
+    return this.parts.copies?.tail;
   }
 
   /** It leads, or is being promoted. */

@@ -9,6 +9,7 @@ import { provenanceOf } from '../protocol/provenance.js';
 import type { AgreedWindow } from './agreed-window.js';
 import type { ClockWatch } from './clock-watch.js';
 import type { Commits } from './commits.js';
+import type { SecondCopy } from './copies/second-copy.js';
 import type { DiskWatch } from './disk-watch.js';
 import type { ClusterState } from './follow/cluster-state.js';
 import type { Eligibility } from './follow/eligibility.js';
@@ -32,6 +33,7 @@ export interface StatusParts {
   clocks: ClockWatch;
   clusterState: ClusterState;
   commits: Commits;
+  copies: SecondCopy | undefined;
   disk: DiskWatch;
   eligibility: Eligibility;
   freeze: LaneFreeze;
@@ -94,6 +96,7 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
 export function presenceOf(options: SequencerOptions, parts: StatusParts): Announcement<SequencerFacts> {
   const { id, version, url, pid, facts, hostFacts, priority, clock, schedule, rests } = options;
   const { role, height, firstHeight, ready, why, blocked, epoch } = statusOf(options, parts);
+  const backup = options.backup?.report?.();
   return {
     id,
     role,
@@ -127,9 +130,13 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       stranded: role === 'leader' ? undefined : parts.eligibility.stranded || undefined,
       catchUp: parts.eligibility.fetchProgress || undefined,
       firstHeight,
+      backupId: backup?.id,
+      backupRange: backup?.range,
+      backupLost: backup?.lost,
       frozenUntilMs: parts.freeze.untilMs,
       frozenHeight: parts.freeze.confirmedHeight,
       ...parts.clocks.facts(),
+      ...parts.copies?.facts(),
       ...parts.duplicates.facts(),
       ...parts.storeRepairs.facts(),
       ...parts.own.facts(role === 'leader', parts.retention.shortage, parts.eligibility.margin),
@@ -174,6 +181,8 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
       .join(),
     parts.retention.shortage?.blocks,
     role.current === 'leader' && parts.retention.pressure(options.schedule.nodeMemory?.() ?? []),
+    parts.copies?.news,
+    JSON.stringify(options.backup?.report?.()),
     options.store.first(),
     options.store.damaged?.size,
     options.hostFacts?.unreached?.join(),

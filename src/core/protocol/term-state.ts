@@ -78,7 +78,7 @@ export interface LocalChain {
    * when nothing is to be trimmed.
    */
   trimFor(next: Header & { size: number }): { to: Height; hash: Hash } | undefined;
-  /** Whether the last `trimFor` left blocks on the nodes because this disk had not synced them. */
+  /** Whether the last `trimFor` left blocks on the nodes that only wait for this disk, or for another append. */
   trimWaits?(): boolean;
   /** The present floor of the retained range. A node that lies below it is rebased to it. */
   retainedFloor(): { height: Height; hash: Hash };

@@ -58,6 +58,7 @@ export const ROWS: Record<SettingName, Row[]> = {
 
   'retain-blocks': [['500', 'harmless']],
   'retain-bytes': [['8MiB', 'harmless']],
+  'retain-uncopied': [['8MiB', 'harmless']],
   keep: [[null, 'SETTING_DROPPED']],
   backup: [
     ['/mnt/other', 'harmless'],

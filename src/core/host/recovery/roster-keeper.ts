@@ -92,6 +92,12 @@ export class RosterKeeper {
     return this.turning !== null;
   }
 
+  /** The roster keeps no name for a forgotten store, so its sequencer is recognised by having no store on it. */
+  isRetired(id: string): boolean {
+    const { roster } = this.own.now;
+    return isOn(roster) && roster.gone.size > 0 && ![...roster.stores.values()].some(({ name }) => name === id);
+  }
+
   /** Resolves when lanes may be started. */
   async start(): Promise<void> {
     if (isOn(this.own.now.roster) || this.host.ports.cluster.agreed.autoRecover) this.activate();

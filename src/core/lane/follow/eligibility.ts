@@ -8,7 +8,7 @@ import { seenHeads } from './node-tails.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 import { MAX_ADOPT } from '../lead/leadership.js';
 import type { LinkPace } from './link-pace.js';
-import { retentionMargin, type RetentionMargin } from './retention-margin.js';
+import { retentionMargin, spareBlocksFor, type RetentionMargin } from './retention-margin.js';
 import { SetBack } from './set-back.js';
 
 export interface EligibilityOptions {
@@ -95,7 +95,7 @@ export class Eligibility {
     const quorum = this.options.quorum();
     const head = height();
     const heads = seenHeads(seen, head);
-    this.judgeMargin(head, heads);
+    this.judgeMargin(head, heads, spareBlocksFor(this.options.id, head, admittedViews(seen)));
     const producing = producer.ready();
     this.could = false;
     this.isLastResort = false;
@@ -183,9 +183,9 @@ export class Eligibility {
     return reason;
   }
 
-  private judgeMargin(mine: Height, heads: { head: Height; floor: Height }): void {
+  private judgeMargin(mine: Height, heads: { head: Height; floor: Height }, spareBlocks: number): void {
     const before = this.retained;
-    this.retained = retentionMargin(before, mine, heads);
+    this.retained = retentionMargin(before, mine, heads, spareBlocks);
     if (before !== 'inside' || this.margin === 'inside') return;
     // An empty store or a group's old copy has not fallen behind. The catch-up logs its own progress and failures.
     if (mine === 0 || this.options.isMovingIn?.()) return;
@@ -193,7 +193,7 @@ export class Eligibility {
       this.margin === 'outside'
         ? `this store ends at height ${mine}, but the nodes have trimmed blocks up to ${heads.floor}; the missing ` +
           'blocks must come from a peer'
-        : `this store is ${heads.head - mine} blocks behind; after ${mine - heads.floor} more commits, the ` +
+        : `this store is ${heads.head - mine} blocks behind; after ${mine - heads.floor + spareBlocks} more commits, the ` +
           'nodes will trim the next block that it needs';
     this.options.emit({
       type: 'alarm',

@@ -1,0 +1,96 @@
+// What a sequencer knows of the other stores of its lane, from their heartbeats, and which blocks therefore have a
+// second copy (I20, docs/PROTOCOL.md section 6). A store whose height is unknown counts as empty. Pure.
+import { factOf, isOrder, runsManyLanes } from '../../format/presence.js';
+import type { Height, NodeView, Presence } from '../../protocol/types.js';
+
+/** As long as the nodes list a sequencer after its last heartbeat. */
+const REMEMBERED_MS = 86_400_000;
+
+export interface OtherStore {
+  id: string;
+  /** It has synced at least this height. */
+  height: Height;
+  /** `stranded`: it runs, but the nodes have trimmed the next block that it needs. */
+  state: 'ready' | 'following' | 'stranded' | 'stopped';
+  /** When it last ran, by the clock of a node. */
+  seenAtMs: number;
+  /** Identifies the backup that it could read when it was last seen. */
+  backupId: string | undefined;
+  isFleet: boolean;
+}
+
+export class OtherStores {
+  /** `listedBy`: the incarnations of the nodes that have listed it. */
+  private readonly known = new Map<string, { store: OtherStore; listedBy: string[] }>();
+
+  constructor(private readonly ownId: string) {}
+
+  get all(): OtherStore[] {
+    return [...this.known.values()].map(({ store }) => store);
+  }
+
+  /** `views` are those of a quorum of admitted nodes. */
+  learn(views: readonly NodeView[]): void {
+    const incarnationOf = ({ node, incarnation }: NodeView): string => `${node} ${incarnation}`;
+    const idsOf = ({ sequencers, absent = [] }: NodeView): string[] => [...sequencers, ...absent].map(({ id }) => id);
+    const nowMs = Math.max(...views.map(({ timeMs }) => timeMs));
+    for (const id of new Set([...views.flatMap(idsOf), ...this.known.keys()])) {
+      if (id === this.ownId || isOrder({ id })) continue;
+      const before = this.known.get(id);
+      const listedBy = views.filter((view) => idsOf(view).includes(id)).map(incarnationOf);
+      if (listedBy.length > 0) this.known.set(id, { store: storeIn(views, id, before?.store, nowMs), listedBy });
+      else if (before !== undefined) {
+        // A node that was restarted has lost its list, which does not mean that the sequencer has left.
+        const wasRemoved = views.some((view) => before.listedBy.includes(incarnationOf(view)));
+        if (wasRemoved || nowMs - before.store.seenAtMs > REMEMBERED_MS) this.known.delete(id);
+        else before.store.state = 'stopped';
+      }
+    }
+  }
+}
+
+function storeIn(views: readonly NodeView[], id: string, before: OtherStore | undefined, nowMs: number): OtherStore {
+  const records = views.flatMap(({ sequencers }) => sequencers.filter((one) => one.id === id));
+  // A node may have missed the heartbeats since the store was replaced by an empty one.
+  const startOf = (one: Presence): number => factOf(one, 'startedAtMs') ?? 0;
+  const [record] = records.sort((a, b) => startOf(b) - startOf(a) || b.height - a.height);
+  if (record !== undefined) {
+    const [state, backupId] = [stateOf(record), factOf(record, 'backupId')];
+    return { id, height: record.height, state, seenAtMs: nowMs, backupId, isFleet: runsManyLanes(record) };
+  }
+  const entries = views.flatMap(({ absent = [] }) => absent.filter((one) => one.id === id));
+  const { seenAtMs, lanes } = entries.sort((a, b) => b.seenAtMs - a.seenAtMs)[0]!;
+  const { height = 0, backupId } = before ?? {};
+  return { id, height, state: 'stopped', seenAtMs, backupId, isFleet: lanes === 'many' };
+}
+
+function stateOf(record: Presence): OtherStore['state'] {
+  if (record.role === 'stopping') return 'stopped';
+  if (factOf(record, 'margin') === 'outside') return 'stranded';
+  return factOf(record, 'ready') === true ? 'ready' : 'following';
+}
+
+export function isFollowing({ state }: OtherStore): boolean {
+  return state === 'ready' || state === 'following';
+}
+
+/** Both are Infinity where no second copy is expected. */
+export interface Coverage {
+  /** Another store or the backup has the blocks up to here. */
+  copiedTo: Height;
+  /** A standby could take over without the nodes' blocks up to here. It is at most `copiedTo`. */
+  releasableTo: Height;
+}
+
+export function coverageOf(
+  stores: readonly OtherStore[],
+  backup: { id: string | undefined; savedTo: Height } | undefined,
+): Coverage {
+  const savedTo = backup?.savedTo ?? (stores.length === 0 ? Infinity : 0);
+  if (stores.length === 0) return { copiedTo: savedTo, releasableTo: savedTo };
+  // A standby that is catching up from the nodes is not pushed to the slower backup.
+  const readsBackup = backup?.id !== undefined && stores.some((one) => one.backupId === backup.id && !isFollowing(one));
+  const storedTo = Math.max(...stores.map(({ height }) => height));
+  const copiedTo = Math.max(storedTo, savedTo);
+  return { copiedTo, releasableTo: readsBackup ? copiedTo : storedTo };
+}

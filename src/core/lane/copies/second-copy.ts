@@ -1,0 +1,239 @@
+// Keeps I20 for one lane (docs/PROTOCOL.md section 6). While this sequencer leads, it reads the other sequencers'
+// heartbeats beside the commits, tells the uncopied tail what may go, starts the backup early, and reports the blocks
+// that the nodes have trimmed without a second copy.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
+import type { ChainStore } from '../../base/ports.js';
+import type { Cancel, MemoryUse } from '../../base/schedule.js';
+import type { HeightRange, UncopiedLimit } from '../../format/copy-reports.js';
+import type { SequencerFacts } from '../../format/presence.js';
+import { admittedViews, probe, type ProbeResult } from '../../nodes/probe.js';
+import type { Height } from '../../protocol/types.js';
+import type { Leadership } from '../lead/leadership.js';
+import type { Membership } from '../lead/membership.js';
+import type { Retention } from '../lead/retention.js';
+import type { ExtraRetention } from '../local-chain.js';
+import type { SequencerOptions, UncopiedOptions } from '../options.js';
+import type { Presences } from '../presence.js';
+import { coverageOf, isFollowing, OtherStores, type Coverage, type OtherStore } from './other-stores.js';
+import { memoryHeadroom, UncopiedTail } from './uncopied-tail.js';
+
+/** The heartbeats are read again after this share of the ordinary retention, before old heights would delay a trim. */
+const PROBE_SHARE = 1 / 4;
+/** The backup starts early when the blocks without a copy take this share of all that the nodes may retain. */
+const EARLY_BACKUP_SHARE = 1 / 2;
+
+export interface SecondCopyParts {
+  leadership: Leadership;
+  membership: Membership;
+  presences: Presences;
+  retention: Retention;
+}
+
+/** The state of one period as leader, which outlasts the renewals of its term. */
+interface Tenure {
+  tail: UncopiedTail;
+  inheritedFloor: Height;
+  /** The nodes have trimmed no block up to here that lacks its second copy. Undefined before the first probe. */
+  safeTo?: Height;
+  /** The trimmed blocks above `safeTo`, as of the last probe. */
+  singleCopy?: HeightRange | undefined;
+  forecast?: ReturnType<UncopiedTail['forecast']> | undefined;
+  probedAt: number;
+  appendedAt: number;
+  /** The share of the ordinary retention that was appended since the last probe. */
+  appendedShare: number;
+  /** Set while a check is scheduled or under way. */
+  cancelCheck?: Cancel | undefined;
+}
+
+export class SecondCopy implements ExtraRetention {
+  private readonly others: OtherStores;
+  /** As of the last probe in any role. Nothing counts as copied before the first one. */
+  private coverage: Coverage = { copiedTo: 0, releasableTo: 0 };
+  private tenure: Tenure | undefined;
+
+  constructor(
+    private readonly options: SequencerOptions,
+    private readonly uncopied: UncopiedOptions,
+    private readonly parts: SecondCopyParts,
+  ) {
+    this.others = new OtherStores(options.id);
+  }
+
+  /** Undefined unless this sequencer leads. */
+  get tail(): UncopiedTail | undefined {
+    return this.tenure?.tail;
+  }
+
+  /** Returns false if too few nodes have answered to learn anything. */
+  learn(seen: ProbeResult): boolean {
+    const views = admittedViews(seen);
+    if (views.length < this.parts.membership.quorum) return false;
+    const { backup } = this.options;
+    this.others.learn(views);
+    this.coverage = coverageOf(this.stores(), backup && { id: backup.report?.().id, savedTo: backup.savedTo() });
+    return true;
+  }
+
+  learnMemory(nodes: readonly MemoryUse[]): void {
+    if (nodes.length > 0) this.tail?.learnMemory(nodes);
+  }
+
+  trimTo(ordinaryFloor: Height, nextBytes: number): Height {
+    const { clock, limits } = this.options;
+    const tenure = (this.tenure ??= this.beginTenure());
+    tenure.appendedAt = clock.now();
+    tenure.appendedShare += Math.max(1 / limits.retainBlocks, nextBytes / limits.retainBytes);
+    const floor = tenure.tail.advance(ordinaryFloor, nextBytes);
+    this.scheduleCheck(tenure);
+    return floor;
+  }
+
+  refillFloor(ordinaryFloor: Height): Height {
+    if (this.disabledBy() !== undefined) return ordinaryFloor;
+    const floor = Math.max(this.tail?.floor ?? this.claimedFloor(), this.options.store.first() - 1);
+    return Math.min(ordinaryFloor, floor);
+  }
+
+  canShrink(): boolean {
+    return this.tail?.canShrink() ?? false;
+  }
+
+  onLeadershipEnded(): void {
+    this.tenure?.cancelCheck?.();
+    this.tenure?.tail.close();
+    this.tenure = undefined;
+  }
+
+  facts(): SequencerFacts {
+    const { tail, forecast, singleCopy } = this.tenure ?? {};
+    if (tail === undefined) return {};
+    return {
+      spareBlocks: forecast?.spareBlocks,
+      uncopiedCapBytes: this.uncopied.budget.capBytes,
+      uncopiedBlocks: tail.blocks || undefined,
+      uncopiedBytes: tail.bytes || undefined,
+      uncopiedLastsMs: forecast?.lastsMs,
+      singleCopy,
+      singleCopyLimit: singleCopy && (tail.limitedBy ?? this.disabledBy() ?? 'cap'),
+    };
+  }
+
+  /** Changes when a resting lane of a fleet must write its heartbeat, whose replies also have the nodes' memory. */
+  get news(): string {
+    const { tail, singleCopy, forecast } = this.tenure ?? {};
+    const isShort = Boolean(tail?.blocks) && memoryHeadroom(this.options.schedule.nodeMemory?.() ?? []) < 0;
+    return [singleCopy?.from, singleCopy?.to, forecast?.lastsMs === undefined, isShort].join();
+  }
+
+  private beginTenure(): Tenure {
+    const { store, limits, clock } = this.options;
+    const floor = Math.max(this.claimedFloor(), store.first() - 1);
+    const tail = new UncopiedTail({
+      store,
+      floor,
+      budget: this.uncopied.budget,
+      retainBytes: limits.retainBytes,
+      releasableTo: () => this.coverage.releasableTo,
+      disabledBy: () => this.disabledBy(),
+    });
+    return { tail, inheritedFloor: floor, probedAt: -Infinity, appendedAt: clock.now(), appendedShare: 0 };
+  }
+
+  private claimedFloor(): Height {
+    const nodes = this.parts.leadership.driver?.state.nodes ?? [];
+    return Math.max(0, ...nodes.filter(({ standing }) => standing === 'claimed').map(({ floor }) => floor));
+  }
+
+  private disabledBy(): UncopiedLimit | undefined {
+    if (this.uncopied.hasBlockLimit) return 'retain-blocks';
+    if (this.uncopied.budget.capBytes === 0) return 'off';
+    return this.parts.retention.shortage === null ? undefined : 'maxmemory';
+  }
+
+  private get isInFleet(): boolean {
+    return this.options.facts.lanes === 'many';
+  }
+
+  /** The stores that count as copies. It is empty if the lane has no standby, by the rule of NO_STANDBY. */
+  private stores(): OtherStore[] {
+    const stores = this.others.all.filter(({ id, state }) => state !== 'stopped' || !this.uncopied.isRetired(id));
+    const servesDefaultLane = this.options.identity.lane === DEFAULT_LANE && !this.isInFleet;
+    return servesDefaultLane && stores.every(({ isFleet }) => isFleet) ? [] : stores;
+  }
+
+  /** A quiet lane of a fleet has no timer while all is well. */
+  private scheduleCheck(tenure: Tenure): void {
+    if (tenure.cancelCheck !== undefined) return;
+    const { schedule, timing } = this.options;
+    const { tail, singleCopy, appendedShare, safeTo = 0 } = tenure;
+    const mayLackCopy = tail.blocks > 0 || singleCopy || tail.floor > Math.max(safeTo, this.coverage.copiedTo);
+    if (!this.isInFleet || mayLackCopy || appendedShare >= PROBE_SHARE)
+      tenure.cancelCheck = schedule.tick(() => this.check(tenure), timing.pollMs);
+  }
+
+  private check(tenure: Tenure): void {
+    const { nodes, schedule, clock } = this.options;
+    const { membership } = this.parts;
+    const checkAgain = (): void => {
+      tenure.cancelCheck = undefined;
+      this.scheduleCheck(tenure);
+    };
+    const isBusy = tenure.appendedShare >= PROBE_SHARE && this.disabledBy() === undefined;
+    if (!isBusy && clock.now() - tenure.probedAt < schedule.times.copyProbeMs) return checkAgain();
+    tenure.cancelCheck = schedule.probe(async () => {
+      tenure.probedAt = clock.now();
+      tenure.appendedShare = 0;
+      const seen = await probe(nodes, membership.quorum, schedule.times.termCallMs, clock, membership.asks);
+      if (this.tenure !== tenure) return;
+      const copiedBefore = this.coverage.copiedTo;
+      if (this.learn(seen)) this.review(tenure, copiedBefore);
+      checkAgain();
+    }, 'routine');
+  }
+
+  private review(tenure: Tenure, copiedBefore: Height): void {
+    const { clock, store, backup } = this.options;
+    const { tail } = tenure;
+    const { copiedTo } = this.coverage;
+    const stores = this.stores();
+    const safeBefore = tenure.safeTo ?? Math.min(tenure.inheritedFloor, this.presumedCopiedTo(stores));
+    tenure.safeTo = Math.min(tail.floor, Math.max(safeBefore, copiedBefore, copiedTo));
+    // The heartbeat of a standby that follows is older than its store.
+    const isExposed = tenure.safeTo < tail.floor && !stores.some(isFollowing);
+    tenure.singleCopy = isExposed ? { from: tenure.safeTo + 1, to: tail.floor } : undefined;
+    tenure.forecast = copiedTo === Infinity ? undefined : tail.forecast(clock.now() - tenure.appendedAt);
+    this.parts.presences.checkSoon();
+
+    if (this.disabledBy() !== undefined || stores.some(({ state }) => state === 'ready')) return;
+    const { height } = store.head();
+    const capacity = height - tail.floor + (tenure.forecast?.spareBlocks ?? 0);
+    if (height - copiedTo > capacity * EARLY_BACKUP_SHARE) backup?.saveSoon?.();
+  }
+
+  /**
+   * How far the copies can reach that this process has not seen being made. It decides only what is reported about the
+   * trims of earlier leaders, and never what is trimmed.
+   */
+  private presumedCopiedTo(stores: readonly OtherStore[]): Height {
+    const { store, backup, timing } = this.options;
+    const reach = stores.map((one) => {
+      if (one.state === 'stopped') return heightAt(store, one.seenAtMs + 2 * timing.pollMs);
+      // No earlier leader could wait for a store that is new.
+      return isFollowing(one) || one.height === 0 ? Infinity : one.height;
+    });
+    return Math.max(...reach, backup?.report?.().range?.to ?? (stores.length === 0 ? Infinity : 0));
+  }
+}
+
+/** The last block up to that time, or the height below the store's first block. */
+function heightAt(store: ChainStore, timeMs: number): Height {
+  let low = store.first() - 1;
+  let high = store.head().height;
+  while (low < high) {
+    const middle = Math.ceil((low + high) / 2);
+    if (store.header(middle)!.timestamp <= timeMs) low = middle;
+    else high = middle - 1;
+  }
+  return low;
+}
