@@ -213,18 +213,19 @@ test("the time in the window's oldest header → its keys are unproven until the
   expectFirstReceipts(store);
 });
 
-test.each([
-  ['window', 'at once'],
-  ['head', 'at once'],
-  ['key-5-1', 'after a scrub'],
-])('one bit of the name %s → the first receipts %s', async (name, when) => {
-  const dir = copyOf('stopped');
-  const file = readFileSync(lanesPath(dir));
-  const key = `other\0${name}`;
-  expect(file.includes(key)).toBe(true);
-  for (let at = file.indexOf(key); at >= 0; at = file.indexOf(key)) file[at + key.length - 1]! ^= 2;
-  writeFileSync(lanesPath(dir), file);
-  const store = await extend((await open(dir)).stores, 'other');
-  if (when === 'after a scrub') while (await store.scrub());
-  expectFirstReceipts(store);
-});
+// The last name is the prefix of the key log's pages.
+test.each(['window', 'head', 'rebuild', '\x01'])(
+  'one bit of the name %j → the first receipts at once',
+  async (name) => {
+    const dir = copyOf('stopped');
+    const file = readFileSync(lanesPath(dir));
+    const key = `other\0${name}`;
+    expect(file.includes(key)).toBe(true);
+    for (let at = file.indexOf(key); at >= 0; at = file.indexOf(key)) file[at + key.length - 1]! ^= 2;
+    writeFileSync(lanesPath(dir), file);
+    const store = await (await open(dir)).stores.lane(optionsOf('other'));
+    expect(store.receipt('key-5-1')).toMatchObject({ height: 5, index: 1 });
+    await store.append(blockOf('other', 8));
+    expectFirstReceipts(store);
+  },
+);

@@ -5,8 +5,9 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync,
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { readAbout } from '../../src/core/adapters/store/chain-file.js';
+import { isMarker, readAbout } from '../../src/core/adapters/store/chain-file.js';
 import { laneFile, openEnvironment, wholeFile } from '../../src/core/adapters/store/environment.js';
+import { isLegacyTableCurrent } from '../../src/core/adapters/store/keys/legacy-table.js';
 import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
 import { downgrade } from '../../src/core/adapters/store/migrate.js';
@@ -158,7 +159,13 @@ test.each([
   const answer = await downgrade(dir, row.asked).catch((error) => ({ outcome: error.code, message: error.message }));
   expect(answer.outcome).toBe(row.outcome);
   expect(JSON.stringify(answer)).not.toContain('there is no store');
-  if (row.outcome !== 'moved') expect(readFileSync(join(dir, 'lanes.mdb')).equals(before)).toBe(true);
+  if (row.outcome === 'fleet') {
+    // Only the key tables are converted, and every lane stays in its file.
+    const environment = openEnvironment(dir, join(dir, 'lanes.mdb'), { readOnly: true });
+    const files = row.lanes.map((lane) => laneFile(environment, lane));
+    expect(files.filter((file) => isMarker(file) || !isLegacyTableCurrent(file))).toEqual([]);
+    await environment.root.close();
+  } else if (row.outcome !== 'moved') expect(readFileSync(join(dir, 'lanes.mdb')).equals(before)).toBe(true);
 });
 
 test('downgrade: a lane of a fleet that release 0.2.0 has moved → it is moved back', async () => {
@@ -174,7 +181,5 @@ test('downgrade: a lane of a fleet that release 0.2.0 has moved → it is moved 
 test('store downgrade: the store of a fleet → ready now, and nothing moved', async () => {
   await writeLanes(['', 'a'], true);
   const { stdout } = await runSeq(newHome(), ['store', 'downgrade', '--store', dir]);
-  expect(stdout).toContain(
-    'release 0.1.0 can open the store now, if it runs with --lanes; the store needed no conversion',
-  );
+  expect(stdout).toContain('release 0.1.0 can open the store now, if it runs with --lanes; no lane had to be moved');
 });

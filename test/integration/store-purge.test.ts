@@ -98,7 +98,7 @@ test('purge: the lane is still open, and the process is killed → neither the j
 test('purge: the store closes between two transactions → each start continues', async () => {
   let stores = await open();
   await fill(stores, 'm-10');
-  await (await fill(stores, 'm-1', { blocks: 1500 })).close();
+  await (await fill(stores, 'm-1', { blocks: 2000 })).close();
   await stores.keepRegistry(REGISTRY, [MARK]);
   const steps: string[] = [];
   for (let starts = 0; starts < 2; starts++) {

@@ -28,7 +28,8 @@ import type { ChainStore, CommittedBlock, DamagedBlock } from '../../src/core/ba
 import { openStoreFolder, openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
 import type { LmdbStore } from '../../src/core/adapters/store/lmdb-store.js';
 import { ProvenBlocks } from '../../src/core/adapters/store/proven.js';
-import { encodeReceipt } from '../../src/core/adapters/store/records.js';
+import { downgrade } from '../../src/core/adapters/store/migrate.js';
+import { encodeHeader, encodeReceipt, headerOf } from '../../src/core/adapters/store/records.js';
 import { Inbox } from '../../src/core/lane/lead/inbox.js';
 import { ChainMaker, keyed, text } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
@@ -242,6 +243,14 @@ describe.each([
   });
 });
 
+async function keyRecords(): Promise<Buffer[]> {
+  const root = open({ path: join(dir, 'lanes.mdb'), noSubdir: true, readOnly: true, maxDbs: 8 });
+  const keys = root.openDB<Buffer, Buffer>('keys', { encoding: 'binary', keyEncoding: 'binary' });
+  const records = [...keys.getRange()].map(({ value }) => Buffer.from(value));
+  await root.close();
+  return records;
+}
+
 describe('store: on disk', () => {
   test('store: closed and opened again → the same chain, receipts and window', async () => {
     const maker = new ChainMaker();
@@ -264,15 +273,36 @@ describe('store: on disk', () => {
 
   test('store: keys that left the window → removed from the disk too', async () => {
     const maker = new ChainMaker();
-    const chain = await store({ keepItems: 10 });
-    for (let height = 1; height <= 60; height++) await chain.append(maker.block(keyed(`a${height}`, `b${height}`)));
+    const chain = await store({ keepItems: 500 });
+    for (let height = 1; height <= 60; height++)
+      await chain.append(maker.block(keyed(...Array.from({ length: 100 }, (_, at) => `${height}.${at}`))));
     await chain.close();
-    const root = open({ path: join(dir, 'lanes.mdb'), noSubdir: true, readOnly: true, maxDbs: 8 });
-    const keys = root.openDB<Buffer, Buffer>('keys', { encoding: 'binary', keyEncoding: 'binary' });
-    const left = [...keys.getKeys()].map((key) => String(key).slice(1));
+    expect(await keyRecords(), 'pages of 200 keys').toHaveLength(3);
+    const again = await store({ keepItems: 500 });
+    expect(['55.99', '56.0', '60.99'].map((key) => heightOf(again.receipt(key)))).toEqual([undefined, 56, 60]);
+  });
+
+  test.each([
+    ['no key has left', { keepItems: 9 }, undefined],
+    ['the count', { keepItems: 1 }, { height: 3, timestamp: 1003, cause: 'count' }],
+    ['the age', { keepMs: 3 }, { height: 3, timestamp: 1003, cause: 'age' }],
+  ])('store: the last eviction, %s → keyless blocks do not count, also after an upgrade', async (_, limits, last) => {
+    const maker = new ChainMaker();
+    const chain = await store(limits);
+    for (const keys of [[], [], ['a'], [], [], ['b'], []]) await chain.append(maker.block(keyed(...keys)));
+    expect(chain.lastEviction()).toEqual(last);
+    await chain.close();
+    await downgrade(dir, '', { to: '0.7.0' });
+    const root = open({ path: join(dir, 'lanes.mdb'), noSubdir: true, maxDbs: 8 });
+    const meta = root.openDB<Buffer, Buffer>('meta', { encoding: 'binary', keyEncoding: 'binary' });
+    const window = { ...JSON.parse(String(meta.get(Buffer.from('\0window')))), index: undefined };
+    await meta.put(Buffer.from('\0window'), Buffer.from(JSON.stringify(window)));
     await root.close();
-    expect(left.length).toBeLessThanOrEqual(14);
-    expect(left).toEqual(expect.arrayContaining(['a60', 'b60', 'a56', 'b56']));
+    const upgraded = await store(limits);
+    await upgraded.buildKeys();
+    expect(upgraded.lastEviction()).toEqual(last);
+    await upgraded.close();
+    expect(await keyRecords(), 'the legacy table is gone').toHaveLength(1);
   });
 
   test('store: many appends in flight → all synced, in order', async () => {
@@ -570,8 +600,6 @@ describe('store: a disk that changes bits', () => {
 describe('store: remembered keys on a disk that changes bits', () => {
   const keysOf = (height: number) => [`k${height}.0`, `k${height}.1`];
   const digestOf = (key: string) => itemDigest(text(`bytes of ${key}`));
-  const receiptOf = (height: number, index: number): Buffer =>
-    encodeReceipt({ height, index, epoch: 3, digest: digestOf(keysOf(height)[index]!) });
   const written = async (): Promise<void> => {
     const maker = new ChainMaker();
     const chain = await store();
@@ -581,22 +609,32 @@ describe('store: remembered keys on a disk that changes bits', () => {
     await chain.close();
   };
 
-  test.each<[string, number, object]>([
-    ['height', 7, {}],
-    ['height, above the head', 5, {}],
-    ['epoch', 15, { epoch: 0 }],
-    ['index', 19, {}],
-    ['digest', 30, {}],
-  ])('store: one bit of the %s of a receipt → the right receipt, from its block', async (_field, offset, but) => {
+  const right = { height: 12, index: 1, epoch: 3, digest: digestOf('k12.1') };
+
+  test.each([
+    ['fingerprint', 23 * 20],
+    ['height', 23 * 20 + 17],
+    ['epoch', 23 * 20 + 19],
+    ['checksum', 80 * 20],
+  ])('store: one bit of the %s in the key index → rebuilt before it answers, and reported', async (_field, offset) => {
     await written();
-    expect(flipBit(receiptOf(12, 1), offset)).toBeGreaterThan(0);
+    expect(flipBit((await keyRecords())[0]!, offset)).toBeGreaterThan(0);
     const chain = await store();
-    const right = { height: 12, index: 1, epoch: 3, digest: digestOf('k12.1') };
-    expect(chain.receipt('k12.1')).toEqual({ ...right, ...but });
-    expect(chain.receipt('k12.0')).toEqual({ ...right, index: 0, digest: digestOf('k12.0') });
-    expect(chain.unprovenKeys).toBe(0);
-    while (await chain.scrub());
-    expect(chain.receipt('k12.1')).toEqual(right);
+    const repaired = vi.fn();
+    chain.onKeysRepaired(repaired);
+    expect([chain.receipt('k12.1'), chain.receipt('k41.1')]).toEqual([right, undefined]);
+    expect(repaired).toHaveBeenCalledOnce();
+    await chain.close();
+    expect(await keyRecords(), 'the damaged page is gone').toHaveLength(1);
+  });
+
+  test("store: one bit of a block's epoch → the receipt's epoch is unknown", async () => {
+    await written();
+    const chain = await store();
+    const header = encodeHeader(headerOf(chain.get(12)!, 2));
+    await chain.close();
+    expect(flipBit(header, 77)).toBeGreaterThan(0);
+    expect((await store()).receipt('k12.1')).toEqual({ ...right, epoch: 0 });
   });
 
   test('store: a submission repeats keys of 40 blocks, mixed → each block is read once, in a later turn', async () => {
@@ -617,33 +655,24 @@ describe('store: remembered keys on a disk that changes bits', () => {
     reads.mockRestore();
   });
 
-  test('store: one bit of a key → found by the scrub and repaired; the key that it became is unproven, then unknown', async () => {
-    await written();
-    // The record of `k12.1` is found by its receipt: the key is right before it.
-    expect(flipBit(Buffer.concat([Buffer.from('k12.1'), receiptOf(12, 1)]), 4)).toBeGreaterThan(0);
-    const chain = await store();
-    const repaired: [number, string][] = [];
-    chain.onKeysRepaired((height, what) => repaired.push([height, what]));
-    expect(chain.receipt('k12.0'), 'its own').toMatchObject({ height: 12, index: 0 });
-    expect(chain.receipt('k12.1'), 'nobody can know that it is missing').toBeUndefined();
-    while (await chain.scrub());
-    expect(repaired).toEqual([[12, expect.stringMatching(/^an idempotency key was missing/)]]);
-    expect(chain.receipt('k12.1')).toMatchObject({ height: 12, index: 1 });
-    await chain.close();
-    expect((await store()).receipt('k12.1')).toMatchObject({ height: 12, index: 1 });
-  });
-
-  test('store: a record that is of another key now → unproven, and unknown once the window was looked through', async () => {
-    await written();
-    expect(flipBit(Buffer.concat([Buffer.from('k40.1'), receiptOf(40, 1)]), 2)).toBeGreaterThan(0);
-    const chain = await store();
-    expect(chain.receipt('k41.1'), 'its name became that of the next block').toBe('unproven');
-    expect(chain.unprovenKeys).toBe(1);
-    while (await chain.scrub());
-    expect(chain.receipt('k41.1')).toBeUndefined();
-    expect(chain.receipt('k40.1')).toMatchObject({ height: 40, index: 1 });
-    expect(chain.unprovenKeys).toBe(0);
-  });
+  test.each(['is repaired', 'leaves the window'])(
+    'store: a rebuild meets a damaged block → no key counts as new until the block %s',
+    async (end) => {
+      await written();
+      const intact = await store();
+      const block = intact.get(12)!;
+      await intact.close();
+      expect(flipBit((await keyRecords())[0]!, 0) * flipBit(text('bytes of k12.1'), 0)).toBeGreaterThan(0);
+      const chain = await store({ keepItems: 10 });
+      expect([chain.receipt('k12.1'), chain.receipt('new')]).toEqual(['unproven', 'unproven']);
+      expect(chain.keysInDoubt, 'it may lead, so that the window moves').toBe(false);
+      if (end === 'is repaired') await chain.repair(block);
+      else await chain.append(Object.assign(new ChainMaker(), chain.head()).block());
+      await chain.buildKeys();
+      expect(chain.receipt('k12.1')).toEqual(end === 'is repaired' ? right : undefined);
+      expect([heightOf(chain.receipt('k40.1')), chain.receipt('new')]).toEqual([40, undefined]);
+    },
+  );
 
   test('store: any one bit of a small store → refused by name, or right blocks and receipts; no signal', async () => {
     await written();
@@ -696,6 +725,8 @@ test('store: a damaged page beyond those that every start looks at → found by 
   const last = key(blocks * each - 1);
   const inLeaf = Buffer.concat([Buffer.from(last), encodeReceipt(chain.receipt(last) as never)]);
   await chain.close();
+  // The legacy key table is the quickest way to so many pages.
+  await downgrade(dir, '', { to: '0.7.0' });
   const path = join(dir, 'lanes.mdb');
   const file = readFileSync(path);
   // The keys in order are the last leaves of the last tree. The page of the last key says where its free space begins.

@@ -4,7 +4,7 @@
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SeqError } from '../../src/core/base/errors.js';
-import { KeysOfBlock } from '../../src/core/adapters/store/proven-keys.js';
+import { KeysOfBlock } from '../../src/core/adapters/store/keys/block-keys.js';
 import { openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
 import { openStore } from './open-store.js';
 
@@ -72,11 +72,10 @@ async function readAll(dir: string): Promise<string> {
   }
 }
 
-/** As a sequencer does: opens the store, checks all of it once, and then answers from it. */
+/** As a sequencer does: opens the store, and answers from it before any scrub. */
 async function openAll(dir: string): Promise<string> {
   const store = await openStore({ dir, cluster: 'c1', lane: '' });
   try {
-    while (await store.scrub());
     let missing = 0;
     for (const [height, { hash, keys }] of truth) {
       const block = store.get(height);
@@ -86,11 +85,12 @@ async function openAll(dir: string): Promise<string> {
       for (const name of keys.names) {
         const right = keys.receipt(name)!;
         const told = store.receipt(name);
-        if (told === 'unproven' || (told === undefined && block === undefined)) continue;
+        if (told === 'unproven') continue;
         const same = told?.height === right.height && told.index === right.index && told.digest === right.digest;
         if (!same) return `WRONG: receipt of ${name}: ${JSON.stringify(told)}`;
       }
     }
+    while (await store.scrub());
     return missing === 0 ? 'right' : `${missing} damaged`;
   } finally {
     await store.close();

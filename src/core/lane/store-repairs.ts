@@ -32,8 +32,6 @@ export interface StoreRepairsOptions {
 
 export class StoreRepairs {
   private running = false;
-  private wake = (): void => {};
-  private inDoubt = false;
 
   constructor(
     private readonly options: StoreRepairsOptions,
@@ -42,10 +40,6 @@ export class StoreRepairs {
     private readonly signal: AbortSignal,
   ) {
     options.store.onDamage?.((damaged) => this.found(damaged));
-    options.store.onKeyInDoubt?.(() => {
-      this.inDoubt = true;
-      this.wake();
-    });
     options.store.onKeysRepaired?.((height, what) => this.keysRepaired(height, what));
   }
 
@@ -53,7 +47,7 @@ export class StoreRepairs {
   async scrub(): Promise<void> {
     const { store, clock } = this.options;
     if (store.scrub === undefined) return;
-    await this.rest(this.options.random.unit() * this.options.schedule.times.firstScrubMs);
+    await pause(clock, this.options.random.unit() * this.options.schedule.times.firstScrubMs, this.signal);
     while (!this.signal.aborted) {
       let more = true;
       while (more && !this.signal.aborted) {
@@ -61,7 +55,7 @@ export class StoreRepairs {
         // A store that fails ends the process by its own error.
         if (!this.signal.aborted) more = await store.scrub().catch(() => false);
       }
-      await this.rest(TIMES.scrubPassMs);
+      await pause(clock, TIMES.scrubPassMs, this.signal);
     }
   }
 
@@ -71,18 +65,6 @@ export class StoreRepairs {
     if (heights.length === 0) return {};
     const more = heights.length > MOST_ANNOUNCED ? ` and ${heights.length - MOST_ANNOUNCED} more` : '';
     return { storeDamaged: `${heights.slice(0, MOST_ANNOUNCED).join(', ')}${more}` };
-  }
-
-  /** Ends early when a key is in doubt, and when the sequencer stops. */
-  private async rest(ms: number): Promise<void> {
-    const { inDoubt } = this;
-    this.inDoubt = false;
-    if (inDoubt || this.signal.aborted) return;
-    const over = new AbortController();
-    this.wake = () => over.abort();
-    this.signal.addEventListener('abort', this.wake, { once: true });
-    await pause(this.options.clock, ms, over.signal);
-    this.signal.removeEventListener('abort', this.wake);
   }
 
   private keysRepaired(height: Height, what: string): void {

@@ -43,11 +43,17 @@ export interface Table {
   /** Removes every key. */
   clearAsync(): Promise<void>;
   firstKey(): Buffer | undefined;
-  /** Up to `limit` of the lowest keys. It reads no value. */
-  firstKeys(limit: number): Buffer[];
+  /** Up to `limit` of the lowest keys, or of those above `after`. It reads no value. */
+  firstKeys(limit: number, after?: Buffer): Buffer[];
   lastKey(): Buffer | undefined;
   /** Up to `limit` records in the order of their keys, from the start or behind a key. */
   entries(after: Buffer | undefined, limit: number): { key: Buffer; value: Buffer }[];
+}
+
+/** One part of a transaction. `put` runs inside it, and `done` once it is synced. */
+export interface Writes {
+  put(): void;
+  done(): void;
 }
 
 export interface RecordDamage {
@@ -74,7 +80,7 @@ export interface ChainFile {
   headers: Table;
   /** Height → payload. */
   blocks: Table;
-  /** Item key → receipt record. */
+  /** The pages of the key log, or the key table of an earlier release (keys/). */
   keys: Table;
   onDisk: FileOnDisk;
 }
@@ -102,7 +108,7 @@ export const META = {
   first: Buffer.from('first'),
   /** In a chain that began above block 1: `ChainStore.keysWholeAt`. */
   keysWholeAt: Buffer.from('keys whole at'),
-  /** There while the table of keys is being made anew. */
+  /** Present unless the key table of earlier releases is current (keys/legacy-table.ts). */
   rebuild: Buffer.from('rebuild'),
   /** The configuration, as text, with which the lane's agreed settings last changed. */
   config: Buffer.from('config'),

@@ -1,13 +1,13 @@
 // The newest blocks of one chain: those that are appended and not in LMDB yet. Keeps I5 (docs/PROTOCOL.md section 3):
-// blocks are appended in order. A block reaches LMDB with its header, its items' receipts and the head in one
+// blocks are appended in order. A block reaches LMDB with its header, its part of the key index and the head in one
 // transaction, when commits.ts asks for it.
 import { invariant } from '../../base/errors.js';
 import type { CommittedBlock } from '../../base/ports.js';
 import { blockHash } from '../../format/block.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { META, putBlock, type ChainFile } from './chain-file.js';
+import { META, putBlock, type ChainFile, type Writes } from './chain-file.js';
 import type { Appended, Commits } from './commits.js';
-import type { KeyIndex, Writes } from './key-index.js';
+import type { KeyIndex } from './keys/key-index.js';
 import type { StoredHistory } from './stored-history.js';
 
 export function mustFollow(head: { height: Height; hash: Hash; timestamp: number }, block: CommittedBlock): void {
@@ -59,7 +59,7 @@ export class ChainTail {
   }
 
   private readonly writesOf = (batch: readonly Appended[]): Writes => {
-    const keys = this.keys.writesOf(batch.map((appended) => appended.keys));
+    const keys = this.keys.writesOf(batch.at(-1)!.keys);
     let historySynced = (): void => {};
     return {
       put: () => {

@@ -3,17 +3,17 @@
 // the journal, and LMDB takes the blocks later, many in one transaction. What the journal has no room for goes straight
 // to LMDB, together with everything before it. So LMDB's chains never have a gap, and the journal continues them.
 import { setImmediate } from 'node:timers/promises';
-import { commitReason } from './chain-file.js';
+import { commitReason, type Writes } from './chain-file.js';
 import type { Environment } from './environment.js';
 import { putCheckpoint } from './journal/checkpoint.js';
 import type { JournalEntry } from './journal/entries.js';
 import type { JournalTail } from './journal/reader.js';
 import { JournalWriter } from './journal/writer.js';
-import type { AddedKeys, Writes } from './key-index.js';
+import type { IndexSnapshot } from './keys/key-index.js';
 import { writeFailed } from './store-errors.js';
 
 export interface Appended extends JournalEntry {
-  keys: AddedKeys;
+  keys: IndexSnapshot;
   /** Gives the writes that put these next blocks of its lane into LMDB. */
   writesOf(blocks: readonly Appended[]): Writes;
 }
@@ -28,7 +28,7 @@ interface Unsynced {
 const TRANSACTION_BYTES = 64 * 1024 * 1024;
 /** LMDB takes a block of the journal after this time at the latest. */
 const STORE_AFTER_MS = 1000;
-/** It takes them earlier when they are this many records, because the main loop hands over each one. */
+/** It takes them earlier when they have this many records and keys, which keeps a transaction short. */
 const STORE_AT_RECORDS = 8192;
 
 export class Commits implements JournalTail {
@@ -47,6 +47,8 @@ export class Commits implements JournalTail {
   private storing: Promise<void> = Promise.resolve();
   /** A transaction that has not begun, and so will take every block that is in the journal now. */
   private waiting: Promise<void> | undefined;
+  /** The end of the last background step. */
+  private background: Promise<void> = Promise.resolve();
   /** After a failed write no block may be acknowledged: the chain on disk would have a hole. */
   private error: unknown;
 
@@ -94,6 +96,13 @@ export class Commits implements JournalTail {
       return this.transaction([]);
     });
     return this.waiting;
+  }
+
+  /** Runs the steps of all lanes one at a time, so that a thousand lanes delay a commit no more than one does. */
+  inBackground(step: () => Promise<void>): Promise<void> {
+    const done = this.background.then(step);
+    this.background = done.catch(() => {});
+    return done;
   }
 
   /** Nothing is appended any more. After a failure the journal stays, for the next start. */
@@ -148,7 +157,7 @@ export class Commits implements JournalTail {
   /** These blocks are synced in the journal. */
   private keep(blocks: readonly Appended[], journal: JournalWriter): void {
     addByLane(this.journaled, blocks);
-    for (const { keys } of blocks) this.records += 2 + keys.names.length;
+    for (const { header } of blocks) this.records += 2 + header.keyed;
     // A transaction that fails is reported by the next append.
     const flush = (): void => void this.flush().catch(() => {});
     // The receipts of these blocks leave first: handing the records to LMDB takes the main loop many milliseconds.

@@ -191,6 +191,8 @@ function tableUnder(table: () => Plain, prefix: Buffer): Table {
   const beyond = Buffer.concat([prefix.subarray(0, -1), Buffer.of(END + 1)]);
   const upwards = prefix.length === 0 ? {} : { start: prefix, end: beyond };
   const downwards = { reverse: true, ...(prefix.length === 0 ? {} : { start: beyond, end: prefix }) };
+  const above = (after: Buffer | undefined): RangeOptions =>
+    after === undefined ? upwards : { ...upwards, start: within(after), exclusiveStart: true };
   const firstOf = (range: RangeOptions): Buffer | undefined => {
     for (const key of table().getKeys({ ...range, limit: 1 })) return key.subarray(prefix.length);
     return undefined;
@@ -208,11 +210,11 @@ function tableUnder(table: () => Plain, prefix: Buffer): Table {
       }
     },
     firstKey: () => firstOf(upwards),
-    firstKeys: (limit) => [...table().getKeys({ ...upwards, limit })].map((key) => key.subarray(prefix.length)),
+    firstKeys: (limit, after) =>
+      [...table().getKeys({ ...above(after), limit })].map((key) => key.subarray(prefix.length)),
     lastKey: () => firstOf(downwards),
     entries: (after, limit) => {
-      const from = after === undefined ? {} : { start: within(after), exclusiveStart: true };
-      const found = [...table().getRange({ ...upwards, ...from, limit })];
+      const found = [...table().getRange({ ...above(after), limit })];
       return found.map(({ key, value }) => ({ key: key.subarray(prefix.length), value }));
     },
   };

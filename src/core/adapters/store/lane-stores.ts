@@ -164,7 +164,7 @@ export class LaneStores {
       const store = new LmdbStore(file, this.commits, forget, { ...options, dir: this.dir, recent: this.recent }, head);
       store.proof = proof;
       this.open.add(store);
-      if (file.meta.get(META.rebuild) !== undefined) await store.rebuildKeys(head?.height ?? 0);
+      await store.loadKeys();
       return store;
     } catch (error) {
       throw readFailed(this.dir, error);

@@ -2,9 +2,9 @@
 // only once the block is synced (commits.ts). It joins the chain's parts, and reads from its tail what LMDB lacks, so
 // readers here see appended blocks at once.
 import { blockHash, genesisHash } from '../../format/block.js';
-import { keysOf } from '../../format/items.js';
+import { keyNamesOf } from '../../format/items.js';
 import { invariant } from '../../base/errors.js';
-import type { ChainStore, CommittedBlock, DamagedBlock } from '../../base/ports.js';
+import type { ChainStore, CommittedBlock, DamagedBlock, KeyEviction } from '../../base/ports.js';
 import type { Configuration } from '../../protocol/configuration.js';
 import type { GenerationProof } from '../../protocol/provenance.js';
 import type { Epoch, Height, LogName } from '../../protocol/types.js';
@@ -13,12 +13,15 @@ import { noteLeader, noteSettings, readLeader, readLog, saveLog, type NotedLeade
 import { ChainTail, mustFollow } from './chain-tail.js';
 import type { Commits } from './commits.js';
 import { FirstBlock } from './first-block.js';
-import { KeyIndex, type KeyLimits } from './key-index.js';
+import type { Remembered } from './keys/block-keys.js';
+import { IndexBuilder } from './keys/index-builder.js';
+import { KeyIndex, type IndexedChain } from './keys/key-index.js';
+import { ReceiptLookup } from './keys/receipt-lookup.js';
+import type { KeyLimits } from './keys/sliding-window.js';
 import type { RecentRecords } from './recent-records.js';
 import { headerOf, type StoredHeader } from './records.js';
 import { closed, writeFailed } from './store-errors.js';
 import { ProvenBlocks } from './proven.js';
-import type { Remembered } from './proven-keys.js';
 import { RetainedFloor } from './retained-floor.js';
 import { Scrub } from './scrub.js';
 import { StoredHistory } from './stored-history.js';
@@ -30,7 +33,7 @@ export interface StoreOptions {
   lane: string;
   /** The newest known generation of the cluster. */
   generation?: number;
-  /** The limits of the de-duplication window (key-index.ts). */
+  /** The limits of the de-duplication window (keys/sliding-window.ts). */
   keepItems?: number;
   keepMs?: number;
   /** Absent: a kill loses the newest history records. */
@@ -50,6 +53,9 @@ export class LmdbStore implements ChainStore {
   readonly history: StoredHistory;
   private readonly genesis: string;
   private readonly keys: KeyIndex;
+  private readonly receipts: ReceiptLookup;
+  /** Absent until `loadKeys`, because the replay of a journal only appends. */
+  private builder: IndexBuilder | undefined;
   private readonly floors: RetainedFloor;
   private readonly firstBlock: FirstBlock;
   private readonly tail: ChainTail;
@@ -58,7 +64,8 @@ export class LmdbStore implements ChainStore {
   private readonly proven: ProvenBlocks;
   private readonly damageListeners: ((damaged: DamagedBlock) => void)[] = [];
   private readonly keyListeners: ((height: Height, what: string) => void)[] = [];
-  private readonly doubtListeners: (() => void)[] = [];
+  /** Damage to the key index that no listener has heard of yet. */
+  private hasUnreportedKeyDamage = false;
   private readonly scrubber: Scrub;
   private beginning = false;
   private scrubbing: Promise<boolean> = Promise.resolve(false);
@@ -77,29 +84,26 @@ export class LmdbStore implements ChainStore {
     );
     this.firstBlock = new FirstBlock(file, options.dir, () => this.isClosed);
     this.proven = new ProvenBlocks(file, (damaged) => this.damageListeners.forEach((tell) => tell(damaged)));
-    const stored = (height: Height): CommittedBlock | undefined =>
-      this.holds(height) && !this.tail.at(height) ? this.proven.read(height) : undefined;
-    const chain = {
+    const chain: IndexedChain = {
       file,
-      stored,
-      header: (height: Height) => this.headerAt(height),
+      head: () => this.head(),
+      block: (height) => this.get(height),
+      header: (height) => this.headerAt(height),
       storedHeight: () => this.storedHeight(),
-      inDoubt: () => this.doubtListeners.forEach((tell) => tell()),
-      closed: () => this.isClosed,
+      onBacklog: (cause) => {
+        if (cause === 'damage') this.hasUnreportedKeyDamage = true;
+        this.buildKeysInBackground();
+      },
     };
-    this.keys = new KeyIndex(chain, keyLimitsOf(options));
+    this.keys = new KeyIndex(chain, top, keyLimitsOf(options));
+    this.receipts = new ReceiptLookup(chain, this.keys);
     this.tail = new ChainTail(file, commits, this.keys, this.history);
     this.scrubber = new Scrub({
       file,
-      keys: this.keys.proven,
-      read: stored,
+      keys: this.keys,
+      read: chain.block,
       first: () => this.first(),
-      windowFrom: () => this.keys.from,
-      synced: () => this.storedHeight(),
-      repaired: (height, receipts) =>
-        this.tellRepaired(height, `${receipts} of its receipts ${receipts === 1 ? 'was' : 'were'} wrong`),
-      rebuild: (height) => this.rebuildKeys(height),
-      windowDamaged: () => [...this.proven.damaged.keys()].some((height) => height >= this.keys.from),
+      synced: chain.storedHeight,
       closed: () => this.isClosed,
     });
     this.genesis = genesisHash(options.cluster, options.lane);
@@ -121,9 +125,39 @@ export class LmdbStore implements ChainStore {
     return this.firstBlock.height;
   }
 
-  /** A key leaves the disk by the block that names it, so the block stays until then. */
   keysFrom(): Height {
-    return this.keys.prunedTo + 1;
+    return this.keys.savedFrom;
+  }
+
+  lastEviction(): KeyEviction | undefined {
+    return this.keys.lastEviction;
+  }
+
+  /**
+   * Must precede the first lookup. It waits for the rebuild of a damaged index, but not for the migration of an earlier
+   * release's table. Throws STORE_WRITE_FAILED.
+   */
+  async loadKeys(): Promise<void> {
+    const isClosed = (): boolean => this.isClosed;
+    await this.keys.log.load(isClosed);
+    this.keys.replaceDamagedLog();
+    this.builder = new IndexBuilder({
+      dir: this.options.dir,
+      file: this.file,
+      index: this.keys,
+      inBackground: (step) => this.commits.inBackground(step),
+      flush: () => this.flush(),
+      hasPendingBlocks: () => this.beginning || this.tail.lowest !== undefined,
+      isClosed,
+    });
+    if (this.keys.isRebuilding) await this.buildKeys();
+    else this.buildKeysInBackground();
+  }
+
+  /** Resolves when the key index has no background work left. Throws STORE_WRITE_FAILED. */
+  async buildKeys(): Promise<void> {
+    await this.builder?.run();
+    this.reportKeyRepair();
   }
 
   async trim(first: Height): Promise<void> {
@@ -136,6 +170,8 @@ export class LmdbStore implements ChainStore {
   }
 
   async begin(block: CommittedBlock, keysWholeAt: Height = 0): Promise<void> {
+    // The builder would take the pages of the new key log for garbage.
+    await this.buildKeys();
     this.beginning = true;
     await Promise.all([this.flush(), this.firstBlock.moving]);
     this.mustBeOpen();
@@ -144,8 +180,9 @@ export class LmdbStore implements ChainStore {
     const { height, data } = block;
     invariant(height > this.head().height + 1, `I5: a store whose head is ${this.head().height} begins at ${height}`);
     invariant(blockHash(block) === block.hash, `I6: block ${height} does not match its hash ${block.hash}`);
-    const header = headerOf(block, keysOf(data).length);
-    const keys = this.keys.beginAt(header);
+    const names = keyNamesOf(data);
+    const header = headerOf(block, names.length);
+    const keys = this.keys.beginAt(header, names);
     const { root, meta } = this.file;
     const transaction = root.batch(() => {
       putBlock(this.file, header, data);
@@ -159,7 +196,7 @@ export class LmdbStore implements ChainStore {
     keys.done();
     this.beginning = false;
     this.keysWholeAt = keysWholeAt;
-    await Promise.all([this.trim(height), this.keys.rebuild()]);
+    await Promise.all([this.trim(height), this.buildKeys()]);
   }
 
   /** The highest block that LMDB has. */
@@ -185,14 +222,14 @@ export class LmdbStore implements ChainStore {
 
   onKeysRepaired(listener: (height: Height, what: string) => void): void {
     this.keyListeners.push(listener);
-  }
-
-  onKeyInDoubt(listener: () => void): void {
-    this.doubtListeners.push(listener);
+    this.reportKeyRepair();
   }
 
   async scrub(): Promise<boolean> {
     this.mustBeOpen();
+    // A build that a write error has ended is retried here.
+    if (this.keys.hasBacklog) await this.buildKeys();
+    if (this.isClosed) return false;
     this.scrubbing = this.scrubber.step().catch((error: unknown) => {
       throw writeFailed(this.options.dir, error);
     });
@@ -204,10 +241,6 @@ export class LmdbStore implements ChainStore {
     return this.keys.isRebuilding;
   }
 
-  get unprovenKeys(): number {
-    return this.keys.proven.unproven.size;
-  }
-
   async repair(block: CommittedBlock): Promise<boolean> {
     const { height } = block;
     if (!this.proven.damaged.has(height)) return false;
@@ -215,6 +248,7 @@ export class LmdbStore implements ChainStore {
     const above = this.tail.at(height + 1)?.header ?? this.proven.header(height + 1);
     if (!this.proven.proves(block, above?.parent)) return false;
     await written(this.options.dir, this.proven.repair(block));
+    this.keys.unblock();
     return true;
   }
 
@@ -229,9 +263,9 @@ export class LmdbStore implements ChainStore {
     if (this.isClosed) return Promise.reject(closed(this.options.dir));
     if (this.commits.failure !== undefined) return Promise.reject(this.commits.failure);
     mustFollow(this.head(), block);
-    const keyed = keysOf(block.data);
-    const header = headerOf(block, keyed.length);
-    const keys = this.keys.add(block, header, keyed);
+    const names = keyNamesOf(block.data);
+    const header = headerOf(block, names.length);
+    const keys = this.keys.add(header, names);
     this.top = header;
     return this.tail.append({ lane: this.lane, block, header, keys });
   }
@@ -278,22 +312,23 @@ export class LmdbStore implements ChainStore {
 
   receipt(key: string): Remembered {
     this.mustBeOpen();
-    return this.keys.receipt(key);
+    return this.receipts.receipt(key);
   }
 
   receiptSoon(key: string): Remembered | Promise<Remembered> {
     this.mustBeOpen();
-    return this.keys.receiptSoon(key);
+    return this.receipts.receiptSoon(key);
   }
 
-  private tellRepaired(height: Height, what: string): void {
-    for (const tell of this.keyListeners) tell(height, what);
+  /** A disk that fails is reported by the next append. */
+  private buildKeysInBackground(): void {
+    this.buildKeys().catch(() => {});
   }
 
-  async rebuildKeys(height: Height): Promise<void> {
-    await this.keys.rebuild();
-    if (!this.isClosed)
-      this.tellRepaired(height, 'an idempotency key was missing, so the key index was rebuilt from the blocks');
+  private reportKeyRepair(): void {
+    if (!this.hasUnreportedKeyDamage || !this.keys.isLogComplete || this.keyListeners.length === 0) return;
+    this.hasUnreportedKeyDamage = false;
+    for (const tell of this.keyListeners) tell(this.keys.from, 'one of its pages was missing or damaged');
   }
 
   retainedFloor(limits: { blocks: number; bytes: number }): Height {
@@ -311,6 +346,7 @@ export class LmdbStore implements ChainStore {
   private async finish(): Promise<void> {
     await Promise.all([this.flush().catch(() => {}), this.history.close()]);
     await this.scrubbing.catch(() => {});
+    await this.builder?.stopped();
     await this.firstBlock.moving;
     await this.onClosed();
   }

@@ -23,6 +23,7 @@ import { chainPath, markFirstChain, openFirstChain, replaceFirstChain, type Firs
 import { chainsIn, isOfFleet } from './fleet-mark.js';
 import { noStore } from './journal/checkpoint.js';
 import { settleJournal, type JournalWatcher } from './journal/settle.js';
+import { countBlocksToRebuild, rebuildLegacyTable } from './keys/legacy-table.js';
 import { FORMAT_VERSION, heightKey } from './records.js';
 import { rewriteCorrected } from './repair-metadata.js';
 import {
@@ -89,7 +90,7 @@ async function moveIntoLanes(
 export interface Downgrade {
   /**
    * `there`: the lane was in `chain.mdb` before. `fleet`: an earlier fleet reads every lane in `lanes.mdb`. `settled`:
-   * the store has no journal, which is all that release 0.2.0 needs.
+   * the store has the legacy key table and no journal, which is all that releases from 0.2.0 on need.
    */
   outcome: 'moved' | 'there' | 'fleet' | 'settled';
   height: Height;
@@ -97,12 +98,15 @@ export interface Downgrade {
 
 export interface Downgrading extends MoveWatcher, JournalWatcher {
   /** The release that is to open the store. Default: 0.1.0. */
-  to?: '0.1.0' | '0.2.0';
+  to?: string;
+  /** The blocks of all lanes whose keys have been written into the legacy table. */
+  keyProgress?: (at: { done: number; total: number }) => void;
 }
 
 /**
- * Takes in the journal. For release 0.1.0 it then moves one lane into `chain.mdb`, and only checks the store of a
- * fleet. Throws as `LaneStores.open` does, or STORE_NOT_FOUND (66), STORE_TRIMMED or STORE_OF_FLEET (76).
+ * Checkpoints the journal, and writes the key table of earlier releases. For release 0.1.0 it then moves one lane into
+ * `chain.mdb`, unless the store is a fleet's. Throws as `LaneStores.open` does, or STORE_NOT_FOUND (66), STORE_TRIMMED
+ * or STORE_OF_FLEET (76).
  */
 export async function downgrade(dir: string, lane: string, watcher: Downgrading = {}): Promise<Downgrade> {
   if (![lanesPath(dir), chainPath(dir)].some((path) => existsInStore(dir, path))) throw noStore(dir);
@@ -113,7 +117,10 @@ export async function downgrade(dir: string, lane: string, watcher: Downgrading 
     const lanes = (environment = openEnvironment(dir, lanesPath(dir), { afterCrash: lock.afterCrash }));
     await rewriteCorrected(lanes, dir);
     await settleJournal(lanes, dir, watcher);
-    if (watcher.to === '0.2.0') return { outcome: 'settled', height: lastHeight(laneFile(lanes, lane)) };
+    if ((watcher.to ?? '0.1.0') !== '0.1.0') {
+      await rebuildKeyTables(lanes, dir, lanesIn(lanes), watcher);
+      return { outcome: 'settled', height: lastHeight(laneFile(lanes, lane)) };
+    }
     // Only a fleet of release 0.1.0 leaves a store without `chain.mdb`.
     const isFleet = isOfFleet(lanes) || !existsInStore(dir, chainPath(dir));
     if (isFleet && lane !== DEFAULT_LANE) throw ofFleet(dir, lane);
@@ -123,11 +130,13 @@ export async function downgrade(dir: string, lane: string, watcher: Downgrading 
     const source = laneFile(lanes, lane);
     if (isFleet) {
       for (const each of chainsIn(lanes)) aboutForEarlier(laneFile(lanes, each), dir);
+      await rebuildKeyTables(lanes, dir, chainsIn(lanes), watcher);
       return { outcome: 'fleet', height: lastHeight(source) };
     }
     const names = lanesIn(lanes);
     const about = aboutForEarlier(source, dir);
     const height = verifiedHead(source, dir, about)?.height ?? 0;
+    await rebuildKeyTables(lanes, dir, [lane], watcher);
     mustHaveRoom(dir, names.length === 1 ? allocatedBytes(lanesPath(dir)) : payloadBytes(source));
     await replaceFirstChain(dir, (target) => copyChain({ dir, source, target, about }, watcher));
     // Release 0.1.0 prefers `lanes.mdb` when it recovers, and would take the copy that grows stale there for the chain.
@@ -140,6 +149,23 @@ export async function downgrade(dir: string, lane: string, watcher: Downgrading 
     await environment?.root.close();
     lock.release(!lock.afterCrash);
   }
+}
+
+async function rebuildKeyTables(
+  environment: Environment,
+  dir: string,
+  lanes: readonly string[],
+  { keyProgress, signal }: Downgrading,
+): Promise<void> {
+  const files = lanes.map((lane) => laneFile(environment, lane));
+  const total = files.reduce((sum, file) => sum + countBlocksToRebuild(file), 0);
+  let done = 0;
+  for (const file of files)
+    for await (const blocks of rebuildLegacyTable(file, dir)) {
+      signal?.throwIfAborted();
+      done += blocks;
+      keyProgress?.({ done, total });
+    }
 }
 
 function aboutForEarlier(file: ChainFile, dir: string): About {

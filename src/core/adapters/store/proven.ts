@@ -2,7 +2,7 @@
 // bit without reporting an error. Every reader of the store reads here: nodes, feeds, peers and children get a right
 // block or none. The height of a damaged block is remembered until the block is repaired.
 import { blockHash } from '../../format/block.js';
-import { keysOf } from '../../format/items.js';
+import { keyNamesOf } from '../../format/items.js';
 import type { FetchBlock } from '../../base/peer-port.js';
 import type { CommittedBlock, DamagedBlock } from '../../base/ports.js';
 import type { Block, Hash, Height } from '../../protocol/types.js';
@@ -76,7 +76,7 @@ export class ProvenBlocks {
 
   /** Stores a block that `proves` has accepted. Rejects as LMDB does. */
   async repair(block: CommittedBlock): Promise<void> {
-    const header = headerOf(block, keysOf(block.data).length);
+    const header = headerOf(block, keyNamesOf(block.data).length);
     // No hash covers the epoch. The stored epoch is kept where the rest of its header is right.
     const former = this.header(block.height);
     if (former?.hash === block.hash && former.parent === block.parent && former.timestamp === block.timestamp)

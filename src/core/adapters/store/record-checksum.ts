@@ -1,5 +1,6 @@
 // The checksum of a metadata record: a CRC-32, which also locates a single flipped bit. It is written as 32 tabs and
 // carriage returns, because `JSON.parse` and `Number` in earlier releases ignore trailing white space.
+import zlib from 'node:zlib';
 
 export const CHECKSUM_BYTES = 32;
 const ZERO = 0x09;
@@ -20,12 +21,14 @@ const CRC_TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-/** `zlib.crc32` needs Node.js 20.15. */
-function crc32(bytes: Buffer): number {
-  let crc = -1;
+function portableCrc32(bytes: Buffer, previous: number = 0): number {
+  let crc = ~previous;
   for (let at = 0; at < bytes.length; at++) crc = CRC_TABLE[(crc ^ bytes[at]!) & 0xff]! ^ (crc >>> 8);
-  return ~crc;
+  return ~crc >>> 0;
 }
+
+/** `zlib.crc32` needs Node.js 20.15. */
+export const crc32: (bytes: Buffer, previous?: number) => number = zlib.crc32 ?? portableCrc32;
 
 export function checksumOf(value: Buffer): Buffer {
   const crc = crc32(value);

@@ -30,12 +30,12 @@ export interface KeyWindow {
   from: Height;
   /** Keyed items in blocks from…head. */
   keyed: number;
-  /** Keys of blocks up to this height have been removed from disk. */
+  /** The legacy key table has no keys of blocks up to this height. */
   prunedTo: Height;
 }
 
 export const HEADER_BYTES = 88;
-export const RECEIPT_BYTES = 52;
+const RECEIPT_BYTES = 52;
 
 export function headerOf(
   { height, hash, parent, timestamp, epoch, data }: CommittedBlock,
@@ -81,21 +81,11 @@ export function decodeHeader(height: Height, bytes: Buffer): StoredHeader | unde
 
 export function encodeReceipt(receipt: StoredReceipt): Buffer {
   const out = Buffer.allocUnsafe(RECEIPT_BYTES);
-  writeReceipt(out, 0, receipt);
+  out.writeBigUInt64BE(BigInt(receipt.height), 0);
+  out.writeBigUInt64BE(BigInt(receipt.epoch), 8);
+  out.writeUInt32BE(receipt.index, 16);
+  out.write(receipt.digest, 20, 32, 'hex');
   return out;
-}
-
-export function writeReceipt(out: Buffer, at: number, receipt: StoredReceipt): void {
-  writeWhole(out, receipt.height, at);
-  writeWhole(out, receipt.epoch, at + 8);
-  out.writeUInt32BE(receipt.index, at + 16);
-  out.write(receipt.digest, at + 20, 32, 'hex');
-}
-
-/** The eight bytes of `writeBigUInt64BE`. It runs for every item, and a BigInt would double the cost of a receipt. */
-function writeWhole(out: Buffer, value: number, at: number): void {
-  out.writeUInt32BE(Math.floor(value / 2 ** 32), at);
-  out.writeUInt32BE(value % 2 ** 32, at + 4);
 }
 
 /** undefined when the bytes are not a receipt. */

@@ -16,7 +16,7 @@ import {
 } from './chain-file.js';
 import { LANE_RECORDS, STORE_RECORDS } from './checked-meta.js';
 import { laneFile, lanesIn, type Environment } from './environment.js';
-import type { KeyLimits } from './key-index.js';
+import type { KeyLimits } from './keys/sliding-window.js';
 import type { KeyWindow } from './records.js';
 
 /** A longer unverified window is not recounted, because that would delay the first start after an upgrade. */

@@ -9,7 +9,6 @@ import { parseObject } from '../../base/http-answer.js';
 import { exists } from '../../base/missing-file.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
 import type { Tombstone } from '../../base/tombstones.js';
-import { keyNamesOf } from '../../format/items.js';
 import { SNAPSHOTS_FOLDER } from '../../format/snapshot.js';
 import { decodeHistoryRecord } from '../../format/state-history.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
@@ -25,8 +24,6 @@ import { createStoreDirectory } from './permissions.js';
 import { notEmpty } from './store-errors.js';
 import { takeWriterLock } from './writer-lock.js';
 
-/** Each key that a transaction adds or removes may touch a page of its own, and the kernel maps its neighbours, too. */
-const KEYS_AT_ONCE = 128;
 const BYTES_AT_ONCE = 4 * 1024 ** 2;
 /** What a block takes in memory besides its payload, until it is synced. */
 const BLOCK_BYTES = 1024;
@@ -178,6 +175,8 @@ async function openLane(stores: LaneStores, { cluster, lane, generation, config 
   // Where the lane's window is not known, every key is kept. The sequencer narrows the window at its first block.
   const { dedupItems, dedupMs } = workingSettings(configuration?.settings ?? null, {});
   const store = await stores.lane({ cluster, lane, generation, keepItems: dedupItems, keepMs: dedupMs });
+  // A draft of an earlier release is migrated now, because nothing may write while the file is mapped again.
+  await store.buildKeys();
   if (configuration) store.keepSettings(configuration);
   return store;
 }
@@ -186,19 +185,16 @@ async function* transactionsOf(
   parts: ReturnType<Restoring['blocks']>,
 ): AsyncGenerator<{ lane: string; block: CommittedBlock }[]> {
   let some: { lane: string; block: CommittedBlock }[] = [];
-  let keys = 0;
   let bytes = 0;
   for await (const { lane, blocks } of parts)
     for (const block of blocks) {
       // A copy, so that the file of a whole round is not kept for one block of it.
       const isSmallPart = blocks.length * block.data.length < block.data.buffer.byteLength / 8;
       some.push({ lane, block: isSmallPart ? { ...block, data: Buffer.from(block.data) } : block });
-      keys += keyNamesOf(block.data).length;
       bytes += block.data.length + BLOCK_BYTES;
-      if (keys < KEYS_AT_ONCE && bytes < BYTES_AT_ONCE) continue;
+      if (bytes < BYTES_AT_ONCE) continue;
       yield some;
       some = [];
-      keys = 0;
       bytes = 0;
     }
   yield some;

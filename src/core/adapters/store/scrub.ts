@@ -1,36 +1,26 @@
 // Reads the whole store slowly in the background, so that damage is found before the data is needed (docs/PROTOCOL.md
-// section 7). It goes through the blocks, those of the de-duplication window first, and proves each by its hash. In the
-// window it looks for every key, too, and corrects wrong receipts. A missing key means that a flipped bit has turned it
-// into another key. The table may then be out of order, so it is rebuilt (key-index.ts). Other threads bring pages
-// into memory first: a disk that hangs must not stop the main loop.
+// section 7). It verifies the pages of the key index, and then each block by its hash, those of the de-duplication
+// window first. Other threads bring pages into memory first: a disk that hangs must not stop the main loop.
 import type { CommittedBlock } from '../../base/ports.js';
+import { keyNamesOf } from '../../format/items.js';
 import type { Height } from '../../protocol/types.js';
-import { commitReason, countKeys, readHeader, type ChainFile } from './chain-file.js';
-import { KeysOfBlock, type ProvenKeys } from './proven-keys.js';
-import { decodeReceipt, encodeHeader, encodeReceipt, headerOf, heightKey, type StoredReceipt } from './records.js';
+import { commitReason, readHeader, type ChainFile } from './chain-file.js';
+import type { KeyIndex } from './keys/key-index.js';
+import { encodeHeader, headerOf, heightKey } from './records.js';
 
 /** The limits of one step in blocks and in bytes, which keep it to a few milliseconds. */
 const STEP_BLOCKS = 256;
 const STEP_BYTES = 1024 * 1024;
-const STEP_KEYS = 1024;
 
 export interface ScrubOptions {
   file: ChainFile;
-  keys: ProvenKeys;
+  keys: KeyIndex;
   /** A proven block; undefined when it is damaged. */
   read(height: Height): CommittedBlock | undefined;
   /** The lowest block of the store. */
   first(): Height;
-  /** The first block of the de-duplication window. */
-  windowFrom(): Height;
   /** The highest block that is on disk. */
   synced(): Height;
-  /** The number of this block's receipts that were wrong and have been corrected. */
-  repaired(height: Height, receipts: number): void;
-  /** A key of this block is missing, or a record is of no block. */
-  rebuild(height: Height): Promise<void>;
-  /** A block of the window is damaged, so that its keys cannot be known. */
-  windowDamaged(): boolean;
   closed(): boolean;
 }
 
@@ -39,8 +29,8 @@ export class Scrub {
   private at = 0;
   private end = 0;
   private inWindow = false;
-  /** Keys that were unproven when this pass began. */
-  private suspects: string[] = [];
+  /** The next page of the key log. Undefined: this pass has verified all pages. */
+  private page: number | undefined;
 
   constructor(private readonly options: ScrubOptions) {}
 
@@ -48,31 +38,23 @@ export class Scrub {
   async step(): Promise<boolean> {
     const { options } = this;
     if (this.at === 0) this.begin();
+    if (this.page !== undefined) {
+      this.page = await options.keys.log.verify(this.page, options.closed);
+      options.keys.replaceDamagedLog();
+      return !options.closed();
+    }
     const heights = await this.next();
     for (const height of heights) {
       if (options.closed()) return false;
       const block = options.read(height);
-      if (block === undefined || !this.inWindow || height < options.windowFrom()) continue;
-      if (!(await this.checkKeys(block))) return this.anew(height);
+      if (block !== undefined && this.inWindow) await this.repairHeader(block);
     }
     if (this.at <= this.end) return true;
-    if (!this.inWindow) {
-      this.at = 0;
-      return false;
-    }
-    const { keys, windowDamaged } = options;
-    if (!windowDamaged() && this.suspects.some((name) => keys.unproven.has(name))) return this.anew(this.end);
+    if (!this.inWindow) return this.restart();
     this.inWindow = false;
     this.at = options.first();
-    this.end = options.windowFrom() - 1;
+    this.end = options.keys.from - 1;
     return this.at <= this.end || this.restart();
-  }
-
-  /** The table of keys is made anew. Then all of it is looked at again. */
-  private async anew(height: Height): Promise<true> {
-    await this.options.rebuild(height);
-    this.at = 0;
-    return true;
   }
 
   private restart(): false {
@@ -82,9 +64,9 @@ export class Scrub {
 
   private begin(): void {
     this.inWindow = true;
-    this.at = Math.max(1, this.options.windowFrom());
+    this.at = Math.max(1, this.options.keys.from);
     this.end = this.options.synced();
-    this.suspects = [...this.options.keys.unproven];
+    this.page = 0;
   }
 
   private async next(): Promise<Height[]> {
@@ -104,61 +86,15 @@ export class Scrub {
     return heights;
   }
 
-  /** Is every key of this block remembered, by this block or by an earlier one? False: one is not there. */
-  private async checkKeys(block: CommittedBlock): Promise<boolean> {
-    const { file, keys, closed, repaired } = this.options;
-    const own = new KeysOfBlock(block);
-    const { names } = own;
-    await this.repairHeader(block, names.length);
-    let count = 0;
-    for (let from = 0; from < names.length; from += STEP_KEYS) {
-      const some = names.slice(from, from + STEP_KEYS);
-      await file.keys.prefetch(some);
-      if (closed()) return true;
-      if (some.some((name) => file.keys.get(name) === undefined)) return false;
-      const wrong = some.flatMap((name) => {
-        const right = own.receipt(name)!;
-        return this.isRight(name, right) ? [] : [[name, right] as const];
-      });
-      if (wrong.length > 0) await this.write(wrong);
-      for (const [name] of wrong) keys.settled(name);
-      count += wrong.length;
-    }
-    if (count > 0) repaired(block.height, count);
-    return true;
-  }
-
   /** No hash covers the size and the key count in a header. */
-  private async repairHeader(block: CommittedBlock, distinctKeys: number): Promise<void> {
+  private async repairHeader(block: CommittedBlock): Promise<void> {
     const { file } = this.options;
     const { height, data } = block;
     const stored = readHeader(file, height)!;
-    const keyed = stored.keyed === distinctKeys ? distinctKeys : countKeys(file, height);
+    const keyed = keyNamesOf(data).length;
     if (stored.keyed === keyed && stored.size === data.length) return;
     await written(file.headers.put(heightKey(height), encodeHeader(headerOf(block, keyed))));
     file.meta.report(`header ${height}`, 'rebuilt');
-  }
-
-  private isRight(name: string, right: StoredReceipt): boolean {
-    const { file, keys, windowFrom } = this.options;
-    const bytes = file.keys.get(name);
-    const record = bytes && decodeReceipt(bytes);
-    if (record === undefined) return false;
-    if (record.height === right.height)
-      return record.index === right.index && record.digest === right.digest && record.epoch === right.epoch;
-    if (record.height > right.height || record.height < windowFrom()) return false;
-    const earlier = keys.prove(name, record, windowFrom());
-    keys.settled(name);
-    return earlier !== 'unproven' && earlier?.height === record.height;
-  }
-
-  private write(wrong: readonly (readonly [string, StoredReceipt])[]): Promise<void> {
-    const { file } = this.options;
-    return written(
-      file.root.batch(() => {
-        for (const [name, right] of wrong) void file.keys.put(name, encodeReceipt(right));
-      }),
-    );
   }
 }
 

@@ -1,0 +1,84 @@
+// Completes a key index in the background, after an upgrade or after damage. It then deletes what the new log has
+// replaced. Every step is stored, so the next start continues where a killed process stopped.
+import { written, type ChainFile } from '../chain-file.js';
+import type { KeyIndex } from './key-index.js';
+import { markLegacyTableStale } from './legacy-table.js';
+
+const MAX_REMOVALS = 2048;
+
+export interface BuilderOptions {
+  dir: string;
+  file: ChainFile;
+  index: KeyIndex;
+  /** Runs one step at a time for all lanes of the store. */
+  inBackground(step: () => Promise<void>): Promise<void>;
+  /** Resolves when LMDB has every block that was appended so far. */
+  flush(): Promise<void>;
+  /** Whether a block is on its way to LMDB. Its transaction then stores the index. */
+  hasPendingBlocks(): boolean;
+  isClosed(): boolean;
+}
+
+export class IndexBuilder {
+  private last: Promise<unknown> = Promise.resolve();
+  private step: Promise<unknown> = Promise.resolve();
+
+  constructor(private readonly options: BuilderOptions) {}
+
+  /** Resolves when nothing is left to do, or a damaged block is in the way. Rejects with STORE_WRITE_FAILED. */
+  run(): Promise<void> {
+    const run = this.last.then(() => this.build()).then(() => this.removeReplaced());
+    this.last = run.catch(() => {});
+    return run;
+  }
+
+  /** For a closed store. Resolves when no step uses the file any more. */
+  async stopped(): Promise<void> {
+    await this.step.catch(() => {});
+  }
+
+  private async build(): Promise<void> {
+    const { dir, file, index, flush, hasPendingBlocks, isClosed } = this.options;
+    for (let isFirst = true; index.hasBacklog && !isClosed(); isFirst = false)
+      await this.runStep(async () => {
+        if (isFirst) index.searchEviction();
+        index.indexBacklog();
+        await flush();
+        if (hasPendingBlocks()) return;
+        const { put, done } = index.writesOf(index.snapshot());
+        await written(dir, file.root.batch(put));
+        done();
+      });
+  }
+
+  private async removeReplaced(): Promise<void> {
+    const { dir, file, index, hasPendingBlocks, flush, isClosed } = this.options;
+    // A damaged key can be out of order, and then cannot be removed. The cursor moves past it.
+    let after: Buffer | undefined;
+    const list = (limit: number): Buffer[] =>
+      index.isLogComplete && !isClosed()
+        ? index.log.listForeignKeys(after, limit).filter((key) => after === undefined || key.compare(after) > 0)
+        : [];
+    // The last step of the build must be stored before the legacy table goes.
+    if (hasPendingBlocks() && list(1).length > 0) await flush();
+    while (list(1).length > 0)
+      await this.runStep(async () => {
+        const keys = list(MAX_REMOVALS);
+        if (keys.length === 0) return;
+        after = keys.at(-1);
+        const transaction = file.root.batch(() => {
+          markLegacyTableStale(file, { isIntact: false });
+          for (const key of keys) void file.keys.remove(key);
+        });
+        await written(dir, transaction);
+      });
+  }
+
+  private runStep(step: () => Promise<void>): Promise<void> {
+    return this.options.inBackground(async () => {
+      if (this.options.isClosed()) return;
+      this.step = step();
+      await this.step;
+    });
+  }
+}
