@@ -122,7 +122,10 @@ export function decodeBlockData(data: Uint8Array): BlockContent {
   try {
     if (startsWith(bytes, ITEMS_TAG)) {
       const items: Item[] = [];
-      readItems(bytes, items);
+      readItems(bytes, (key, from, to) => {
+        const data = bytes.subarray(from, to);
+        items.push(key === undefined ? { data } : { key, data });
+      });
       return { format: 'items', items };
     }
     if (startsWith(bytes, EXEC_TAG)) return readExec(bytes);
@@ -165,37 +168,50 @@ export function blockUnreadable(height: number, why: string): SeqError {
   });
 }
 
+/** The keys of a block's items, by index. A digest is computed only when it is asked for. */
+export interface BlockKeys {
+  keys: (string | undefined)[];
+  digestAt(index: number): string;
+}
+
+/** It makes no object for an item, because it runs for every block that a store takes. Malformed data has no items. */
+export function readBlockKeys(data: Uint8Array): BlockKeys {
+  const bytes = asBuffer(data);
+  const keys: BlockKeys['keys'] = [];
+  const bounds: number[] = [];
+  try {
+    if (startsWith(bytes, EXEC_TAG)) {
+      const { taken } = readExec(bytes);
+      return { keys: taken.map(({ key }) => key), digestAt: (index) => taken[index]!.digest };
+    }
+    if (startsWith(bytes, ITEMS_TAG))
+      readItems(bytes, (key, from, to) => {
+        keys.push(key);
+        bounds.push(from, to);
+      });
+  } catch (error) {
+    if (!(error instanceof Malformed)) throw error;
+    keys.length = 0;
+  }
+  return { keys, digestAt: (index) => itemDigest(bytes.subarray(bounds[2 * index], bounds[2 * index + 1])) };
+}
+
 /** Keyed items of a block with their digests; none when the data is malformed. */
 export function keysOf(data: Uint8Array): KeyedItem[] {
-  const content = decodeBlockData(data);
-  const keyed: KeyedItem[] = [];
-  if (content.format === 'items') {
-    content.items.forEach((item, index) => {
-      if (item.key !== undefined) keyed.push({ key: item.key, digest: itemDigest(item.data), index });
-    });
-  } else if (content.format === 'exec') {
-    content.taken.forEach((item, index) => {
-      if (item.key !== undefined) keyed.push({ key: item.key, digest: item.digest, index });
-    });
-  }
-  return keyed;
+  const { keys, digestAt } = readBlockKeys(data);
+  return keys.flatMap((key, index) => (key === undefined ? [] : { key, digest: digestAt(index), index }));
 }
 
 /** Only the keys: cheaper than `keysOf` where no digest is needed. */
 export function keyNamesOf(data: Uint8Array): string[] {
-  const content = decodeBlockData(data);
-  if (content.format === 'malformed') return [];
-  const keys: string[] = [];
-  for (const item of content.format === 'items' ? content.items : content.taken)
-    if (item.key !== undefined) keys.push(item.key);
-  return keys;
+  return readBlockKeys(data).keys.filter((key) => key !== undefined);
 }
 
 /** How many items a block holds (an exec child: how many it took). 0 when the data is malformed. */
 export function itemCountOf(data: Uint8Array): number {
   const bytes = asBuffer(data);
   try {
-    if (startsWith(bytes, ITEMS_TAG)) return readItems(bytes, null);
+    if (startsWith(bytes, ITEMS_TAG)) return readItems(bytes);
     return startsWith(bytes, EXEC_TAG) ? readExec(bytes).taken.length : 0;
   } catch (error) {
     if (error instanceof Malformed) return 0;
@@ -209,8 +225,8 @@ interface Cursor {
   at: number;
 }
 
-/** Checks the items and returns their number. With `into` null, no string or view is made of them. */
-function readItems(bytes: Buffer, into: Item[] | null): number {
+/** Checks the items and returns their number. `visit` gets each item's key and the range of its bytes. */
+function readItems(bytes: Buffer, visit?: (key: string | undefined, from: number, to: number) => void): number {
   const cursor = { at: ITEMS_TAG.length };
   const count = readCount(bytes, cursor, 2);
   if (count === 0) throw new Malformed('a block without items must have empty data');
@@ -218,9 +234,7 @@ function readItems(bytes: Buffer, into: Item[] | null): number {
     const keyAt = passKey(bytes, cursor);
     const keyEnd = cursor.at;
     const dataAt = pass(bytes, cursor, readVarint(bytes, cursor));
-    if (into === null) continue;
-    const data = bytes.subarray(dataAt, cursor.at);
-    into.push(keyAt === keyEnd ? { data } : { key: bytes.toString('utf8', keyAt, keyEnd), data });
+    visit?.(keyAt === keyEnd ? undefined : bytes.toString('utf8', keyAt, keyEnd), dataAt, cursor.at);
   }
   if (cursor.at !== bytes.length)
     throw new Malformed(`${bytes.length - cursor.at} unexpected bytes follow the last item of the block`);
