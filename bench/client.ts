@@ -6,7 +6,7 @@ import { startEtcdPeer } from './client/etcd.js';
 import { floor } from './client/floor.js';
 import { startJetStream } from './client/jetstream.js';
 import { perBlock } from './client/per-block.js';
-import { using, type Log } from './client/product.js';
+import { fillWindows, using, type Log } from './client/product.js';
 import { crowd, live, reading, writing, type Writing } from './client/rows.js';
 import { separateRows } from './client/separate.js';
 import { startSeq } from './client/seq.js';
@@ -39,6 +39,7 @@ async function againstJetStream(on: Measuring): Promise<void> {
     using(startSeq('none'), (seq) => using(startJetStream(path), (peer) => work(seq, peer)));
   if (writes)
     await withBoth(async (seq, peer) => {
+      await fillWindows(on, [seq, peer]);
       for (const row of singles) await writing(on, row, [seq, peer]);
       if (on.wants('floor')) await floor(on, seq, peer);
       if (on.wants('live')) await live(on, seq, peer);
@@ -55,6 +56,7 @@ async function againstEtcd(on: Measuring): Promise<void> {
   if (path === null) return on.skip(`etcd: ${why}`);
   await using(startSeq('always'), (seq) =>
     using(startEtcdPeer(path), async (etcd) => {
+      await fillWindows(on, [seq, etcd]);
       for (const row of rows) await writing(on, row, [seq, etcd]);
     }),
   );
@@ -63,7 +65,7 @@ async function againstEtcd(on: Measuring): Promise<void> {
 export const bench: Bench = {
   title: 'through the client library, against JetStream, etcd and Redis Streams',
   limitS: 700,
-  fullLimitS: 1800,
+  fullLimitS: 3000,
   async run(on) {
     const parts = [...separateRows(on), () => againstJetStream(on), () => againstEtcd(on)];
     if (on.wants('per-block')) parts.push(() => perBlock(on));

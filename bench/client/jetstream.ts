@@ -1,6 +1,6 @@
 // NATS JetStream as a peer: a stream with three replicas on files, and a message id on each message. Clients connect to
 // the server that leads the stream. It acknowledges what a majority has written, and syncs its files only now and then.
-import { connect, consumerOpts, headers, StorageType, type NatsConnection } from 'nats';
+import { connect, consumerOpts, headers, nanos, StorageType, type NatsConnection } from 'nats';
 import { startMembers, type Member } from '../support/peer.js';
 import { DATA, nextKey, type Connectable, type Log } from './product.js';
 
@@ -9,6 +9,8 @@ const MESSAGE_ID = 'Nats-Msg-Id';
 const ANSWER_LIMIT_MS = 60_000;
 /** While filling, only the last message of this many asks for an acknowledgement. */
 const FILL_STEP = 5000;
+/** JetStream limits its window only by time. This outlasts a bench, so it has at least as many keys as seq. */
+const DUPLICATE_WINDOW_MS = 3_600_000;
 
 /**
  * Only `connect` uses the streams after the first. With `lanes`, the stream has a subject for each, which items and
@@ -56,7 +58,13 @@ export async function startJetStream(
         const { streams } = await connection.jetstreamManager({ timeout: 2000 });
         const found = await Promise.all(
           names.map(async (name) => {
-            await streams.add({ name, subjects: [filterOf(name)], num_replicas: 3, storage: StorageType.File });
+            await streams.add({
+              name,
+              subjects: [filterOf(name)],
+              num_replicas: 3,
+              storage: StorageType.File,
+              duplicate_window: nanos(DUPLICATE_WINDOW_MS),
+            });
             const { cluster } = await streams.info(name);
             return all.filter((member) => member.name === cluster?.leader);
           }),
@@ -71,7 +79,6 @@ export async function startJetStream(
   const [writer, reader] = connections as [NatsConnection, NatsConnection];
   const stream = writer.jetstream({ timeout: ANSWER_LIMIT_MS });
   const submit = (msgID: string, data: Buffer) => stream.publish(nextSubject(), data, { msgID });
-  const one = () => submit(nextKey(), DATA);
   return {
     name: 'JetStream',
     // Its batch is asynchronous publishing: all messages go out, then all acknowledgements are awaited.
@@ -91,14 +98,17 @@ export async function startJetStream(
       ),
     submit,
     async fill(items) {
-      for (let number = 1; number <= items; number += 1) {
-        if (number % FILL_STEP === 0 || number === items) await one();
-        else {
-          const id = headers();
-          id.set(MESSAGE_ID, nextKey());
-          writer.publish(nextSubject(), DATA, { headers: id });
+      const each = Math.ceil(items / streamCount);
+      for (const name of names)
+        for (let number = 1; number <= each; number += 1) {
+          const subject = lanes ? nextSubject() : name;
+          if (number % FILL_STEP === 0 || number === each) await stream.publish(subject, DATA, { msgID: nextKey() });
+          else {
+            const id = headers();
+            id.set(MESSAGE_ID, nextKey());
+            writer.publish(subject, DATA, { headers: id });
+          }
         }
-      }
     },
     async read(from, onItem) {
       let finish!: (error: Error | null) => void;

@@ -18,8 +18,7 @@ function plainPost() {
 async function throughLibrary() {
   const { SequencerClient } = await import(pathToFileURL(library).href);
   const client = new SequencerClient({ urls });
-  let keys = 0;
-  return () => client.submit({ key: `${process.pid}-${(keys += 1)}`, data });
+  return () => client.submit({ key: crypto.randomUUID(), data });
 }
 
 const call = library === 'plain' ? plainPost() : await throughLibrary();

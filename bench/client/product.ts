@@ -1,16 +1,33 @@
 // What the bench asks of each product. All of it goes through the product's own client library for Node, with the same
-// bytes and a new key for every item.
+// bytes and a new UUID as the key of every item.
+import { randomUUID } from 'node:crypto';
+import type { Measuring } from '../harness/words.js';
 import type { Client, LoadSide } from '../support/load.js';
 
 export const DATA = Buffer.from('an item of two hundred bytes '.repeat(7).slice(0, 200));
 
-let keys = 0;
-export const nextKey = (): string => `order-${(keys += 1)}`;
+export const nextKey = (): string => randomUUID();
+
+/** `count` new items, each made when it is needed. */
+export function* newItems(count: number, key = nextKey, data: Buffer = DATA): Generator<{ key: string; data: Buffer }> {
+  for (let at = 0; at < count; at += 1) yield { key: key(), data };
+}
+
+/** The keys in a full de-duplication window. The full form uses the default of `--dedup-items`. */
+export const windowKeys = (on: Measuring): number => on.pick(1_000_000, 20_000);
+
+/** Gives each product that de-duplicates a window of keys, as it has after a while in production. */
+export async function fillWindows(on: Measuring, products: readonly Product[]): Promise<void> {
+  on.say(`putting in ${windowKeys(on).toLocaleString('en-US')} keys`);
+  await Promise.all(products.map(async (product) => product.fill?.(windowKeys(on))));
+}
 
 export interface Product {
   name: string;
   /** One caller. Each of its calls submits this many items, and resolves when all are acknowledged. */
   caller(items: number): () => Promise<unknown>;
+  /** Puts this many items in, as fast as it can. Absent if the product has no de-duplication window. */
+  fill?(items: number): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -61,7 +78,6 @@ export async function warmUp(product: Product): Promise<void> {
 /** A product that is also read in order. */
 export interface Log extends Product {
   submit(key: string, data: Buffer): Promise<unknown>;
-  /** Puts this many items in, as fast as it can. */
   fill(items: number): Promise<void>;
   /**
    * Resolves once it reads, on a connection of its own. `onItem` gets each item's key and bytes until it returns true.

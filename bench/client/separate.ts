@@ -10,7 +10,7 @@ import { SEQ } from '../support/program.js';
 import { DELAYS, isDelayed, runDelayed, verifyDelays } from './delays.js';
 import { startEtcdPeer } from './etcd.js';
 import { startJetStream } from './jetstream.js';
-import { using, WARM_CALLS } from './product.js';
+import { fillWindows, using, WARM_CALLS } from './product.js';
 
 export const CALLERS = 64;
 const TOLERANCE = 0.4;
@@ -50,18 +50,24 @@ export function separateRows(on: Measuring): (() => Promise<void>)[] {
     const { path, why } = PEERS[workload.peer].find();
     if (path === null) on.skip(`${rowName(workload)}: ${why}`);
     else if (workload.delayed && !isDelayed) await runDelayed(on, rowName(workload));
-    else await withSides(workload, path, (sides) => measure(on, workload, sides));
+    else await withSides(on, workload, path, (sides) => measure(on, workload, sides));
   });
 }
 
 type Sides = [seq: LoadSide, peer: LoadSide, ...raw: LoadSide[]];
 
-async function withSides(workload: Workload, program: string, work: (sides: Sides) => Promise<void>): Promise<void> {
+async function withSides(
+  on: Measuring,
+  workload: Workload,
+  program: string,
+  work: (sides: Sides) => Promise<void>,
+): Promise<void> {
   const { lanes, rawGoal } = workload;
   const { start, persist } = PEERS[workload.peer];
   const build = { name: 'seq', bin: SEQ, library: resolve('dist/index.js'), processes: 2, persist };
   await using(startBuild({ ...build, ...(lanes !== undefined && { lanes, ...FLEET_TIMING }) }), (seq) =>
     using(start(program, lanes), async (peer) => {
+      await fillWindows(on, [seq, peer]);
       const sides: Sides = [
         { name: seq.name, clients: await seq.connect(CALLERS) },
         { name: peer.name, clients: await peer.connect(CALLERS) },

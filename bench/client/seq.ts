@@ -2,7 +2,7 @@
 import { SequencerClient } from '../../src/index.js';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import type { Persistence } from '../support/lane.js';
-import { DATA, nextKey, type Log } from './product.js';
+import { DATA, newItems, nextKey, type Log } from './product.js';
 
 export interface Seq extends Log {
   cluster: PrivateCluster;
@@ -24,11 +24,7 @@ export async function startSeq(persist: Persistence): Promise<Seq> {
     caller: (items) => () => client.submit(items === 1 ? item() : Array.from({ length: items }, item)),
     submit: (key, data) => client.submit({ key, data }),
     async fill(items) {
-      await client.submitEach(
-        (function* () {
-          for (let at = 0; at < items; at += 1) yield item();
-        })(),
-      );
+      await client.submitEach(newItems(items));
     },
     async read(from, onItem) {
       const first = from === 'start' ? 1 : (await client.head()).height + 1;

@@ -11,7 +11,7 @@ import { placementOrder } from '../../src/core/fleet/placement.js';
 import * as currentLibrary from '../../src/index.js';
 import { freePorts } from '../../src/lab/free-port.js';
 import { waitUntil } from '../../src/lab/processes.js';
-import { DATA, nextKey, type Connectable } from '../client/product.js';
+import { DATA, newItems, nextKey, type Connectable } from '../client/product.js';
 import { Servers, type Persistence } from '../support/lane.js';
 import { submitClient, type Client } from '../support/load.js';
 import { usage } from '../support/process.js';
@@ -27,6 +27,15 @@ export interface Build extends Connectable {
   home: string;
   /** Runs a command of this build on its cluster. Rejects if the command fails. */
   command(...args: string[]): Promise<unknown>;
+  /** One for each lane. */
+  clients: currentLibrary.SequencerClient[];
+  /** Spreads the items evenly over the lanes. */
+  fill(items: number, key?: () => string, data?: Buffer): Promise<void>;
+  storeOf(sequencer: number): string;
+  /** Resolves when the process has exited. */
+  stopSequencer(sequencer: number, signal: NodeJS.Signals): Promise<void>;
+  /** Starts a stopped sequencer, by default with the build's program. Resolves when it is ready. */
+  startSequencer(sequencer: number, program?: string): Promise<void>;
   /** Since the start: the calls, and the processor time of all threads of each part. */
   spent(): { calls: number; cpuMs: Record<string, number> };
 }
@@ -47,6 +56,8 @@ export interface BuildOptions {
   /** Of `seq run`, instead of `--eager` and a long lease. */
   flags?: string[];
   blockTime?: string;
+  /** Of `seq cluster init`. */
+  initFlags?: string[];
   /** PEM files with which the sequencers of one lane serve TLS. The benchmark then brings its own callers. */
   tls?: { ca: string; cert: string; key: string };
 }
@@ -91,22 +102,27 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
   const command = (...args: string[]) =>
     promisify(execFile)(process.execPath, [bin, ...args], { env, maxBuffer: 64 * 2 ** 20 });
   const names = Array.from({ length: lanes }, (_, at) => `lane-${at}`);
-  await command('cluster', 'init');
+  await command('cluster', 'init', ...(options.initFlags ?? []));
   if (lanes > 0) await command('lane', 'add', ...names);
   const urls = (await freePorts(processes)).map((port) => `${tls ? 'https' : 'http'}://127.0.0.1:${port}`);
   const probe = { tls: tls && { ca: readFileSync(tls.ca) }, limitMs: 5000, connectMs: 5000, maxReplyBytes: 2 ** 20 };
-  for (const [at, url] of urls.entries()) {
-    const own = ['--id', `seq-${at}`, '--store', join(home, `store-${at}`), '--http', new URL(url).host];
+  const storeOf = (at: number): string => join(home, `store-${at}`);
+  const start = async (at: number, program: string, path: string): Promise<void> => {
+    const url = urls[at]!;
+    const own = ['--id', `seq-${at}`, '--store', storeOf(at), '--http', new URL(url).host];
     own.push('--block-time', blockTime, ...(lanes > 0 ? ['--lanes', '*'] : []));
     if (tls) own.push('--http-ca', tls.ca, '--http-cert', tls.cert, '--http-key', tls.key);
-    sequencers.push(spawn(node, [bin, 'run', ...own, ...flags], { env, stdio: 'ignore' }));
-    // The first one leads before the second one starts.
+    sequencers[at] = spawn(node, [program, 'run', ...own, ...flags], { env, stdio: 'ignore' });
     const isUp = async () => {
-      const answer = await httpCall({ ...probe, url, path: at === 0 ? '/leader' : '/readyz' });
+      const { exitCode } = sequencers[at]!;
+      if (exitCode !== null) throw new Error(`a sequencer of ${name} exited with ${exitCode}`);
+      const answer = await httpCall({ ...probe, url, path });
       return (answer.outcome === 'answered' && answer.status === 200) || undefined;
     };
-    await waitUntil({ what: `${name} to start`, timeoutMs: 60_000, everyMs: 100 }, isUp);
-  }
+    await waitUntil({ what: `${name} to start`, timeoutMs: 600_000, everyMs: 100 }, isUp);
+  };
+  // The first one leads before the second one starts.
+  for (const at of urls.keys()) await start(at, bin, at === 0 ? '/leader' : '/readyz');
   const targets: Target[] = lanes > 0 ? await waitForPlacement(names, urls) : [{ url: urls[0]! }];
   const targetsOf = (count: number): Target[] =>
     Array.from({ length: count }, (_, at) => targets[at % targets.length]!);
@@ -119,8 +135,21 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
     processes.reduce((sum, { pid }) => sum + usage(pid!).cpuMs, 0);
   return {
     name,
-    leaderPid: sequencers[0]!.pid!,
-    pids: sequencers.map(({ pid }) => pid!),
+    get leaderPid() {
+      return sequencers[0]!.pid!;
+    },
+    get pids() {
+      return sequencers.map(({ pid }) => pid!);
+    },
+    clients,
+    async fill(items, key, data) {
+      for (const client of clients) await client.submitEach(newItems(Math.ceil(items / clients.length), key, data));
+    },
+    storeOf,
+    async stopSequencer(at, signal) {
+      if (sequencers[at]!.kill(signal)) await once(sequencers[at]!, 'exit');
+    },
+    startSequencer: (at, program = bin) => start(at, program, '/readyz'),
     urls,
     home,
     command,

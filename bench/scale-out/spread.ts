@@ -1,7 +1,7 @@
 // Separate callers that are spread over all servers, as behind a balancer, against the same callers at their leaders.
 import { resolve } from 'node:path';
 import { startJetStream } from '../client/jetstream.js';
-import { using, WARM_CALLS, type Connectable } from '../client/product.js';
+import { fillWindows, using, WARM_CALLS, type Connectable } from '../client/product.js';
 import { CALLERS, FLEET_TIMING } from '../client/separate.js';
 import { digits } from '../harness/report.js';
 import { atLeast, type Goal, type Measuring } from '../harness/words.js';
@@ -18,6 +18,7 @@ type SpreadRow = (typeof SPREAD_ROWS)[number];
 
 async function measure(on: Measuring, row: SpreadRow, seq: Connectable, peer?: Connectable): Promise<void> {
   const what = `${CALLERS} separate callers, ${row.what}`;
+  await fillWindows(on, peer ? [seq, peer] : [seq]);
   const sides: LoadSide[] = [
     { name: 'seq, spread', clients: await seq.connect(CALLERS, 'spread') },
     { name: 'seq, at the leaders', clients: await seq.connect(CALLERS) },

@@ -17,7 +17,13 @@ export interface NatsConnection {
   };
   jetstreamManager(options: { timeout: number }): Promise<{
     streams: {
-      add(config: { name: string; subjects: string[]; num_replicas: number; storage: string }): Promise<unknown>;
+      add(config: {
+        name: string;
+        subjects: string[];
+        num_replicas: number;
+        storage: string;
+        duplicate_window: number;
+      }): Promise<unknown>;
       info(name: string): Promise<{ cluster?: { leader?: string } }>;
     };
   }>;
@@ -27,3 +33,4 @@ export declare const StorageType: { File: string };
 export declare function connect(options: { servers: string; reconnect: boolean }): Promise<NatsConnection>;
 export declare function consumerOpts(): ConsumerOptions;
 export declare function headers(): Headers;
+export function nanos(ms: number): number;

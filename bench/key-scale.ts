@@ -1,0 +1,112 @@
+// What does the key index cost with ten million keys, and how long do a rollback and an upgrade take? The previous
+// release runs on the same store, after `seq store downgrade`.
+import { readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { waitUntil } from '../src/lab/processes.js';
+import { nextKey, sharingSide, using, windowKeys } from './client/product.js';
+import { buildPreviousRelease } from './harness/previous-release.js';
+import { timed } from './harness/rounds.js';
+import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';
+import type { Build } from './journal/build.js';
+import { counterKeys, startWithWindow } from './keys/builds.js';
+import { load } from './support/load.js';
+import { SEQ } from './support/program.js';
+
+/** The index does not depend on the size of the items. */
+const TINY_ITEM = Buffer.from('x');
+const FLEET_TIMING = { blockTime: '20s', flags: ['--eager', '--ttl', '60s'] };
+
+interface Previous {
+  version: string;
+  bin: string;
+}
+
+const readAnonymousMb = (pid: number): number =>
+  Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024;
+
+const downgrade = (build: Build, { version }: Previous): Promise<unknown> =>
+  build.command('store', 'downgrade', '--store', build.storeOf(0), '--to', version);
+
+/** A fleet is ready before all its lanes are open. The wait for the old lease is not part of a start. */
+async function startAllLanes(build: Build, bin: string, lanes: number): Promise<void> {
+  await build.startSequencer(0, bin);
+  for (let lane = 0; lane < lanes; lane++)
+    await waitUntil({ what: `lane-${lane} to open`, timeoutMs: 300_000, everyMs: 100 }, async () => {
+      const response = await fetch(`${build.urls[0]}/v1/lanes/lane-${lane}/status`);
+      await response.arrayBuffer();
+      return response.ok || undefined;
+    });
+}
+
+async function measureRestart(build: Build, bin: string, lanes: number): Promise<{ ms: number; mb: number }> {
+  await build.stopSequencer(0, 'SIGKILL');
+  const ms = await timed(() => startAllLanes(build, bin, lanes));
+  return { ms, mb: readAnonymousMb(build.leaderPid) };
+}
+
+async function compareWithDefaultWindow(on: Measuring, large: Build): Promise<void> {
+  await using(startWithWindow('default window', resolve(), windowKeys(on), { processes: 1 }), async (small) => {
+    await small.fill(windowKeys(on), nextKey, TINY_ITEM);
+    const sides = [small, large].map((build) => sharingSide(build, 1024));
+    const { ratio } = await load(sides, { rounds: on.pick(6, 2), windowMs: 1000, say: on.say });
+    const { value } = ratio(small.name, large.name);
+    on.figure({ what: 'one lane: rate over that with the default window', value, unit: '×', goal: atLeast(0.8) });
+  });
+}
+
+async function measureLargeWindow(on: Measuring, previous: Previous, what: string, lanes: number): Promise<void> {
+  const keys = 10 * windowKeys(on);
+  const options = { processes: 1, lanes, ...(lanes > 0 && FLEET_TIMING) };
+  await using(startWithWindow(what, resolve(), keys, options), async (build) => {
+    on.say(`${what}: putting in ${keys.toLocaleString('en-US')} keys`);
+    // Fingerprints make all keys alike. Counters give the previous release its smallest table.
+    await build.fill(keys, counterKeys(), TINY_ITEM);
+    if (lanes === 0) await compareWithDefaultWindow(on, build);
+    const current = await measureRestart(build, SEQ, lanes);
+    await build.stopSequencer(0, 'SIGTERM');
+    on.say(`${what}: downgrading the store`);
+    await downgrade(build, previous);
+    await startAllLanes(build, previous.bin, lanes);
+    const old = await measureRestart(build, previous.bin, lanes);
+    on.figure({ what: `${what}: restart, this build`, value: current.ms, unit: 'ms', goal: atMost(2 * old.ms) });
+    on.figure({ what: `${what}: restart, previous release`, value: old.ms, unit: 'ms' });
+    on.figure({ what: `${what}: memory, this build`, value: current.mb, unit: 'MB', goal: atMost(old.mb + 100) });
+    on.figure({ what: `${what}: memory, previous release`, value: old.mb, unit: 'MB' });
+    await build.stopSequencer(0, 'SIGTERM');
+    const value = await timed(() => startAllLanes(build, SEQ, lanes));
+    on.figure({ what: `${what}: first start after an upgrade`, value, unit: 'ms' });
+  });
+}
+
+async function measureRollback(on: Measuring, previous: Previous): Promise<void> {
+  const blocks = on.pick(20_000, 300);
+  await using(startWithWindow('rollback', resolve(), blocks, { processes: 1 }), async (build) => {
+    const submit = build.caller(1);
+    for (let at = 0; at < blocks; at++) await submit();
+    on.figure({ what: 'rollback: blocks with one key each', value: blocks, unit: '' });
+    for (const how of ['with', 'without']) {
+      await build.stopSequencer(0, 'SIGTERM');
+      const value = await timed(async () => {
+        if (how === 'with') await downgrade(build, previous);
+        await build.startSequencer(0, previous.bin);
+      });
+      on.figure({ what: `rollback ${how} store downgrade`, value, unit: 'ms' });
+      await build.stopSequencer(0, 'SIGTERM');
+      await build.startSequencer(0);
+      await submit();
+    }
+  });
+}
+
+export const bench: Bench = {
+  title: 'ten million keys, and a rollback of the key index',
+  limitS: 600,
+  fullLimitS: 3000,
+  async run(on) {
+    const { version, folder } = await buildPreviousRelease();
+    const previous = { version, bin: join(folder, 'bin/run.js') };
+    if (on.wants('rollback')) await measureRollback(on, previous);
+    if (on.wants('one lane')) await measureLargeWindow(on, previous, 'one lane', 0);
+    if (on.wants('many lanes')) await measureLargeWindow(on, previous, 'many lanes', on.pick(1000, 10));
+  },
+};
