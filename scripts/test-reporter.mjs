@@ -32,7 +32,9 @@ export default class Reporter {
     this.running.set(file, undefined);
   }
   onTestCaseReady(test) {
-    this.running.set(test.module.relativeModuleId, nameOf(test));
+    const file = test.module.relativeModuleId;
+    // vitest may report the start of a test after the end of its file.
+    if (this.running.has(file)) this.running.set(file, nameOf(test));
   }
   onTestCaseResult(test) {
     const { state, errors = [] } = test.result();

@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq bench` on a real cluster: in a lane of its own, asked for, recorded, and nothing left of it; the cluster's own
 // chain goes on.
 import { Redis } from 'ioredis';

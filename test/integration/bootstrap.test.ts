@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq cluster init`: all or nothing, on real servers and on the in-memory node (docs/PROTOCOL.md section 8).
 import { afterEach, describe, expect, test } from 'vitest';
 import { bootstrap, sizeWarnings } from '../../src/core/change/operate/bootstrap.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The client behind an API gateway: its headers, and rate limits.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect, onTestFinished, test, vi } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Lane handles of one client, with the shipped server in front of scripted lanes.
 import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';

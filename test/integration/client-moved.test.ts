@@ -1,3 +1,4 @@
+// @module-tag slow
 // Callers that know only the address of one process of a fleet, while it is drained, restarts or closes their lane.
 import { afterEach, expect, test } from 'vitest';
 import { movedTo } from '../../src/core/nodes/forwarding-addresses.js';

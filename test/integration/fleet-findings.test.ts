@@ -1,3 +1,4 @@
+// @module-tag slow
 // What a real fleet reports about its named lanes and its callers. test/long/alerts-agree.test.ts adds Prometheus.
 import { expect, test } from 'vitest';
 import { withLab } from '../support/lab.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // A feed that is cut short never looks complete, in any format, directly or through a relay.
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';

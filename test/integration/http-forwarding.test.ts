@@ -1,3 +1,4 @@
+// @module-tag slow
 // The connections from a follower to its leader, and TLS sessions. Real servers in front of fake sequencers.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { readFileSync, rmSync } from 'node:fs';

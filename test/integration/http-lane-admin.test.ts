@@ -1,3 +1,4 @@
+// @module-tag slow
 // PUT and DELETE /v1/lanes/LANE and their client methods, with the shipped server in front of a scripted host.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

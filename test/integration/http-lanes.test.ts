@@ -1,3 +1,4 @@
+// @module-tag slow
 // One HTTP server in front of several lanes: each has its own limits, and none can take the share of the others.
 import { afterEach, expect, test } from 'vitest';
 import { startHttpServer, type HttpServerOptions } from '../../src/core/adapters/serve/server.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // What each route does with a valid, an empty, a malformed, a repeated and an unknown parameter. Released callers rely
 // on the lenient rows too, so a row may change only from an error to a success.
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -67,7 +67,7 @@ describe('peer', () => {
       token: 'secret-token',
     });
     closers.push(() => server.close());
-    const common = { url: server.url, token: 'secret-token' };
+    const common = { url: server.url, token: 'secret-token', idleMs: 60_000 };
     const plain = (list: CommittedBlock[]) => list.map((block) => blockLine(block));
     expect(plain(await take({ ...common, to: 30 }))).toEqual(plain(blocks));
     expect(plain(await take({ ...common, to: 20, after: blocks[9]! }))).toEqual(plain(blocks.slice(10, 20)));

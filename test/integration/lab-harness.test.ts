@@ -1,3 +1,4 @@
+// @module-tag slow
 // The harness for tests and chaos, on a whole cluster: faults on the wire, a paused leader, and nodes that end up
 // identical.
 import { describe, expect, it } from 'vitest';

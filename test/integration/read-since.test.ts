@@ -1,3 +1,4 @@
+// @module-tag slow
 // `since` in the client and on the HTTP feeds, over real sockets in front of sequencers in memory.
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { SequencerClient } from '../../src/client/client.js';

@@ -176,8 +176,11 @@ test(
     const freedAt = Date.now();
     await jump(1);
     await client.more(3);
-    const took = since(other(leader), 0).findLast(({ event, to }) => event === 'role' && to === 'leader');
-    expect(Date.parse(String(took!['time'])), 'nobody led while q locks stood').toBeGreaterThanOrEqual(freedAt);
+    // The log reaches its file later than the receipts reach the client.
+    const took = () => since(other(leader), 0).findLast(({ event, to }) => event === 'role' && to === 'leader');
+    await expect
+      .poll(() => Date.parse(String(took()?.['time'])), { message: 'nobody led while q locks stood' })
+      .toBeGreaterThanOrEqual(freedAt);
     await lab.startProcess(leader);
     await warm(leader, 10_000);
     await client.stop();

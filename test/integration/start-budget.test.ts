@@ -1,3 +1,4 @@
+// @module-tag slow
 // The code that `seq status` loads decides how long it takes. If it must grow, raise the budget and record its modules:
 // SEQ_TEST_RECORD=1 npx vitest run test/integration/start-budget.test.ts
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';

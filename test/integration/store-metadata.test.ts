@@ -1,3 +1,4 @@
+// @module-tag slow
 // Bits are flipped in each kind of metadata record of a stopped store. Every key still gets its first receipt, or its
 // lane is refused while the other lane works.
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,5 @@
+// @module-tag slow
+// @module-tag slow
 // A chain moves between `chain.mdb` and `lanes.mdb`. test/released shows the same with files that the releases wrote.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

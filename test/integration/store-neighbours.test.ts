@@ -1,3 +1,4 @@
+// @module-tag slow
 // What other processes and limits do to a store: readers that die or stand still, a shared pid, little address space.
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // What a store does with tombstones and purge marks (docs/PURGE.md).
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // A process that reads a store beside its writer: it gets what LMDB has, and it takes nothing from the writer.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

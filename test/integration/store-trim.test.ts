@@ -1,3 +1,4 @@
+// @module-tag slow
 // A store that begins above block 1: after a trim, or from a proven block. The store on disk and the one in memory
 // behave alike.
 import { mkdtempSync, rmSync, statSync } from 'node:fs';

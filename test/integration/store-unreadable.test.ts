@@ -1,3 +1,4 @@
+// @module-tag slow
 // A store, snapshot or backup that cannot be read is never reported as missing. A symbolic link to itself (ELOOP)
 // stands for all such errors, because permissions do not stop root.
 import { once } from 'node:events';

@@ -1,3 +1,5 @@
+// @module-tag slow
+// @module-tag slow
 // The local chain on a real disk: what it keeps through kill -9, what it refuses, what others see of it while it is
 // written.
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // An old name has the value of its new name. surface.test.ts shows only that it is there.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Does the engine survive states and interleavings that stopped or forked other systems? Whole sequencers run in
 // virtual time on in-memory nodes. They start from such a state, or are driven into it. At every commit of a leader,
 // the test counts the nodes: q copies of one epoch, or it is a fork.

@@ -1,3 +1,4 @@
+// @module-tag slow
 // `seq lane freeze` against real sequencers in virtual time (docs/PROTOCOL.md, I19).
 import { describe, expect, test, vi } from 'vitest';
 import { seq } from '../../src/core/base/steps.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Can the number of nodes change while sequencers run (docs/PROTOCOL.md section 8, I13)? Each step adds or removes one
 // member. A new member is filled and admitted before it counts. A quorum of the old set and a quorum of the new set
 // note the change.

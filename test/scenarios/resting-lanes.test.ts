@@ -1,3 +1,4 @@
+// @module-tag slow
 // Does a lane that rests keep its leader (docs/PROTOCOL.md I8 and section 6.8)? Without work, the lease is extended
 // without a block, with the checks of a write. With work, only an accepted block renews it.
 import { expect, it } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // The incident timeline of `seq history --since`, recorded by real sequencers in virtual time.
 import { expect, test } from 'vitest';
 import { parseTimeWindow } from '../../src/cli/support/time-window.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Who calls, who is rejected and who lags: the counters alone, and two HTTP servers with fake sequencers.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

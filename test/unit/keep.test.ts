@@ -1,3 +1,4 @@
+// @module-tag slow
 // `--keep`: where chains are cut, what is never removed, and what is said when the bound cannot be kept.
 import { describe, expect, test } from 'vitest';
 import { parseBound } from '../../src/cli/support/units.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 // Snapshots on a real disk and in a backup's directory: every flipped bit and every cut is named, and nothing that a
 // source says can lead out of the folder.
 import { createHash, randomBytes } from 'node:crypto';
