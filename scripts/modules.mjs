@@ -118,9 +118,9 @@ export const PUBLIC_FILES = {
     survey/hanging view/findings/cordon survey/fleet-report
     view/delays view/fleet-facts view/lane-load view/leader-view view/pending-text view/write-refusal
     survey/whole view/check-answer view/cluster-view view/epochs view/findings/quorum view/findings/facts
-    view/findings/restart view/unfinished
+    view/planner/stages view/planner/starts view/statements view/verdict view/unfinished
     view/findings/remedies view/forks view/inspect view/lease view/model view/no-answer view/power-cut view/presence
-    view/freeze view/plan view/reach-command view/restart-safety view/standstill view/why-unable view/words`,
+    view/freeze view/reach-command view/restart-safety view/standstill view/why-unable view/words`,
   'core/lane': `
     copies/uncopied-budget fatal-error follow/bring-up follow/catch-up follow/disk-budget
     lead/inbox lead/queue-time lead/repair-order lead/term-driver lone-schedule

@@ -228,7 +228,7 @@ test.each(['a rebuild', 'one more voter'])('a large state, and a tie of two → 
     await lane.add(item);
     await lane.pass(5000);
   }
-  expect(stateFindings(await lane.facts())[0]!.reason).toContain('no majority');
+  expect(stateFindings(await lane.facts())[0]!.statements).toContain('there is no majority');
   if (how === 'a rebuild') {
     await lane.restart('b', LARGE);
     return expectSound(lane, 11);

@@ -12,6 +12,7 @@ import { MemorySnapshots } from './memory-snapshots.js';
 import { MemoryStore } from './memory-store.js';
 import { virtualChild, type Build } from './virtual-child.js';
 import { CLUSTER, IDENTITY, VirtualCluster, type VirtualSequencer } from './virtual-cluster.js';
+import { reasonText } from '../../src/core/inspect/view/statements.js';
 
 export class Deployment {
   readonly cluster: VirtualCluster;
@@ -152,7 +153,7 @@ export class Deployment {
 
   /** What `seq status` says about the children. */
   async findings(): Promise<string[]> {
-    return childFindings(await this.facts()).map(({ reason }) => reason);
+    return childFindings(await this.facts()).map(({ statements }) => reasonText(statements));
   }
 
   async facts(): Promise<Facts> {

@@ -4,8 +4,9 @@ import { asSummary, bestStep } from '../../src/cli/present/best-step.js';
 import type { AnyResult } from '../../src/cli/present/result.js';
 import { renderParts, type TextStyle } from '../../src/cli/present/text.js';
 import { advice, essential, orExplain, seq, type NextStep } from '../../src/core/base/steps.js';
-import { restartSteps } from '../../src/core/inspect/view/findings/restart.js';
 import { IF_IT_RUNS } from '../../src/core/inspect/view/why-unable.js';
+import { restart } from '../../src/core/inspect/view/findings/intents.js';
+import { plannedSteps } from '../support/planned-steps.js';
 
 const resumeIn = (lanes: string): NextStep[] => [...lanes].map((lane) => ({ ...seq('resume'), lane }));
 
@@ -15,13 +16,13 @@ test.each<[string, NextStep[], unknown[], number]>([
   ['only advice', [advice('fix it')], ['fix it', 'seq explain X'], 0],
   [
     'a silent sequencer',
-    [...restartSteps({ producer: '', sequencers: [], absent: [] }, {}, 'a'), IF_IT_RUNS],
+    [...plannedSteps([restart(['a'])]), IF_IT_RUNS],
     ['seq run --id a --store DIR', expect.stringContaining('flags'), expect.stringContaining('still runs')],
     0,
   ],
   [
     'two restarts',
-    restartSteps({ producer: '', sequencers: [], absent: [] }, {}, 'a', 'b'),
+    plannedSteps([restart(['a', 'b'])]),
     ['seq run --id a --store DIR', 'seq run --id b --store DIR', expect.stringContaining('flags')],
     0,
   ],

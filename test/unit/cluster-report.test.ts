@@ -11,9 +11,8 @@ import { inferOutages } from '../../src/core/inspect/report/outages.js';
 import type { Term } from '../../src/core/inspect/report/term-timeline.js';
 import { reportForLane } from '../../src/core/inspect/survey/scoped-report.js';
 import type { CallerSummary } from '../../src/core/inspect/view/callers.js';
-import { clausesOf } from '../../src/core/inspect/view/clauses.js';
 import { buildReport, laneFindings } from '../../src/core/inspect/view/cluster-report.js';
-import type { ClusterView, Finding, SummarizeOptions } from '../../src/core/inspect/view/cluster-view.js';
+import type { ClusterView, Finding, Statement, SummarizeOptions } from '../../src/core/inspect/view/cluster-view.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { isObservable } from '../../src/core/inspect/view/observable.js';
@@ -24,6 +23,7 @@ import { judge } from '../../src/core/inspect/view/verdict.js';
 import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
 import { portOf, stillClock, type Made } from '../support/made-states.js';
 import { statusResultOf } from '../support/status-result.js';
+import { fact, reasonText, time } from '../../src/core/inspect/view/statements.js';
 
 const NODE = { memory: 'admitted', lock: 'running', holder: 'seq-a', head: 9, block: 'x', epoch: 3 } as const;
 const MADE: Made = {
@@ -98,16 +98,31 @@ test.each<[string, ClusterView, string[], string]>([
   expect(stepTexts(headline.next)[0]).toContain(step);
 });
 
-test.each([
-  ['the same reason', 'no leader for 8.1 s; a is gone', 'l1, l2: no leader for 8 s; a is gone'],
-  ['another detail', 'no leader for 8 s; b is gone', 'l1, l2: no leader for 8 s; in l1, a is gone'],
-  ['another headline', 'b is silent', 'l1: no leader for 8 s; a is gone; NO_LEADER also in l2'],
-])('a merged finding states of all lanes only what holds in all: %s', (_, other, text) => {
-  const lanes = ['no leader for 8 s; a is gone', other].map((reason, at) => ({
+const idle = (ms: number): Statement => fact`idle for ${time(ms)}`;
+const waits = (ms: number): Statement => fact`waits up to ${time(ms, 'peak')}`;
+
+test.each<[string, Statement[], Statement[], string]>([
+  ['one event, read a moment apart', [idle(8000), 'a'], [idle(8100), 'a'], 'l1, l2: idle for 8.0 s; a'],
+  ['different times', [idle(50_000)], [idle(8000)], 'l1, l2: idle for 8.0 s to 50.0 s'],
+  ['different peaks', [waits(300)], [waits(900)], 'l1, l2: waits up to 900ms'],
+  ['another detail', [idle(8000), 'a'], [idle(8000), 'b'], 'l1, l2: idle for 8.0 s; in l1, a'],
+  ['another headline', [idle(8000), 'a'], ['b'], 'l1: idle for 8.0 s; a; NO_LEADER also in l2'],
+  ["a time in a child's message", ['a', 'retry in 5 s'], ['a', 'retry in 9 s'], 'l1, l2: a; in l1, retry in 5 s'],
+  ["a semicolon in a child's message", ['a', 'x; y :('], ['a', 'x; z'], 'l1, l2: a; in l1, x; y :('],
+])('a merged finding states of all lanes only what holds in all: %s', (_, first, second, text) => {
+  const found = { verdict: 'CRIT' as const, code: 'NO_LEADER', nodes: [], next: [] };
+  const lanes = [first, second].map((statements, at) => ({
     lane: `l${at + 1}`,
-    findings: [{ verdict: 'CRIT' as const, code: 'NO_LEADER', reason, nodes: [], next: [] }],
+    findings: [{ ...found, statements, reason: reasonText(statements) }],
   }));
   expect(buildReport(lanes).findings.map((one) => findingText(one))).toEqual([text]);
+});
+
+test.each(['', 'm-1'])('the lane %j is held for 50 min and another for 5 → the finding has both times', (first) => {
+  const held = (lane: string, ttlMs: number) =>
+    laneFindings(lane, viewOf({}, {}, { heldOn: ['r1'], hold: { by: 'me', reason: 'x', ttlMs, nodes: 3 } }));
+  const { findings } = buildReport([held(first, 3_000_000), held('m-2', 300_000)]);
+  expect(findings.map((one) => findingText(one))).toEqual([expect.stringContaining('for another 300 s to 3000 s')]);
 });
 
 test('a slow host in 600 lanes is one finding, with the lanes that it leads and a cordon', () => {
@@ -305,14 +320,4 @@ test.each([
     [],
   );
   expect(entries.map(({ at }) => at)).toEqual(times);
-});
-
-test.each([
-  [['a', 'b']],
-  [['a (b; c)', 'd']],
-  [['a', 'b is not ready (failed; needs x (5 failures; 3 s))', 'c']],
-  [['a :-)', 'b (c; d)']],
-  [['a', 'b (cut off; c']],
-])('the clauses %j are joined → they are found again', (clauses) => {
-  expect(clausesOf(clauses.join('; '))).toEqual(clauses);
 });

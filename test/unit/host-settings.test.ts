@@ -11,9 +11,10 @@ import type { HostFacts } from '../../src/core/format/presence.js';
 import type { SettingsSummary } from '../../src/core/format/settings-summary.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { HOST_SETTINGS } from '../../src/core/inspect/view/findings/host-settings.js';
-import { additionSteps } from '../../src/core/inspect/view/findings/restart.js';
 import type { SequencerRow } from '../../src/core/inspect/view/presence.js';
 import { SimClock } from '../sim/sim-clock.js';
+import { addSequencer } from '../../src/core/inspect/view/findings/intents.js';
+import { plannedSteps } from '../support/planned-steps.js';
 
 type Settings = Record<string, string>;
 
@@ -72,7 +73,7 @@ test.each<[string, leader: SequencerRow, steps: string[]]>([
   ['a backup and a guard', host('a', [{ ...BACKUP, 'http-token-file': '/t' }]), [NEW, 'add the other flags of a, above all --backup and --http-token-file']],
 ])('a new sequencer beside a leader with %s → the step keeps what the lane relies on', (_, leader, steps) => {
   const facts = { producer: 'batch:1', leader, sequencers: [leader], absent: [] } as unknown as Facts;
-  expect(stepTexts(additionSteps(facts))).toEqual(steps);
+  expect(stepTexts(plannedSteps([addSequencer()], facts))).toEqual(steps);
 });
 
 test('doctor: addresses, file names and explicit defaults are no difference, and an older release is unknown', () => {

@@ -5,8 +5,9 @@ import { readLaunch } from '../../src/core/base/launch.js';
 import { stepLines } from '../../src/core/base/step-lines.js';
 import { inLane, seq } from '../../src/core/base/steps.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
-import { restartSteps } from '../../src/core/inspect/view/findings/restart.js';
 import { suggestedAction } from '../../src/tui/model/action.js';
+import { restart } from '../../src/core/inspect/view/findings/intents.js';
+import { plannedSteps } from '../support/planned-steps.js';
 
 const SHELL: ProcessContext = {
   env: {},
@@ -53,7 +54,7 @@ test.each<[string, Partial<ProcessContext>, string]>([
 ])('a sequencer that %s has started → its own restart, as advice that watch does not run', (_, context, command) => {
   const launch = readLaunch(JSON.parse(JSON.stringify(detectLaunch({ ...SHELL, ...context }, HOST, '/data/a b'))));
   const facts = { producer: 'exec:1', sequencers: [], absent: [{ id: 'a', launch }] } as unknown as Facts;
-  const steps = inLane('orders', restartSteps(facts, {}, 'a'));
+  const steps = inLane('orders', plannedSteps([restart(['a'])], facts));
   const aim = { cluster: { c: 'prod' }, lane: 'orders' };
   expect(stepLines(steps, aim).map(({ label, text }) => [label, text.split(': ')[1]])).toEqual([['advice', command]]);
   expect(steps).toMatchObject([{ action: { type: 'start-sequencers', ids: ['a'] } }]);

@@ -6,12 +6,13 @@ import { advice, blank, inLane, redis, seq, type NextStep } from '../../src/core
 import type { SeenReport } from '../../src/core/format/start-report.js';
 import { buildReport, type LaneFindings } from '../../src/core/inspect/view/cluster-report.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
-import { withGroup } from '../../src/core/inspect/view/findings/groups.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
-import { planSteps } from '../../src/core/inspect/view/plan.js';
+import { planSteps } from '../../src/core/inspect/view/planner/stages.js';
 import { judge } from '../../src/core/inspect/view/verdict.js';
 import { UNATTRIBUTED } from '../../src/core/inspect/view/unfinished.js';
 import { portOf, stillClock, type Made } from '../support/made-states.js';
+import { addSequencer, restart, type Intent } from '../../src/core/inspect/view/findings/intents.js';
+import { plannedSteps } from '../support/planned-steps.js';
 
 const start = (id: string): NextStep => startStep(id, { host: 'h', by: 'systemd', unit: id });
 const START_A = 'start a on h: systemctl start a';
@@ -75,6 +76,47 @@ test.each<[string, Partial<SeenReport>, RegExp]>([
   expect(stepTexts(next)[0]).toMatch(first);
 });
 
+const A_IN_MAINTENANCE = { cordons: [{ id: 'a', by: 'ann', reason: '', atMs: 0, isDown: true, isOfFleet: false }] };
+const UNCORDON = 'a is down for maintenance by ann; when that is over: seq cordon a --undo';
+const FORGET_A: Intent = { kind: 'forget-stores', stores: [{ id: 's1', name: 'a' }] };
+const START_B = 'start b on h: systemctl start b';
+const MAY_HOLD_CHAIN: Partial<Facts> = {
+  start: { lane: '', cluster: '', usage: 'unknown', reports: [{ isStoreUnreadable: true } as SeenReport] },
+};
+
+test.each<[string, Intent, Partial<Facts>, string[]]>([
+  ['two restarts', restart(['a', 'b']), {}, [START_A, START_B]],
+  ['two restarts, one in maintenance', restart(['a', 'b']), A_IN_MAINTENANCE, [START_B, UNCORDON]],
+  ['a restart with a caution, in maintenance', restart(['a'], { mayStillRun: true }), A_IN_MAINTENANCE, [UNCORDON]],
+  [
+    'a retired sequencer',
+    restart(['a', 'b'], { lastResorts: ['a'] }),
+    {},
+    [START_B, 'start a on h only as a last resort, because it was retired: systemctl start a'],
+  ],
+  ['a lost store', FORGET_A, {}, ['seq store forget s1 --dry-run']],
+  ['a store in maintenance', FORGET_A, A_IN_MAINTENANCE, [UNCORDON]],
+  ['a new sequencer', addSequencer(), {}, ['seq run --id NEW --http HOST:PORT']],
+  ['a new sequencer beside a store that may hold a chain', addSequencer(), MAY_HOLD_CHAIN, []],
+  ['a new server without a leader', { kind: 'replace-node', id: 'r1' }, {}, []],
+])('the steps of an intent: %s', (_, intent, facts, texts) => {
+  const absent = ['a', 'b'].map((id) => ({
+    id,
+    seenMs: 9000,
+    launch: { host: 'h', by: 'systemd', unit: id } as const,
+  }));
+  expect(stepTexts(plannedSteps([intent], { absent, ...facts }))).toEqual(texts);
+});
+
+test.each([
+  [false, ['start it', 'seq node replace']],
+  [true, ['start it']],
+])('a node is down in two lanes, and the default lane has no leader: %s', (blocksMemberChanges, texts) => {
+  const lanes = inLanes(() => [advice('start it'), seq('node replace')]);
+  const { findings } = buildReport([...lanes, { lane: null, findings: [], blocksMemberChanges }]);
+  expect(stepTexts(findings[0]!.next)).toEqual(texts);
+});
+
 function inLanes(next: (lane: string) => NextStep[], lanes = ['a', 'b']): LaneFindings[] {
   const finding = { verdict: 'WARN', code: 'NODE_DOWN', reason: '', nodes: ['r1'] as string[] } as const;
   return lanes.map((lane) => ({ lane, findings: [{ ...finding, next: inLane(lane, next(lane)) }] }));
@@ -116,7 +158,7 @@ test.each([
 ])('a dead group, blocks up to %i trimmed, a backup %s → it can be emptied: %s', (floor, mayHaveBackup, isOffered) => {
   const facts = { ...HEALTHY, nodes: HEALTHY.nodes.map((node) => ({ ...node, floor })) };
   const group = { name: 'one', runners: [], hasOthers: true, mayHaveBackup };
-  const { next } = withGroup({ code: 'NO_LEADER', reason: '', nodes: [], next: [] }, facts, { group });
+  const next = plannedSteps([], facts, { group });
   expect(stepTexts(next).join().includes('--empty one')).toBe(isOffered);
 });
 

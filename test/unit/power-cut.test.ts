@@ -3,8 +3,7 @@ import { expect, test } from 'vitest';
 import { stepLine } from '../../src/core/base/step-lines.js';
 import { redis, seq } from '../../src/core/base/steps.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
-import { restartSteps } from '../../src/core/inspect/view/findings/restart.js';
-import { ROSTER, withRecovery } from '../../src/core/inspect/view/findings/roster.js';
+import { recoveryFinding, ROSTER } from '../../src/core/inspect/view/findings/roster.js';
 import { powerCutOf, powerCutOfAll, withReplacedChain } from '../../src/core/inspect/view/power-cut.js';
 import { withWaiting } from '../../src/core/inspect/view/presence.js';
 import { subjectFields } from '../../src/core/format/event-record.js';
@@ -12,8 +11,19 @@ import { madeAnew } from '../../src/core/format/generation.js';
 import type { SeenPost } from '../../src/core/nodes/roster-posts.js';
 import { configurationText, firstConfiguration } from '../../src/core/protocol/configuration.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
-import { withoutRetired, withStoreDirectories } from '../../src/core/inspect/view/findings/known-stores.js';
+import { withoutRetired } from '../../src/core/inspect/view/findings/known-stores.js';
 import { observed } from '../../src/core/inspect/view/findings/topic.js';
+import { restart } from '../../src/core/inspect/view/findings/intents.js';
+import { reasonText } from '../../src/core/inspect/view/statements.js';
+import type { SummarizeOptions } from '../../src/core/inspect/view/cluster-view.js';
+import { factsWith, plannedSteps } from '../support/planned-steps.js';
+
+function withoutQuorum(some: Facts, options: SummarizeOptions) {
+  const facts = factsWith({ ...some, nodes: some.nodes.map((node) => ({ ...node, info: {}, note: '', error: null })) });
+  const symptom = observed('NO_QUORUM', 'they are empty', [], []);
+  const { statements, next } = recoveryFinding(symptom, facts, options) ?? symptom;
+  return { reason: reasonText(statements), next: plannedSteps(next, facts, options) };
+}
 
 function seenWith(stores: Record<string, Partial<SeenPost>>, trouble = '') {
   const seats = new Map(Object.keys(stores).map((id) => [id, { name: id, host: 'h', dir: '/s' }]));
@@ -66,8 +76,7 @@ test.each([
   ['a store calls it lost', ['x'], '1 of 1 nodes have lost their data; the sequencers are recovering them'],
 ])('status of a lane on empty nodes: %s → only then it is being recovered', (_, lost, reason) => {
   const facts = { cluster: '', lane: 'x', configured: 1, nodes: [{ id: 'r1', state: 'EMPTY', admitted: false }] };
-  const finding = observed('NO_QUORUM', 'they are empty', [], []);
-  expect(withRecovery(finding, facts as Facts, { roster: seenWith({ a: { lost } }) }).reason).toBe(reason);
+  expect(withoutQuorum(facts as Facts, { roster: seenWith({ a: { lost } }) }).reason).toBe(reason);
 });
 
 test.each([
@@ -76,7 +85,7 @@ test.each([
 ])('status after dumps: the post of a store is %i ms old → %s, and a wait of %s', (ageMs, reason, timeout) => {
   const facts = { cluster: 'c.1', lane: '', configured: 1, nodes: [{ id: 'r1', state: 'OUT', admitted: false }] };
   const roster = seenWith({ a: { lost: [''] }, b: { ageMs } });
-  expect(withRecovery(observed('NO_QUORUM', '', [], []), facts as Facts, { roster })).toMatchObject({
+  expect(withoutQuorum(facts as Facts, { roster })).toMatchObject({
     reason: expect.stringMatching(reason),
     next: [
       seq('wait', { for: 'leader', timeout }),
@@ -98,7 +107,7 @@ test.each([
   const facts = { cluster: 'c.1', lane: '', configured: 1, nodes, sequencers: [], absent: [] } as unknown;
   const roster = seenWith({ a: { isLive: false }, b: {} });
   roster.roster.stores.set('b', { name, host: 'h', dir });
-  const [step] = withRecovery(observed('NO_QUORUM', '', [], []), facts as Facts, { roster }).next;
+  const [step] = withoutQuorum(facts as Facts, { roster }).next;
   expect(stepLine(step!)).toEqual({ label: 'advice', text });
 });
 
@@ -117,7 +126,7 @@ test.each([
     { id: 'r3', url, state: 'OUT' },
   ];
   const facts = { cluster: 'c.1', lane: '', configured: 3, nodes };
-  expect(withRecovery(observed('NO_QUORUM', '', [], []), facts as Facts, { roster }).reason).toMatch(reason);
+  expect(withoutQuorum(facts as Facts, { roster }).reason).toMatch(reason);
 });
 
 test.each([
@@ -131,7 +140,7 @@ test.each([
     roster.roster.home.config = configurationText(firstConfiguration(members, undefined, 2));
     const nodes = states.split(' ').map((state, at) => ({ id: `r${at + 1}`, state, admission: null }));
     const facts = { cluster: 'c.1', lane: '', configured: nodes.length, nodes };
-    const { reason, next } = withRecovery(observed('NO_QUORUM', '', [], []), facts as Facts, { roster });
+    const { reason, next } = withoutQuorum(facts as Facts, { roster });
     expect(reason).toMatch(/too few of the member nodes recorded in the stores respond$/);
     expect(next.slice(1)).toEqual(silent.map((id) => redis(`redis://${id}`, 'ping')));
   },
@@ -145,7 +154,7 @@ test('status: the quorum depends on a node that hangs → the sequencers wait fo
   ];
   const facts = { cluster: 'c.1', lane: '', configured: 3, nodes } as Facts;
   const roster = seenWith({ a: { lost: [''] } });
-  const { reason, next } = withRecovery(observed('NO_QUORUM', '', [], []), facts, { roster });
+  const { reason, next } = withoutQuorum(facts, { roster });
   expect(reason).toMatch(/the sequencers wait up to 30 s for r2, and then recover/);
   expect(stepLine(next[0]!).text).toMatch(/^resume the Redis server of r2 \(redis:\/\/r2\)/);
 });
@@ -156,7 +165,10 @@ test.each([true, false])('a store is offline → the first step forgets it if no
   const facts = { quorum: 1, nodes: [{ id: 'r1', state: 'OK', admitted: true }], ...NO_SEQUENCERS } as unknown as Facts;
   const options = { roster: seenWith({ a: {}, b: { isLive: false, ageMs: 60_000 } }), areGroupsComplete: isSpare };
   const [finding] = ROSTER.rule!({ facts, options } as never);
-  expect(finding!.next.map((step) => JSON.stringify(step).includes('store forget'))).toEqual([isSpare, !isSpare]);
+  expect(plannedSteps(finding!.next).map((step) => JSON.stringify(step).includes('store forget'))).toEqual([
+    isSpare,
+    !isSpare,
+  ]);
 });
 
 test('power cut: the nodes are empty, and no store runs → unknown', () => {
@@ -205,7 +217,7 @@ test.each([
     admission,
   }));
   const facts = { cluster: 'c.1', lane: '', configured: 3, nodes } as Facts;
-  const { reason } = withRecovery(observed('NO_QUORUM', '', [], []), facts, {
+  const { reason } = withoutQuorum(facts, {
     roster: seenWith({ a: { lost: [''] } }),
   });
   expect(reason.slice(0, start.length)).toBe(start);
@@ -226,8 +238,7 @@ test.each([
 
 test('a restart names the registered store, and stays advice because it lacks the other flags', () => {
   const facts = { autoRecover: true, producer: '', sequencers: [], absent: [] } as unknown as Facts;
-  const finding = observed('NO_LEADER', '', [], restartSteps(facts, {}, 'a', 'c'));
-  const { next } = withStoreDirectories(finding, facts, { roster: seenWith({ a: {} }) });
+  const next = plannedSteps([restart(['a', 'c'])], facts, { roster: seenWith({ a: {} }) });
   expect(next.slice(0, 2).map((step) => stepLine(step))).toEqual([
     { label: 'advice', text: 'seq run --id a --store /s' },
     { label: 'advice', text: 'seq run --id c --store DIR' },

@@ -5,6 +5,7 @@ import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { SLOWNESS } from '../../src/core/inspect/view/findings/slowness.js';
 import { fleetLoadText, laneLoad, loadText } from '../../src/core/inspect/view/lane-load.js';
 import type { SequencerRow } from '../../src/core/inspect/view/presence.js';
+import { plannedSteps } from '../support/planned-steps.js';
 
 type Row = Partial<SequencerRow>;
 
@@ -73,7 +74,9 @@ test.each<[string, Row, Row, string[]]>([
   ['a starved standby', {}, reports(['cpu']), []],
   ['a standby of unknown health', {}, OLDER_RELEASE, []],
 ])("the remedy for the leader's slow disk, with %s", (_, leader, standby, commands) => {
-  const lines = evaluate({ ...reports(['disk']), ...leader }, standby)[0]!.next.map((step) => stepLine(step).text);
+  const lines = plannedSteps(evaluate({ ...reports(['disk']), ...leader }, standby)[0]!.next).map(
+    (step) => stepLine(step).text,
+  );
   expect(lines.filter((line) => line.startsWith('seq '))).toEqual(commands);
 });
 
@@ -129,6 +132,6 @@ test.each([
   [HEALTHY, true],
   [BUSY_LANE, false],
 ])('a lost leader is asked to step down only if it gets no items %#', (leader, stepsDown) => {
-  const [step] = evaluate(leader, { ...HEALTHY, lostLeaders: ['a'] })[0]!.next;
+  const [step] = plannedSteps(evaluate(leader, { ...HEALTHY, lostLeaders: ['a'] })[0]!.next);
   expect(stepLine(step!).text === 'seq stepdown --to b').toBe(stepsDown);
 });

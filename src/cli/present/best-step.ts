@@ -2,7 +2,7 @@
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { stepLine, stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
 import { blank, isSeq, seqIn, type NextStep } from '../../core/base/steps.js';
-import { effectOf, stageOf } from '../../core/inspect/view/plan.js';
+import { effectOf, stageOf } from '../../core/inspect/view/planner/stages.js';
 import type { Display } from './result.js';
 
 const MAX_LINES_OF_ONE_EFFECT = 3;

@@ -57,6 +57,9 @@ export interface ListedFinding {
   audience?: 'people' | 'programs';
 }
 
+/** A terminal shows `forPeople` instead, or nothing if that is null. `plain` and csv keep the released name. */
+export type Fact = [name: string, value: Cell, forPeople?: [name: string, value: Cell] | null];
+
 /** What a result has besides its data. */
 export interface Display {
   /** The first line. The envelope copies its three fields, and `next` with them, to the start of `data`. */
@@ -67,11 +70,9 @@ export interface Display {
   /** What a person sees in place of the verdict that programs get. */
   terminalVerdict?: Verdict;
   /** `name: value` lines below the verdict. */
-  facts?: [name: string, value: Cell][];
+  facts?: Fact[];
   /** Further facts, which only `-o wide` shows. */
   wideFacts?: Display['facts'];
-  /** What a terminal shows in the place of a fact; null leaves it out. `plain` and csv keep the released name. */
-  terminalFacts?: Record<string, [name: string, value: Cell] | null>;
   /** The first table is the main one: csv prints only that one, and --fields picks its columns. */
   tables?: Table[];
   /** Free text after the tables (help-like output, explanations). */

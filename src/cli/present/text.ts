@@ -309,10 +309,7 @@ function bodyLines(result: AnyResult, style: TextStyle, hasHead: boolean): strin
   const wideFacts = style.format === 'wide' ? (result.wideFacts ?? []) : [];
   const facts = [...(result.facts ?? []), ...wideFacts]
     .filter(([name]) => style.fields.length === 0 || (!main && style.fields.includes(name)))
-    .flatMap((fact) => {
-      const shown = result.terminalFacts?.[fact[0]];
-      return shown === null ? [] : [shown ?? fact];
-    });
+    .flatMap((fact) => (fact[2] === null ? [] : [fact[2] ?? fact]));
   if (facts.length > 0 && !(only && main)) {
     const widest = Math.max(...facts.map(([name]) => name.length));
     lines.push(...facts.flatMap(([name, value]) => wrap(`${`${flat(name)}:`.padEnd(widest + 1)} `, show(value))));

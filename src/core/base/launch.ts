@@ -33,7 +33,7 @@ export function readLaunch(value: unknown): Launch | undefined {
 }
 
 /** Always advice, because it belongs on the sequencer's host, and the silent process may still be running. */
-export function startStep(id: string, launch: Launch): NextStep {
+export function startStep(id: string, launch: Launch): AdviceStep {
   return { kind: 'advice', ...describeStart(id, launch), action: { type: 'start-sequencers', ids: [id] } };
 }
 

@@ -9,7 +9,7 @@ export function addIfNew(lane: string): NextStep {
   return advice('only if the lane is new', seq('lane add', lane));
 }
 
-export function unknownLaneSteps(lane: string): NextStep[] {
+export function unknownLaneSteps(lane: string, ifNew: readonly NextStep[] = [addIfNew(lane)]): NextStep[] {
   const recover = seq('cluster recover', { lane, store: blank('DIR'), 'dry-run': true });
-  return [seq('lane ls'), advice('if the lane existed before, the nodes have lost its data', recover), addIfNew(lane)];
+  return [seq('lane ls'), advice('if the lane existed before, the nodes have lost its data', recover), ...ifNew];
 }

@@ -1,10 +1,12 @@
 // The line that can be read from across the room: the verdict, its reason, and how many nodes may still fail.
 import type { ReactNode } from 'react';
 import { VERDICT_RANK } from '../../core/base/verdicts.js';
+import { describeFrozen } from '../../core/inspect/survey/scoped-report.js';
 import { countsText } from '../../core/inspect/survey/whole.js';
+import { healthyText } from '../../core/inspect/view/verdict.js';
 import { voterCount, whyFewerVoters } from '../../core/inspect/view/write-refusal.js';
 import { useWatch } from '../hooks/use-watch.js';
-import { reasonWithLanes } from '../model/findings.js';
+import { clausesWithLanes } from '../model/findings.js';
 import { staleAgeMs, type Reading } from '../model/reading.js';
 import { hasTabs, type WatchState } from '../model/state.js';
 import { marginText } from '../model/summary.js';
@@ -61,12 +63,13 @@ export function Header(): ReactNode {
 
 /** The first clause of the reason. The findings have the rest. */
 function headline(reading: Reading): string {
-  const { fleet, fleetHeadline, verdict, reason, reasonCode, report } = reading;
-  if (fleetHeadline) return fleetHeadline.reason.split('; ', 1)[0]!;
+  const { fleet, fleetHeadline, verdict, cluster, reasonCode, report } = reading;
+  if (fleetHeadline) return fleetHeadline.reason;
   const worst = report.findings.find(({ code }) => code === reasonCode) ?? report.findings[0];
   if (fleet?.lanes.length === 0) return 'no lane is known';
-  if (!worst) return fleet ? countsText(fleet.whole.counts) : reason.replace(/, [^;]*/, '');
-  const cause = reasonWithLanes(reading, worst).split('; ', 1)[0]!;
+  if (!worst && fleet) return countsText(fleet.whole.counts);
+  if (!worst) return [...describeFrozen(report.unfinished), healthyText(cluster, { isBrief: true })].join('; ');
+  const [cause = ''] = clausesWithLanes(reading, worst);
   if (verdict === 'OK') return `${worst.verdict} elsewhere: ${cause}`;
   return fleet ? `${cause}; ${countsText(fleet.whole.counts)}` : cause;
 }

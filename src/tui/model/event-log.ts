@@ -103,9 +103,10 @@ function isContinuedBy(former: ClusterFinding, finding: ClusterFinding): boolean
 }
 
 function findingEvent(phase: 'began' | 'ended', { finding, beganAt, isMinAge }: OpenFinding, now: Moment): EventRow {
-  const { code, subject, verdict, reason, lanes } = finding;
+  const { code, subject, verdict, texts, lanes } = finding;
+  const message = texts.map((one) => one.text).join('; ');
   const about = subject.kind === 'lane' ? '' : subject.id;
-  const record = { phase, code, node: subject.kind === 'node' ? about : '', message: reason, at: now.wall };
+  const record = { phase, code, node: subject.kind === 'node' ? about : '', message, at: now.wall };
   const text = eventText(
     record,
     beganAt === null ? undefined : { ...record, at: beganAt, ...(isMinAge && { wasOngoing: true }) },

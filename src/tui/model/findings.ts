@@ -8,7 +8,7 @@ import {
   workSteps,
   type UnfinishedWork,
 } from '../../core/inspect/view/unfinished.js';
-import { findingText } from '../../core/inspect/view/report-text.js';
+import { findingClauses, prefixed } from '../../core/inspect/view/report-text.js';
 import { lanesText } from './event-log.js';
 import type { Reading } from './reading.js';
 
@@ -27,7 +27,18 @@ function workRow(work: UnfinishedWork): FindingRow {
   const code = WORK_CODES[kind];
   const reason = describeWork(work);
   const next = workSteps(work);
-  return { key, code, reason, next, subject, nodes, lanes, lane: null, ageMs: null };
+  return {
+    key,
+    code,
+    reason,
+    texts: [{ text: reason, isShared: true }],
+    next,
+    subject,
+    nodes,
+    lanes,
+    lane: null,
+    ageMs: null,
+  };
 }
 
 export function findingsAbout(reading: Reading, kind: 'node' | 'sequencer', id: string): FindingRow[] {
@@ -35,10 +46,11 @@ export function findingsAbout(reading: Reading, kind: 'node' | 'sequencer', id: 
 }
 
 /** Names the lanes where the report covers several. */
-export function reasonWithLanes({ fleet, others }: Reading, row: FindingRow): string {
-  if (row.ownClauses && (fleet ?? others)) return findingText(row, null);
+export function clausesWithLanes({ fleet, others }: Reading, row: FindingRow): string[] {
+  if (row.texts.some(({ isShared }) => !isShared) && (fleet ?? others)) return findingClauses(row, null);
   const isSelfEvident = row.lane === null || row.subject.kind !== 'lane' || !(fleet ?? others);
-  return isSelfEvident ? row.reason : `${lanesText(row)}: ${row.reason}`;
+  const clauses = row.texts.map(({ text }) => text);
+  return isSelfEvident ? clauses : prefixed(`${lanesText(row)}: `, clauses);
 }
 
 export function sequencerOf({ subject }: FindingRow): string | undefined {

@@ -35,8 +35,8 @@ export interface Reading extends Judgement {
   fleet?: FleetData;
   /** With `lane`: the other lanes that the verdict and the report cover too. */
   others?: OtherLanes | null;
-  /** With `lane`: the first line of `seq status`, where a fleet only holds the default lane. */
-  fleetHeadline?: Judgement | undefined;
+  /** With `lane`: the first clause of `seq status`, where a fleet only holds the default lane. */
+  fleetHeadline?: Pick<Judgement, 'verdict' | 'reason'> | undefined;
   leaderChanges: number;
   samples: readonly Sample[];
   log: EventLog;
@@ -61,7 +61,8 @@ export function nextLaneReading(
   const { headline, findings, notices, unfinished } = reportForLane(options.lane ?? '', view, others?.sources);
   const report = { verdict: headline.verdict, findings, notices, unfinished };
   const rate = heights.at(-1)?.at === at ? slope(heights, Math.max(RATE_WINDOW_MS, 1.5 * intervalMs)) : null;
-  const fleetHeadline = reportForFleet(view, others?.survey)?.headline;
+  const ofFleet = reportForFleet(view, others?.survey);
+  const fleetHeadline = ofFleet && { verdict: ofFleet.headline.verdict, reason: ofFleet.title };
   const lane = { fleetHeadline, aim: options.aim ?? {}, cluster: view, lane: data, leaderChanges: data.elections };
   return withHistory(
     before,

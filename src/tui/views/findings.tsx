@@ -13,7 +13,7 @@ import {
   divergentHeight,
   isStartReport,
   listFindings,
-  reasonWithLanes,
+  clausesWithLanes,
   sequencerOf,
   type FindingRow,
 } from '../model/findings.js';
@@ -32,7 +32,7 @@ function columnsOf(reading: Reading, isPanel: boolean): Column<FindingRow>[] {
       isNumber: true,
       optional: 2,
     },
-    { head: 'WHY', text: (row) => reasonWithLanes(reading, row), minWidth: isPanel ? 90 : 44 },
+    { head: 'WHY', text: (row) => clausesWithLanes(reading, row).join('; '), minWidth: isPanel ? 90 : 44 },
   ];
 }
 
@@ -95,7 +95,7 @@ export function FindingDetails(): ReactNode {
   const reading = useReading();
   const finding = listFindings(reading).find(({ key }) => key === page.id);
   if (!finding) return <Details title="FINDING" facts={[]} empty="this finding is no longer reported" />;
-  const { code, verdict, reason, next, nodes, lanes, harmedLanes = [], ageMs } = finding;
+  const { code, verdict, texts, next, nodes, lanes, harmedLanes = [], ageMs } = finding;
   const harmed = new Set(harmedLanes);
   const sequencer = sequencerOf(finding);
   const explanation = declarationOf(code)?.explanation;
@@ -110,7 +110,7 @@ export function FindingDetails(): ReactNode {
       title={code}
       steps={next}
       facts={[
-        [verdict ?? 'notice', reason, { tone: verdict }],
+        [verdict ?? 'notice', texts.map(({ text }) => text).join('; '), { tone: verdict }],
         reading.lane && nodes.length > 0 && divergenceFact(divergentHeight(reading.cluster)),
         ...steps,
         ageMs !== null && ['began', `${finding.isMinAge ? 'at least ' : ''}${age(ageMs)} ago`],

@@ -1,30 +1,18 @@
-// One lane's details in `seq status`: facts, nodes, sequencers. Pure.
+// One lane's details in `seq status`: its data, nodes and sequencers. Pure.
 import { remarksOn } from '../../../core/format/child-report.js';
-import { FORMAT_LEVEL } from '../../../core/format/level.js';
-import { formatText } from '../../../core/format/skew.js';
 import { serverName } from '../../../core/base/server-name.js';
 import type { Finding } from '../../../core/base/verdicts.js';
 import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
-import { delaysText, type Delay } from '../../../core/inspect/view/delays.js';
-import { isUsedByLeaderOnly } from '../../../core/inspect/view/leader-view.js';
-import { isMinCommitted } from '../../../core/inspect/view/write-refusal.js';
 import { laneLoad } from '../../../core/inspect/view/lane-load.js';
-import { powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
-import { marginText, type RestartSafety } from '../../../core/inspect/view/restart-safety.js';
+import { type PowerCut } from '../../../core/inspect/view/power-cut.js';
+import { type RestartSafety } from '../../../core/inspect/view/restart-safety.js';
 import type { SequencerRow } from '../../../core/inspect/view/presence.js';
 import type { Data, Line } from '../../output/outputs.js';
 import { allKeys } from '../all-keys.js';
-import type { Column, Display, Result, ResultOf, Table } from '../result.js';
+import type { Column, Result, ResultOf, Table } from '../result.js';
 import { settingsText } from './lane-settings.js';
 import { lastSeen } from '../../../core/inspect/view/why-unable.js';
-
-/** What `seq status` says of all the lanes that it has read. */
-export interface ClusterFacts {
-  restart: RestartSafety;
-  powerCut: PowerCut;
-  load: string;
-  delays: Delay[];
-}
+import { statementText } from '../../../core/inspect/view/statements.js';
 
 /** The fields of `seq status` that need only the view of its lane. */
 type LaneData = Omit<Data<'status'>, keyof ClusterData | 'findings' | 'lanes'>;
@@ -38,14 +26,13 @@ export type ClusterData = Pick<
 /** `only`: the nodes that are shown (`--on`). */
 export function laneDetails(
   view: ClusterView,
-  cluster: ClusterFacts,
+  { restart, powerCut }: { restart: RestartSafety; powerCut: PowerCut },
   only: readonly string[] | null,
+  isBrief: boolean,
 ): Result<LaneData> {
-  const { restart, powerCut } = cluster;
   const nodes = view.nodes.filter((n) => only === null || only.includes(n.id));
   const { leader, committed, pending, hold, format } = view;
   const load = laneLoad(view);
-  const bound = view.nodes.some((node) => isUsedByLeaderOnly(view, node)) ? 'at least ' : '';
   return {
     data: {
       serviceFindings: allKeys(view.serviceFindings),
@@ -76,119 +63,34 @@ export function laneDetails(
       restart,
       load: allKeys(load),
     },
-    facts: [
-      ['cluster', view.cluster],
-      [
-        'leader',
-        leader === null
-          ? view.leaderKnown
-            ? 'none'
-            : 'unknown'
-          : `${leader.id}, epoch ${leader.epoch}, lease on ${bound}${leader.nodes.length}/${view.configured} nodes, ` +
-            `${seconds(leader.ttlMs)} left`,
-      ],
-      [
-        'committed',
-        committed === null
-          ? 'unknown'
-          : `${committed.height}${committed.hash === null ? '' : ` ${committed.hash.slice(0, 16)}`}`,
-      ],
-      ['margin', isMarginUnknown(view) ? 'unknown' : describeMargin(view)],
-      ['restart', restart.why],
-      ['power cut', powerCutText(powerCut)],
-      ...(format ? [['format', formatText(format.level, format.sequencers)] as [string, string]] : []),
-      ...(pending === null
-        ? []
-        : [['pending', `${pending.height} on ${pending.nodes.length}/${view.configured}`] as [string, string]]),
-      ...(hold === null
-        ? []
-        : [['hold', `by ${hold.by} for ${seconds(hold.ttlMs)} (${hold.reason})`] as [string, string]]),
-      ['load', cluster.load],
-      ...delayFacts(cluster.delays),
-    ],
     wideFacts: [['settings', settingsText(view.settings, view.findings)]],
-    terminalFacts: {
-      ...recoveryFact(powerCut),
-      ...(isMinCommitted(view) && { committed: ['committed', `at least ${committed!.height}`] }),
-      ...(committed &&
-        pending?.mayBeCommitted && {
-          committed: ['committed', `at least ${committed.height} (block ${pending.height} may be committed too)`],
-        }),
-    },
-    tables: [nodeTable(nodes), sequencerTable(view, view.leader?.id)],
+    tables: [isBrief ? briefNodeTable(nodes, view) : nodeTable(nodes), sequencerTable(view, isBrief)],
     warnings: [
       // While another sequencer stands by, one that failed is no finding. Somebody should still hear of it.
-      ...view.untoldFailures.map(lastSeen),
+      ...view.untoldFailures.map((one) => statementText(lastSeen(one))),
       ...aboutChildren(view),
     ],
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
 }
 
-export function delayFacts(delays: readonly Delay[]): [string, string][] {
-  return delays.length === 0 ? [] : [['delays', delaysText(delays)]];
-}
-
-/** The number counts only what this command has verified, because restarts are decided by it. */
-function describeMargin(view: ClusterView): string {
-  const unseen = view.nodes.filter((node) => isUsedByLeaderOnly(view, node)).map(({ id }) => id);
-  if (unseen.length === 0) return marginText(view.margin, view.quorum);
-  return `unknown from here (the leader reports no problem with ${unseen.join(', ')})`;
-}
-
-/** On a terminal, a line named `power cut` would read as if one had happened. */
-export function recoveryFact({ recovers, why }: PowerCut): NonNullable<Display['terminalFacts']> {
-  const state = recovers === null ? 'unknown' : recovers ? 'ready' : 'unavailable';
-  return { 'power cut': ['automatic recovery', `${state} (${why})`] };
-}
-
-/**
- * For a terminal: leaves out the facts and the column that need no attention. `-o wide` and `-o plain` have them all.
- */
-export function briefDetails<Shown extends Display>(
-  result: Shown,
-  view: ClusterView,
-  { restart, powerCut }: ClusterFacts,
-): Shown {
-  const releases = view.format?.sequencers ?? [];
-  const isQuiet: Record<string, boolean> = {
-    // A critical verdict and a margin of zero already say that no node may be stopped.
-    restart: restart.safe || view.verdict === 'CRIT' || view.margin < 1,
-    'power cut': !showsRecovery(view, powerCut),
-    format:
-      view.format?.level === FORMAT_LEVEL &&
-      releases.every(({ level, version }) => level === FORMAT_LEVEL && version === releases[0]!.version),
-    // The finding about the block says the same.
-    pending: true,
-    load: view.leader === null,
-  };
+function briefNodeTable(nodes: readonly NodeRow[], view: ClusterView): Table {
   const floor = Math.max(0, ...view.nodes.map((node) => node.floor ?? 0));
   const isBelowFloor =
     view.nodes.some(({ admitted, head }) => admitted && (head ?? 0) < floor) ||
     view.sequencers.some(({ margin }) => margin !== 'inside');
-  // Such a server runs. Programs still get the released state DOWN.
-  const limited = view.nodes.filter(({ state, error }) => state === 'DOWN' && error?.atClientLimit);
-  // The state EMPTY explains itself. The word `restarted` also covers replication, so the finding gives the cause.
-  const explained = view.nodes.filter(({ state, admission }) => state === 'EMPTY' || admission === 'restarted');
-  const cordoned = view.sequencers.filter((one) => one.cordoned);
-  const shorten = ({ columns, rows }: Table): Table => ({
-    isRoutine: rows.every((row) => row['state'] === 'OK'),
-    columns: columns.map((column) => (column.key === 'floor' ? { ...column, wide: !isBelowFloor } : column)),
-    rows: rows
-      .map((row) =>
-        cordoned.some(({ id }) => id === row['sequencer']) ? { ...row, role: `${row['role']}, cordoned` } : row,
-      )
-      .map((row) => (explained.some(({ id }) => id === row['node']) ? { ...row, admitted: 'no' } : row))
-      .map((row) => (limited.some(({ id }) => id === row['node']) ? { ...row, state: 'REFUSED' } : row)),
-  });
-  return { ...result, facts: result.facts?.filter(([name]) => !isQuiet[name]), tables: result.tables?.map(shorten) };
-}
-
-/** During an outage the outage comes first. The finding about an absent store says the same. */
-function showsRecovery({ autoRecover, verdict, findings }: ClusterView, { recovers }: PowerCut): boolean {
-  const codes = findings.map(({ code }) => code);
-  const isListed = codes.includes('STORE_ABSENT') && !codes.includes('NO_STANDBY');
-  return autoRecover && recovers !== true && verdict !== 'CRIT' && !isListed;
+  const { columns, rows } = nodeTable(nodes, false, isBelowFloor);
+  return {
+    isRoutine: nodes.every(({ state }) => state === 'OK'),
+    columns,
+    rows: nodes.map(({ state, admission, error }, at) => ({
+      ...rows[at],
+      // The state EMPTY explains itself. The word `restarted` also covers replication, so the finding gives the cause.
+      ...((state === 'EMPTY' || admission === 'restarted') && { admitted: 'no' }),
+      // Such a server runs. Programs still get the released state DOWN.
+      ...(state === 'DOWN' && error?.atClientLimit && { state: 'REFUSED' }),
+    })),
+  };
 }
 
 /** Whether another line of the terminal says the same as this finding. */
@@ -225,7 +127,7 @@ function nodeData(row: NodeRow): Line<'node.list'> {
   };
 }
 
-function nodeTable(nodes: readonly NodeRow[], alone = false): Table {
+function nodeTable(nodes: readonly NodeRow[], alone = false, showsFloor = !alone): Table {
   const columns: Column[] = [
     { key: 'node' },
     { key: 'state' },
@@ -233,7 +135,7 @@ function nodeTable(nodes: readonly NodeRow[], alone = false): Table {
     { key: 'holder' },
     { key: 'ttl', align: 'right', wide: alone },
     { key: 'epoch', align: 'right' },
-    { key: 'floor', align: 'right', wide: alone },
+    { key: 'floor', align: 'right', wide: !showsFloor },
     { key: 'head', align: 'right' },
     { key: 'lag', align: 'right' },
     { key: 'rtt', align: 'right', wide: alone },
@@ -268,7 +170,7 @@ function nodeTable(nodes: readonly NodeRow[], alone = false): Table {
  * A role is the sequencer's last report. A leader that was killed still shows as leader although it leads no more (the
  * live screen does the same).
  */
-function sequencerTable({ sequencers, absent }: ClusterView, leader: string | undefined): Table {
+function sequencerTable({ sequencers, absent, leader }: ClusterView, isBrief: boolean): Table {
   return {
     columns: [
       { key: 'sequencer' },
@@ -284,7 +186,7 @@ function sequencerTable({ sequencers, absent }: ClusterView, leader: string | un
       { key: 'config', wide: true },
       { key: 'why', wide: true },
     ],
-    rows: [...sequencers.map((s) => sequencerRow(s, leader)), ...absent.map(absentRow)],
+    rows: [...sequencers.map((s) => sequencerRow(s, leader?.id, isBrief)), ...absent.map(absentRow)],
   };
 }
 
@@ -293,10 +195,11 @@ function absentRow({ id, seenMs, lastWord, waiting }: ClusterView['absent'][numb
   return { sequencer: id, role: waiting ? 'waiting' : 'gone', seen: seconds(seenMs), why: lastWord };
 }
 
-function sequencerRow(s: SequencerRow, leader: string | undefined) {
+function sequencerRow(s: SequencerRow, leader: string | undefined, isBrief: boolean) {
+  const role = s.role === 'leader' && s.id !== leader ? 'leader?' : s.role;
   return {
     sequencer: s.id,
-    role: s.role === 'leader' && s.id !== leader ? 'leader?' : s.role,
+    role: isBrief && s.cordoned ? `${role}, cordoned` : role,
     height: s.height,
     lag: s.lag,
     seen: s.seenMs === null ? null : seconds(s.seenMs),
@@ -312,12 +215,4 @@ function sequencerRow(s: SequencerRow, leader: string | undefined) {
 
 export function seconds(ms: number): string {
   return `${(Math.max(0, ms) / 1000).toFixed(1)}s`;
-}
-
-/** During a recovery, admitted nodes may belong to a generation that can no longer commit. */
-function isMarginUnknown({ reasonCode, margin, answered }: ClusterView): boolean {
-  if (answered === 0) return true;
-  return (
-    reasonCode === 'NODE_DENIED' || reasonCode === 'NODES_UNREACHED' || (reasonCode === 'NO_QUORUM' && margin >= 0)
-  );
 }

@@ -51,14 +51,16 @@ export function verdictTable(lanes: readonly LaneVerdict[], brief: boolean): Tab
   return brief ? firstRows(table) : table;
 }
 
-export function troubleTable({ troubles }: Whole): Table {
+export function troubleTable({ troubles }: Whole, lanes: readonly LaneVerdict[]): Table {
+  const differs = ({ verdict, reasonCode, reason }: LaneVerdict): boolean =>
+    lanes.some((lane) => lane.verdict === verdict && lane.reasonCode === reasonCode && lane.reason !== reason);
   return {
     columns: [{ key: 'verdict' }, { key: 'code' }, { key: 'lanes' }, { key: 'reason' }],
     rows: troubles.map((one) => ({
       verdict: one.verdict,
       code: one.reasonCode,
       lanes: whichLanes(one),
-      reason: one.reason,
+      reason: differs(one) ? `in ${one.name}, ${one.reason}` : one.reason,
     })),
   };
 }

@@ -2,21 +2,14 @@
 // (schemas/lane.ls.json).
 import { blank, seq } from '../../../core/base/steps.js';
 import type { GroupSummary } from '../../../core/fleet/groups.js';
-import {
-  LANE_ORDERS,
-  statesText,
-  type Overview,
-  type LaneOrder,
-  type LaneRow,
-} from '../../../core/inspect/survey/overview.js';
+import { LANE_ORDERS, type Overview, type LaneOrder, type LaneRow } from '../../../core/inspect/survey/overview.js';
 import { worstFirst } from '../../../core/inspect/survey/whole.js';
-import { powerCutText } from '../../../core/inspect/view/power-cut.js';
-import { count } from '../../../core/inspect/view/words.js';
+import type { PowerCut } from '../../../core/inspect/view/power-cut.js';
 import type { Data, Line } from '../../output/outputs.js';
 import { allKeys } from '../all-keys.js';
 import type { Result, ResultOf, Table } from '../result.js';
 import { fleetSettingsFacts } from './lane-settings.js';
-import { delayFacts, recoveryFact, type ClusterData, type ClusterFacts } from './cluster-view.js';
+import type { ClusterData } from './cluster-view.js';
 import { firstRows, troubleTable, wholeResult } from './each-lane.js';
 import { listUnfinished } from './report.js';
 
@@ -46,11 +39,10 @@ export function listResult(
 /** The details of `seq status --lanes`. A terminal shows only the worst lanes. */
 export function fleetDetails(
   survey: Overview,
-  { powerCut, load, delays }: ClusterFacts,
-  { isBrief: brief, autoRecover }: { isBrief: boolean; autoRecover: boolean },
+  powerCut: PowerCut,
+  brief: boolean,
 ): Result<Omit<Data<'lane.ls'>, keyof ClusterData>, Line<'lane.ls'>> {
-  const powerCutFact: [string, string] = ['power cut', powerCutText(powerCut)];
-  const { whole, report, margin, nodes, sequencers } = survey;
+  const { whole, report, sequencers } = survey;
   const lanes = [...survey.lanes].sort(worstFirst);
   const { columns, rows } = laneTable(lanes, brief);
   const table = { columns: columns.filter(({ key }) => key !== 'rate'), rows };
@@ -83,22 +75,11 @@ export function fleetDetails(
       notices: withLaneCounts(allKeys(report.notices)),
       powerCut,
     },
-    facts: [
-      [
-        'nodes',
-        nodes.map((node) => `${node.id} ${brief && node.atClientLimit ? 'REFUSED' : statesText(node)}`).join('; '),
-      ],
-      ['margin', margin === null ? null : margin < 0 && whole.verdict === 'UNKNOWN' ? 'unknown' : marginText(margin)],
-      ['load', load],
-      ...delayFacts(delays),
-      ...(brief && (powerCut.recovers === true || !autoRecover) ? [] : [powerCutFact]),
-    ],
     wideFacts: fleetSettingsFacts(survey.lanes),
-    terminalFacts: recoveryFact(powerCut),
     tables: [
       brief ? firstRows(table) : table,
       shares,
-      ...(!brief && whole.troubles.length > 1 ? [troubleTable(whole)] : []),
+      ...(!brief && whole.troubles.length > 1 ? [troubleTable(whole, lanes)] : []),
     ],
   };
 }
@@ -145,13 +126,6 @@ function surveyResult(survey: Overview, lanes: LaneRow[]): ResultOf<'lane.ls'> {
     warnings: silent.map(({ node, why }) => `${node} did not return the list of lanes (${why})`),
     next: [...whole.next, ...(worst === undefined ? [] : [seq('status', { lane: worst.name })])],
   };
-}
-
-function marginText(margin: number): string {
-  if (margin > 0) return `${count(margin, 'more node')} can fail in every lane`;
-  return margin === 0
-    ? 'no more nodes can fail in the lane with the fewest healthy nodes'
-    : `the lane with the fewest healthy nodes is ${count(-margin, 'node')} short of a quorum`;
 }
 
 /** Programs get the state of the registry, in which a frozen lane is open. */

@@ -2,7 +2,7 @@
 import { duration } from '../../../core/base/duration.js';
 import { advice, isSeq, type NextStep } from '../../../core/base/steps.js';
 import { overallVerdict, type ScopedReport } from '../../../core/inspect/survey/scoped-report.js';
-import type { ClusterFinding, ClusterNotice } from '../../../core/inspect/view/cluster-report.js';
+import { isCauseOf, type ClusterFinding, type ClusterNotice } from '../../../core/inspect/view/cluster-report.js';
 import { findingText } from '../../../core/inspect/view/report-text.js';
 import {
   describeWork,
@@ -24,9 +24,8 @@ const MIN_SHOWN_AGE_MS = 60_000;
 
 /** What follows the headline. A root cause is left out where the text of its effect begins with it. */
 export function listFindings({ findings, notices, counted, headline }: ScopedReport, ownLane: string): ListedFinding[] {
-  const causes = findings.map(({ cause }) => cause?.reason);
   return [...findings.filter((one) => one !== counted[0]), ...notices]
-    .filter(({ reason }) => !causes.includes(reason))
+    .filter((one) => !findings.some((effect) => isCauseOf(one, effect)))
     .map((one: ClusterNotice & Partial<ClusterFinding>) => {
       const { verdict = 'NOTICE', code, lane } = one;
       const text = findingText(one, ownLane);

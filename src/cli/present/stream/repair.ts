@@ -10,7 +10,7 @@ import type { Repaired } from '../../../core/change/repair/repair.js';
 import type { Undone } from '../../../core/change/repair/undo.js';
 import { withStandstill } from '../../../core/inspect/view/standstill.js';
 import { count, verb } from '../../../core/inspect/view/words.js';
-import type { ResultOf } from '../result.js';
+import type { Fact, ResultOf } from '../result.js';
 
 const SHORT = 8;
 
@@ -115,15 +115,14 @@ export function planResult(plan: RepairPlan, apply: GivenStep): ResultOf<'repair
     data: { ...verdict, ...planData(plan) },
     verdict,
     facts: [
-      ['by', handText(plan)],
+      ['by', handText(plan), plan.steps.length === 0 ? null : undefined],
       ['head', `height ${plan.goal.height} ${plan.goal.hash.slice(0, 16)}`],
       ...plan.chosen.map((one): [string, string] => [
         'chosen',
         `height ${one.height}: ${one.hash.slice(0, 16)}, held by ${one.holders.join(', ')}`,
       ]),
-      ['digest', plan.digest],
+      ['digest', plan.digest, plan.steps.length === 0 ? null : digestFact(plan)],
     ],
-    terminalFacts: plan.steps.length === 0 ? { by: null, digest: null } : { digest: digestFact(plan) },
     tables: [stepTable(plan), ...openTables(plan.undecidable)],
     items: plan.steps,
     next: verdict.verdict === 'OK' ? [seq('stream verify')] : next,
@@ -228,9 +227,8 @@ export function repairedResult(repaired: Repaired, dryRun: boolean, command: Giv
       ['blocks', done.blocks],
       ['took', `${done.ms} ms${rate > 0 && done.blocks > 100 ? ` (${rate} blocks/s)` : ''}`],
       ['head', after === null ? '' : `height ${after.goal.height}`],
-      ['left', left || 'nothing to repair'],
+      ['left', left || 'nothing to repair', left === '' ? null : ['still to repair', left]],
     ],
-    terminalFacts: { left: left === '' ? null : ['still to repair', left] },
     tables: [
       {
         columns: [{ key: 'node' }, { key: 'step' }, { key: 'blocks', align: 'right' }, { key: 'removed' }],
@@ -316,9 +314,9 @@ export function undoneResult(undone: Undone, dryRun: boolean, command: GivenStep
     facts: [
       ['the last repair', `${last.at} by ${last.by}: ${last.outcome}`],
       [plan === null ? 'nothing to undo' : done === null ? 'would undo' : 'undone', said],
-      ...(plan === null ? [] : [['digest', plan.digest] as [string, string]]),
+      ...(plan === null ? [] : [['digest', plan.digest, digestFact(plan)] satisfies Fact]),
     ],
-    ...(plan === null ? {} : { tables: [stepTable(plan)], terminalFacts: { digest: digestFact(plan) } }),
+    ...(plan === null ? {} : { tables: [stepTable(plan)] }),
     next:
       plan !== null && done === null ? [advice(stepLine(confirmedUndo(command, plan)).text)] : [seq('repair verify')],
     warnings,

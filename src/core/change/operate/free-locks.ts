@@ -10,7 +10,7 @@ import { sleep } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import { sequencerOf, type Epoch, type Owner } from '../../protocol/types.js';
 import type { ClusterView, NodeRow } from '../../inspect/view/cluster-view.js';
-import { knownStarts } from '../../inspect/view/findings/restart.js';
+import { knownStarts } from '../../inspect/view/planner/starts.js';
 import { inspectCluster } from '../../inspect/view/inspect.js';
 import { watchMs } from '../../inspect/view/lease.js';
 import { isHeld } from '../../inspect/view/standstill.js';

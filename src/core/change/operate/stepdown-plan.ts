@@ -2,7 +2,7 @@
 // anything is sent (docs/PROTOCOL.md sections 5 and 6). Pure. A target that is unknown or not ready is refused by name:
 // nothing is released before another sequencer can take over.
 import { blank, seq, type NextStep } from '../../base/steps.js';
-import { knownStarts } from '../../inspect/view/findings/restart.js';
+import { knownStarts } from '../../inspect/view/planner/starts.js';
 import { SeqError } from '../../base/errors.js';
 import { factOf } from '../../format/presence.js';
 import type { Epoch, Height } from '../../protocol/types.js';

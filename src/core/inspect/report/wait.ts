@@ -14,6 +14,7 @@ import type { ClusterView } from '../view/cluster-view.js';
 import { restartSafety } from '../view/restart-safety.js';
 import { whyUnable } from '../view/why-unable.js';
 import { refuseNoAnswer } from '../view/no-answer.js';
+import { statementText } from '../view/statements.js';
 
 export type Condition =
   | { is: 'leader' }
@@ -68,7 +69,7 @@ export function meets(view: ClusterView, condition: Condition): { met: boolean; 
     case 'follower': {
       const found = view.sequencers.find((one) => one.id === condition.id);
       if (found === undefined) return { met: false, now: `no node has a heartbeat from ${condition.id}` };
-      if (!found.alive) return { met: false, now: whyUnable(found) };
+      if (!found.alive) return { met: false, now: statementText(whyUnable(found)) };
       if (found.role !== 'follower') return { met: false, now: `${condition.id} is ${found.role}` };
       const behind = found.lag ?? Infinity;
       return {

@@ -4,10 +4,9 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { VERDICT_RANK } from '../../base/verdicts.js';
 import type { ClusterFinding } from '../view/cluster-report.js';
 import type { ClusterView, Finding } from '../view/cluster-view.js';
-import { findingText } from '../view/report-text.js';
 import { withServiceFindings } from '../view/service.js';
 import type { Overview } from './overview.js';
-import { passed, reportForLane, type ScopedReport } from './scoped-report.js';
+import { reportForLane, scopeReport, type ScopedReport } from './scoped-report.js';
 import { countsText } from './whole.js';
 
 /** Whether the default lane takes no items, because it has only sequencers with `--lanes`, or is known to have none. */
@@ -30,17 +29,14 @@ export function reportForFleet(
   // Without a quorum, the other lanes would only repeat the findings about the servers.
   const isOutage = view.reasonCode === 'NO_QUORUM';
   const sources = isOutage ? survey.sources.map((one) => ({ ...one, findings: [] })) : survey.sources;
-  const report = reportForLane(DEFAULT_LANE, view, sources, () => true);
+  const report = reportForLane(DEFAULT_LANE, view, sources);
   // A fault of the whole fleet needs no list of lanes.
   const findings = report.findings.map((one): ClusterFinding => {
     const isOfAll = one.lane === DEFAULT_LANE && one.lanes.length > open.length;
     return isOfAll ? { ...one, lanes: [DEFAULT_LANE], harmedLanes: [] } : one;
   });
-  const [first] = findings;
-  const headline = first
-    ? { ...report.headline, reason: findingText(first) }
-    : passed(countsText(survey.whole.counts), report.unfinished);
-  return { ...report, findings, counted: findings, headline };
+  const healthy = countsText(survey.whole.counts);
+  return scopeReport({ ...report, findings }, { ownLane: DEFAULT_LANE, healthy, counts: () => true });
 }
 
 /** Who leads the default lane matters only while no other lane has as bad a fault of that kind. */

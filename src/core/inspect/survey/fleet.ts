@@ -9,6 +9,7 @@ import { acceptedViews, askingOf, type OpenCluster } from '../../nodes/found-clu
 import type { StartCommands } from '../view/cluster-view.js';
 import { observeReports } from '../view/findings/start-reports.js';
 import { readStartFacts } from '../view/start-facts.js';
+import { reasonText } from '../view/statements.js';
 
 /**
  * Which lanes a survey covers. `open` and `closed too` throw when there is none, or when the list cannot be read.
@@ -116,7 +117,7 @@ export class Fleet<Cluster extends OpenCluster = OpenCluster> {
   private async withStartReports(error: SeqError): Promise<SeqError> {
     if (!acceptedViews(this.cluster).some(({ startReports }) => startReports)) return error;
     const observations = observeReports(await readStartFacts(askingOf(this.cluster)));
-    const message = [error.message, ...observations.map(({ reason }) => reason)].join('; ');
+    const message = reasonText([error.message, ...observations.flatMap(({ statements }) => statements)]);
     return amended(error, { message, next: [...observations.flatMap(({ next }) => next), ...error.steps] });
   }
 }

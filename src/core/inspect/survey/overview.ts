@@ -1,6 +1,6 @@
 // The overview of many lanes: a row for each lane, sequencer and node (`seq status --lanes`, `lane ls`, `watch`).
 import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { seq, seqIn } from '../../base/steps.js';
+import { seq } from '../../base/steps.js';
 import { findingsOf, type Judgement, ok } from '../../base/verdicts.js';
 import { whyNewerEntry, type LaneEntry } from '../../fleet/entries.js';
 import type { FleetMember } from '../../fleet/processes.js';
@@ -139,8 +139,7 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
   await measureRates(set, heads, rateMs);
   const { processes = [], sources: ofProcesses = [], defaultLane } = (await set.outside('OK', coverage)) ?? {};
   layouts.push(...layoutOf(DEFAULT_LANE, defaultLane?.views ?? []));
-  if (defaultLane?.views.length && defaultLane.views.every(({ lock }) => lock === null))
-    for (const source of sources) source.findings = source.findings.map(withoutReplacement);
+  const blocksMemberChanges = !!defaultLane?.views.length && defaultLane.views.every(({ lock }) => lock === null);
   const nodesOf = (lane: string): readonly NodePort[] => answering.get(lane) ?? defaultLane?.nodes ?? [];
   const [ofFleet] = await Promise.all([
     readFleetWork({ entries, processes, layouts, silentUrls, nodesOf }, set.options),
@@ -150,7 +149,8 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
       set.options,
     ),
   ]);
-  sources.push({ lane: null, findings: findingsOf(judgeWhole([], doubt)), unfinished: ofFleet }, ...ofProcesses);
+  const ofList = findingsOf(judgeWhole([], doubt));
+  sources.push({ lane: null, findings: ofList, unfinished: ofFleet, blocksMemberChanges }, ...ofProcesses);
   const { counts, troubles } = judgeWhole(lanes, doubt);
   const { headline, findings, notices, unfinished } = reportForPattern(sources, counts);
   const overview = {
@@ -168,12 +168,6 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
   };
   if (silent[0] !== undefined) overview.restartUnsafe = `${silent[0].node} did not return the list of lanes`;
   return overview;
-}
-
-/** For a cluster whose default lane has no leader. `seq node replace` covers that lane too, and would be refused. */
-function withoutReplacement(finding: LaneFindings['findings'][number]): LaneFindings['findings'][number] {
-  if (finding.code !== 'NODE_DOWN') return finding;
-  return { ...finding, next: finding.next.filter((step) => seqIn(step)?.command !== 'node replace') };
 }
 
 function viewsOf({ probes }: ListedLane): NodeView[] {

@@ -9,40 +9,52 @@ import type { ClusterFinding, ClusterReport, LaneFindings } from '../view/cluste
 import type { ClusterView } from '../view/cluster-view.js';
 import { declarationOf } from '../view/findings/registry.js';
 import { observeReports } from '../view/findings/start-reports.js';
-import { findingText } from '../view/report-text.js';
+import { findingClauses } from '../view/report-text.js';
 import { laneList, mergeWork, type UnfinishedWork } from '../view/unfinished.js';
 import { verb } from '../view/words.js';
 import { countsText, judgeDrains, type Whole } from './whole.js';
+import { reasonText } from '../view/statements.js';
 
 export interface ScopedReport extends Omit<ClusterReport, 'verdict'> {
   /** The findings that count for the verdict and the exit code. The others are shown too. */
   counted: ClusterFinding[];
   headline: Judgement;
+  /** The first clause of the headline. */
+  title: string;
+}
+
+/** The only ways in which the reports on one lane, on a pattern and on a fleet differ. */
+interface ReportScope {
+  /** The lane that the reader is looking at. Without it, every lane is named. */
+  ownLane?: string;
+  counts: (one: ClusterFinding) => boolean;
+  /** The headline if no finding counts. */
+  healthy: string;
+  /** What precedes the worst finding in the headline. */
+  summary?: string;
+}
+
+export function scopeReport(report: Omit<ClusterReport, 'verdict'>, scope: ReportScope): ScopedReport {
+  const { findings, notices, unfinished } = report;
+  const { ownLane, healthy, summary } = scope;
+  const counted = findings.filter(scope.counts);
+  const [first] = counted;
+  const clauses = first
+    ? [...(summary ? [summary] : []), ...findingClauses(first, ownLane ?? '')]
+    : [...describeFrozen(unfinished), healthy];
+  const isElsewhere = ownLane !== undefined && findings.length > 0 && first?.lane !== ownLane;
+  const next = distinct([...(first?.next ?? []), ...(isElsewhere ? [seq('status', { lanes: '*' })] : [])]);
+  const headline = { ...(first ? judgementOf(first) : ok('')), reason: clauses.join('; '), next };
+  return { findings, notices, unfinished, counted, headline, title: clauses[0] ?? '' };
 }
 
 /** For a command without `--lanes`. `others` are the other lanes, which only the default lane reports on. */
-export function reportForLane(
-  name: string,
-  view: ClusterView,
-  others: readonly LaneFindings[] = [],
-  counts: (one: ClusterFinding) => boolean = countsBeyondItsLane,
-): ScopedReport {
-  const own = laneFindings(name, view);
-  const { findings, notices, unfinished } = buildReport([own, ...others.map((one) => withoutRepeats(one, own))]);
-  const counted = findings.filter((one) => one.lanes.includes(name) || counts(one));
-  const [first] = counted;
-  const allLanes = seq('status', { lanes: '*' });
-  if (first === undefined) {
-    const partial = {
-      ...passed('the default lane is healthy, but other lanes have warnings', unfinished),
-      next: [allLanes],
-    };
-    const headline = findings.length === 0 ? passed(view.reason, unfinished) : partial;
-    return { findings, notices, unfinished, counted, headline };
-  }
-  const next = first.lane === name ? first.next : distinct([...first.next, allLanes]);
-  const headline = { ...judgementOf(first), reason: findingText(first, name), next };
-  return { findings, notices, unfinished, counted, headline };
+export function reportForLane(ownLane: string, view: ClusterView, others: readonly LaneFindings[] = []): ScopedReport {
+  const own = laneFindings(ownLane, view);
+  const report = buildReport([own, ...others.map((one) => withoutRepeats(one, own))]);
+  const healthy = report.verdict === 'OK' ? view.reason : 'the default lane is healthy, but other lanes have warnings';
+  const counts = (one: ClusterFinding): boolean => one.lanes.includes(ownLane) || countsBeyondItsLane(one);
+  return scopeReport(report, { ownLane, healthy, counts });
 }
 
 /** For `--lanes`. The processes report on their hosts and callers only in the default lane, so that is shown too. */
@@ -55,26 +67,22 @@ export function reportForPattern(
   const ofHosts = buildReport(defaultLane ? [laneFindings('', defaultLane)] : []);
   const known = new Set([...counted, ...notices].flatMap(({ key, lane, code }) => (lane === null ? [key, code] : key)));
   const isNew = ({ key, code }: { key: string; code: string }): boolean => !known.has(key) && !known.has(code);
-  const [first] = counted;
   const summary = countsText(counts);
   const ofProcesses = ofHosts.findings.filter((one) => isNew(one) && isAboutProcess(one));
   const healthy = ofProcesses.length === 0 ? summary : `${summary}, but the sequencers have warnings`;
-  return {
+  const report = {
     findings: [...counted, ...ofProcesses],
     notices: [...notices, ...ofHosts.notices.filter((one) => isNew(one) && one.code !== 'LEADER_FLAPPING')],
     unfinished: mergeWork([...ofHosts.unfinished.filter(({ kind }) => kind === 'cordon'), ...unfinished]),
-    counted,
-    headline: first
-      ? { ...judgementOf(first), reason: `${summary}; ${findingText(first)}` }
-      : passed(healthy, unfinished),
   };
+  return scopeReport(report, { healthy, summary, counts: (one) => !ofProcesses.includes(one) });
 }
 
 /** A freeze is planned, and scripts rely on its verdict being OK. So the words say that callers are refused. */
-export function passed(reason: string, unfinished: readonly UnfinishedWork[]): Judgement {
+export function describeFrozen(unfinished: readonly UnfinishedWork[]): string[] {
   const frozen = unfinished.flatMap(({ kind, lanes }) => (kind === 'freeze' ? lanes : []));
-  if (frozen.length === 0) return ok(reason);
-  return ok(`${laneList(frozen)} ${verb(frozen, 'is', 'are')} frozen, so new items are refused; ${reason}`);
+  if (frozen.length === 0) return [];
+  return [`${laneList(frozen)} ${verb(frozen, 'is', 'are')} frozen, so new items are refused`];
 }
 
 /** Also covers the findings that released verdicts and exit codes leave out, such as another lane's lost margin. */
@@ -84,7 +92,7 @@ export function overallVerdict({ headline, findings }: ScopedReport): Verdict {
 
 /** The findings about a fleet's processes: those that drain, and those that cannot start. */
 export function processFindings(processes: readonly FleetMember[], start: StartFacts | undefined): LaneFindings {
-  const reports = start ? observeReports(start) : [];
+  const reports = (start ? observeReports(start) : []).map((one) => ({ ...one, reason: reasonText(one.statements) }));
   const foreign = reports.filter(({ code }) => code === 'STORE_FOREIGN');
   return {
     lane: null,

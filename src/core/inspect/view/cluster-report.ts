@@ -1,16 +1,17 @@
-// The cluster report: the findings of any number of lanes as one ranked list, in which each cause appears once. Pure.
+// The planner's part for the whole cluster. It merges the findings of any number of lanes into one ranked list, drops
+// the steps that another lane would defeat, and orders the rest. Pure.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { isSeq, seqIn, type NextStep } from '../../base/steps.js';
 import type { Finding as BareFinding, Impact, Subject, Verdict } from '../../base/verdicts.js';
 import type { ClusterView, Finding, FindingDetails, Notice } from './cluster-view.js';
-import { findOwnClauses } from './clauses.js';
 import { laneLoad } from './lane-load.js';
-import { stepsForAllLanes } from './lane-steps.js';
-import { stageOf, withPreconditions } from './plan.js';
+import { stepsForAllLanes } from './planner/lane-steps.js';
+import { stageOf, withPreconditions } from './planner/stages.js';
 import { byUrgency, impactOf, withServiceFindings } from './service.js';
 import { mergeWork, workInLane, workSteps, type UnfinishedWork } from './unfinished.js';
+import { isSameFact, statementText } from './statements.js';
 
-export interface ClusterNotice extends Omit<BareFinding, 'verdict'>, Pick<Finding, 'cause'> {
+export interface ClusterNotice extends Omit<BareFinding, 'verdict'>, Pick<Finding, 'cause' | 'statements'> {
   /** The same in every report for as long as the cause lasts. */
   key: string;
   subject: Subject;
@@ -22,8 +23,8 @@ export interface ClusterNotice extends Omit<BareFinding, 'verdict'>, Pick<Findin
   ageMs: number | null;
   /** It was already there when a sequencer first looked, so it may be older than `ageMs`. */
   isMinAge?: boolean;
-  /** The clauses of `reason` that do not hold in all of its lanes, such as the name of a leader. */
-  ownClauses?: string[];
+  /** The text of each statement. It is shared if it holds in all the lanes, which the name of a leader may not. */
+  texts: { text: string; isShared: boolean }[];
 }
 
 export interface ClusterFinding extends ClusterNotice, Pick<BareFinding, 'verdict'> {
@@ -47,6 +48,8 @@ export interface LaneFindings {
   findings: readonly (BareFinding & FindingDetails)[];
   notices?: readonly Notice[];
   unfinished?: readonly UnfinishedWork[];
+  /** The default lane has no leader, which a change of the members needs. */
+  blocksMemberChanges?: boolean;
   /** The share of a shared child process's time that this lane takes. */
   childPercent?: number | undefined;
   /** By code, the reason that an operator gave. A freeze or a hold for another reason is another cause. */
@@ -83,24 +86,31 @@ export function buildReport(lanes: readonly LaneFindings[]): ClusterReport {
   // Past failovers matter less than anything that is happening now.
   notices.sort((a, b) => Number(a.code === 'LEADER_FLAPPING') - Number(b.code === 'LEADER_FLAPPING'));
   const unfinished = mergeWork(sorted.flatMap((lane) => lane.unfinished ?? []));
-  const planned = findings.map((one, at) => ({ ...one, next: planOf(one, at === 0 ? findings : [], unfinished) }));
+  const isBlocked = lanes.some((lane) => lane.blocksMemberChanges);
+  const planned = findings.map((one, at) => ({
+    ...one,
+    next: planOf(one, isBlocked, at === 0 ? findings : [], unfinished),
+  }));
   return { verdict: findings[0]?.verdict ?? 'OK', findings: planned, notices, unfinished };
 }
 
 /** The steps of a finding, after those of `others` that its callers need first. */
 function planOf(
   finding: ClusterFinding,
+  blocksMemberChanges: boolean,
   others: readonly ClusterFinding[],
   unfinished: readonly UnfinishedWork[],
 ): NextStep[] {
-  const { subject, lanes, next, impact } = finding;
+  const { code, subject, lanes, impact } = finding;
   // The node's trouble is only in the lanes that a change of this node has not reached.
   const work = unfinished.find(
     (one) =>
       [one.subject, subject].every(({ kind, id }) => kind === 'node' && id === subject.id) &&
       lanes.every((lane) => one.lanes.includes(lane)),
   );
-  if (work) return [...workSteps(work).slice(0, 1), ...next.filter((step) => seqIn(step)?.command !== 'node replace')];
+  const canReplace = work === undefined && !(blocksMemberChanges && code === 'NODE_DOWN');
+  const next = finding.next.filter((step) => canReplace || seqIn(step)?.command !== 'node replace');
+  if (work) return [...workSteps(work).slice(0, 1), ...next];
   // A process hands over all its lanes, so the obstacles of any lane are in its way.
   const isDrain = lanes.length === 0 && stageOf(next[0]) === 'hand-over';
   const relevant = others.filter((one) => isDrain || (impact === 'callers' && one.impact === 'callers'));
@@ -122,6 +132,11 @@ interface Occurrence<T extends Found = Found> {
 /** Unless its rule names a subject, a finding is about its only node, or else about its lane. */
 export function subjectOf({ subject, nodes }: Pick<Found, 'subject' | 'nodes'>, lane: string): Subject {
   return subject ?? (nodes.length === 1 ? { kind: 'node', id: nodes[0]! } : { kind: 'lane', id: lane });
+}
+
+/** Whether the text of the second finding begins with all that the first one states. */
+export function isCauseOf({ code, statements = [] }: ClusterNotice, { cause }: ClusterNotice): boolean {
+  return cause?.code === code && statements.every((one) => cause.statements.some((other) => isSameFact(one, other)));
 }
 
 /** A lane's list has causes before their effects. The default lane is the one that a command is about. */
@@ -162,13 +177,17 @@ function isMoreTelling<T extends Found & BareFinding>(one: Occurrence<T>, other:
 }
 
 function merge(group: readonly Occurrence[], { key, found, source: { lane } }: Occurrence): ClusterNotice {
-  const { code, reason, nodes, cause } = found;
+  const { code, reason, nodes, cause, statements = [reason] } = found;
   const next = stepsForAllLanes(
     { lane: lane ?? DEFAULT_LANE, next: found.next },
     group.flatMap(({ found: { next }, source: { lane } }) => (lane === null ? [] : { lane, next })),
   );
-  const peers = group.filter((one) => one.found.impact === found.impact).map((one) => one.found.reason);
-  const ownClauses = findOwnClauses(reason, peers);
+  const peers = group.map((one) => one.found).filter(({ impact }) => impact === found.impact);
+  const texts = statements.map((own) => {
+    const same = peers.map((peer) => (peer.statements ?? [peer.reason]).find((other) => isSameFact(own, other)));
+    const isShared = same.every((other) => other !== undefined);
+    return { text: statementText(own, isShared ? same : []), isShared };
+  });
   const ages = group.flatMap((one) => one.found.ageMs ?? []);
   return {
     key,
@@ -180,7 +199,8 @@ function merge(group: readonly Occurrence[], { key, found, source: { lane } }: O
     subject: subjectOf(found, lane ?? ''),
     lanes: namesOf(group),
     lane,
-    ...(ownClauses.length > 0 && { ownClauses }),
+    statements,
+    texts,
     ageMs: ages.length === 0 ? null : Math.max(...ages),
   };
 }

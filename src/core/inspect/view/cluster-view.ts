@@ -25,8 +25,19 @@ export interface ReasonCodes {
 
 export type ReasonCode = ReasonCodes[keyof ReasonCodes];
 
+/** A `peak` is an upper bound. The other kinds differ only in their format. */
+export interface StatedTime {
+  ms: number;
+  kind: 'exact' | 'rounded' | 'seconds' | 'peak';
+}
+
+/** One fact of a finding. The planner compares it as a whole with those of other lanes (statements.ts). */
+export type Statement = string | readonly (string | StatedTime)[];
+
 /** What a rule may add to a finding for the cluster report. */
 export interface FindingDetails {
+  /** What `reason` was written from. The first one is the headline. */
+  statements?: readonly Statement[];
   /** The default is its only node, or else its lane. Lanes that report one code of one subject share a finding. */
   subject?: Subject;
   /** The default is that of the declaration, or else `callers` for CRIT and `margin` for the rest. */
@@ -37,7 +48,7 @@ export interface FindingDetails {
 
 export interface Finding extends AnyFinding<ReasonCode>, FindingDetails {
   /** The root cause, where it is known. `reason` and `next` begin with it. */
-  cause?: { code: ReasonCode; reason: string };
+  cause?: { code: ReasonCode; reason: string; statements: readonly Statement[] };
 }
 
 /** A past event that an operator should know about. It changes no verdict. */

@@ -5,15 +5,22 @@ import { list } from './findings/facts.js';
 import type { Pending } from './proof.js';
 import { verb } from './words.js';
 
-export function pendingText(pending: Pending, view: Pick<ClusterView, 'nodes' | 'quorum' | 'configured'>): string {
+type Nodes = Pick<ClusterView, 'nodes' | 'quorum' | 'configured'>;
+
+export function pendingText(pending: Pending, view: Nodes): string {
+  return pendingStatements(pending, view).join('; ');
+}
+
+export function pendingStatements(pending: Pending, view: Nodes): string[] {
   const { height, hash, nodes, epoch, mayBeCommitted } = pending;
   if (nodes.length >= view.quorum)
-    return (
-      `block ${height} is not confirmed yet; it was written in epoch ${epoch}, before the last recovery, ` +
-      're-admission or resize, so the next leader writes it again'
-    );
+    return [
+      `block ${height} is not confirmed yet`,
+      `it was written in epoch ${epoch}, before the last recovery, re-admission or resize, so the next leader ` +
+        'writes it again',
+    ];
   const quorum = `quorum is ${view.quorum} of ${view.configured}`;
-  if (!mayBeCommitted) return `block ${height} is uncommitted; it is only on ${list(nodes)} (${quorum})`;
+  if (!mayBeCommitted) return [`block ${height} is uncommitted`, `it is only on ${list(nodes)} (${quorum})`];
   const others = view.nodes.filter(({ id, state }) => state !== 'STRANGER' && !nodes.includes(id));
   const older = others.filter((row) => row.admitted && row.headHash === hash).map(({ id }) => id);
   const unknown = others.filter((row) => !row.admitted).map(({ id }) => id);
@@ -22,5 +29,5 @@ export function pendingText(pending: Pending, view: Pick<ClusterView, 'nodes' | 
     ...(older.length > 0 ? [`${list(older)} ${verb(older, 'has', 'have')} it from an earlier epoch`] : []),
     ...(unknown.length > 0 ? [`${list(unknown)} may have accepted it too`] : []),
   ];
-  return `it is unknown whether block ${height} is committed; ${clauses.join(', and ')}`;
+  return [`it is unknown whether block ${height} is committed`, clauses.join(', and ')];
 }

@@ -1,29 +1,32 @@
 // The words for a finding of the cluster report, with the lanes that it affects. Pure.
 import { countText } from '../../base/names-text.js';
-import { clausesOf } from './clauses.js';
 import type { ClusterNotice } from './cluster-report.js';
 
 const MAX_NAMES_LENGTH = 40;
 
-/**
- * `ownLane` is the lane that the reader is looking at, which needs no mention. What holds in only one lane is
- * attributed to that lane.
- */
-export function findingText(found: ClusterNotice & { harmedLanes?: string[] }, ownLane: string | null = ''): string {
-  const { reason, lane, lanes, subject, harmedLanes = [] } = found;
-  if (lane === null) return reason;
+type Found = ClusterNotice & { harmedLanes?: string[] };
+
+/** `ownLane` is the lane that the reader is looking at, which needs no mention. */
+export function findingText(found: Found, ownLane: string | null = ''): string {
+  return findingClauses(found, ownLane).join('; ');
+}
+
+/** The headline comes first. What holds in only one lane is attributed to that lane. */
+export function findingClauses(found: Found, ownLane: string | null): string[] {
+  const { code, texts, lane, lanes, subject, harmedLanes = [] } = found;
+  const all = texts.map(({ text }) => text);
+  const own = texts.flatMap(({ text, isShared }) => (isShared ? [] : text));
   const others = (harmedLanes.length > 0 ? harmedLanes : lanes).filter((name) => name !== lane);
-  const { code, ownClauses = [] } = others.length > 0 ? found : { code: found.code };
-  const also = `${reason}; ${ownClauses.length > 0 ? `${code} ` : ''}also in ${laneNames(others)}`;
-  if (lane !== ownLane) {
-    const clauses = clausesOf(reason);
-    if (ownClauses.includes(clauses[0]!)) return `${laneNames([lane])}: ${also}`;
-    const shared = clauses.filter((one) => !ownClauses.includes(one)).join('; ');
-    const own = ownClauses.length > 0 ? `; in ${laneNames([lane])}, ${ownClauses.join('; ')}` : '';
-    return `${laneNames([lane, ...others])}: ${shared}${own}`;
-  }
-  const isSelfEvident = others.length === 0 || (subject.kind !== 'lane' && harmedLanes.length === 0);
-  return isSelfEvident ? reason : also;
+  const also = others.length === 0 ? [] : [`${own.length > 0 ? `${code} ` : ''}also in ${laneNames(others)}`];
+  if (lane === null) return all;
+  if (lane === ownLane) return subject.kind !== 'lane' && harmedLanes.length === 0 ? all : [...all, ...also];
+  if (others.length === 0 || !texts[0]?.isShared) return prefixed(`${laneNames([lane])}: `, [...all, ...also]);
+  const shared = texts.flatMap(({ text, isShared }) => (isShared ? text : []));
+  return [...prefixed(`${laneNames([lane, ...others])}: `, shared), ...prefixed(`in ${laneNames([lane])}, `, own)];
+}
+
+export function prefixed(prefix: string, clauses: readonly string[]): string[] {
+  return clauses.map((clause, at) => (at === 0 ? prefix + clause : clause));
 }
 
 /** As many names as fit half a line. */

@@ -3,7 +3,8 @@ import { advice, essential, manual, seq, type NextStep } from '../../base/steps.
 import { lastingFailure, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../format/child-report.js';
 import { codeOfLastWord } from '../../format/final-record.js';
 import { saysLockedOut } from '../../format/unready-words.js';
-import { inWords } from './lease.js';
+import type { Statement } from './cluster-view.js';
+import { fact, time } from './statements.js';
 import type { Rewrite } from '../../base/state-history.js';
 import type { AbsentSequencer, SequencerRow } from './presence.js';
 
@@ -11,18 +12,18 @@ export function canLead({ alive, ready, role }: SequencerRow): boolean {
   return alive && ready && role !== 'stopping';
 }
 
-export function whyUnable({ id, role, alive, seenMs, why, child }: SequencerRow): string {
+export function whyUnable({ id, role, alive, seenMs, why, child }: SequencerRow): Statement {
   if (role === 'stopping') return `${id} is stopping`;
-  if (!alive) return `${id} has sent no heartbeat${seenMs === null ? '' : ` for ${inWords(seenMs)}`}`;
+  if (!alive) return fact`${id} has sent no heartbeat${seenMs === null ? '' : fact` for ${time(seenMs)}`}`;
   return `${id} is not ready (${withLastWords(why || 'no reason given', lastingFailure(child))})`;
 }
 
-export function lastSeen({ id, seenMs, lastWord, lanes, runsWith }: AbsentSequencer): string {
+export function lastSeen({ id, seenMs, lastWord, lanes, runsWith }: AbsentSequencer): Statement {
   if (runsWith !== undefined) return `${id} runs with ${runsWith}`;
-  const ago = `${inWords(seenMs)} ago`;
+  const ago = fact`${time(seenMs)} ago`;
   // A fleet's process goes on in its other lanes.
   const ended = lanes === undefined ? 'exited' : 'left this lane';
-  return lastWord === undefined ? `${id} was last seen ${ago}` : `${id} ${ended} ${ago} with ${lastWord}`;
+  return lastWord === undefined ? fact`${id} was last seen ${ago}` : fact`${id} ${ended} ${ago} with ${lastWord}`;
 }
 
 /** A sequencer that every node locks out cannot announce itself, and looks like one that is dead. */

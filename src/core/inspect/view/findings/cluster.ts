@@ -1,6 +1,6 @@
 // Findings about the cluster as a whole: whether it is one cluster with one chain, and whether a quorum can vote. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, blank, manual, seq, type NextStep } from '../../../base/steps.js';
+import { advice, manual, seq, type NextStep } from '../../../base/steps.js';
 import { clusterNamed, familyOf, isRetired } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { serverOf } from '../../../protocol/types.js';
@@ -8,10 +8,14 @@ import { addIfNew, INIT_IF_NEW, unknownLaneSteps } from '../../../nodes/unknown-
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { isHeld } from '../standstill.js';
 import { idsOf, isSilent, list, members, type Facts } from './facts.js';
-import { restartSteps } from './restart.js';
 import { leaderFindings } from './leader.js';
 import { noQuorum } from './quorum.js';
-import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { observed, type Declarations, type Observation, type Reason, type Topic } from './topic.js';
+import { RECOVER, RECOVER_ALL, RECOVER_FROM_STORE, restart } from './intents.js';
+import { reviveNodes } from './revive.js';
+import { joinRoster, recoveryFinding } from './roster.js';
+import { protectedReports, recoverReportedChain } from './start-reports.js';
+import { describeStores } from '../../../nodes/start-reports.js';
 
 const FINDINGS = {
   WRONG_CLUSTER: { kind: 'availability', severity: 'CRIT', check: 'quorum', explanation: 'shared' },
@@ -144,8 +148,19 @@ export function clusterFindings(facts: Facts, options: SummarizeOptions): Observ
     otherCluster(facts) ??
     notInitialised(facts, options) ??
     noQuorum(facts, options);
-  if (unfit !== null) return [...broken, unfit];
-  return [...broken, ...setBackFindings(facts, options), ...leaderFindings(facts, options)];
+  const symptoms = unfit ? [unfit] : [...setBackFindings(facts, options), ...leaderFindings(facts, options)];
+  // These are about the lane, even where they name a single node.
+  const subject = { kind: 'lane', id: facts.lane } as const;
+  return [...broken, ...symptoms].map((one) => ({ subject, ...(recoveryFinding(one, facts, options) ?? one) }));
+}
+
+/** When the cluster itself is missing, a finding for each node would only repeat that. */
+export function isClusterMissing(found: readonly Observation[], facts: Facts): boolean {
+  return found.some(({ code, nodes }) =>
+    code === 'NO_QUORUM'
+      ? nodes.length === facts.configured && facts.nodes.every(({ state }) => state === 'EMPTY')
+      : ['NOT_INITIALISED', 'WRONG_CLUSTER', 'CLUSTER_MIXED', 'LANE_REMOVED'].includes(code),
+  );
 }
 
 function sharedServers({ nodes }: Facts): Observation[] {
@@ -164,7 +179,7 @@ function conflictFindings({ conflicts }: Facts): Observation[] {
   return conflicts
     .slice(0, 1)
     .map(({ height, why, nodes }) =>
-      observed('CONFLICT', `the nodes conflict at height ${height}; ${why}`, nodes, [
+      observed('CONFLICT', [`the nodes conflict at height ${height}`, why], nodes, [
         seq('stream inspect', { from: height, to: height }),
         seq('repair plan'),
       ]),
@@ -180,19 +195,22 @@ function setBackFindings(facts: Facts, options: SummarizeOptions): Observation[]
   if (height <= head) return [];
   const own = facts.sequencers.find((one) => one.id === id);
   const able = own?.alive === true && own.ready;
-  const start = restartSteps(facts, options, id);
   // A recovery may have gone on without these blocks. Its leader keeps its term, and its next block ends their chain.
   const handOver = able && facts.leader !== null && facts.leader.id !== id ? [seq('stepdown', { to: id })] : [];
   return [
     observed(
       'NODES_SET_BACK',
-      `the nodes were rolled back; ${id} has block ${height}, but no node has a block above ${head}; ` +
-        (own?.alive === true && !own.ready
+      [
+        'the nodes were rolled back',
+        `${id} has block ${height}, but no node has a block above ${head}`,
+        own?.alive === true && !own.ready
           ? `${id} must lead to restore them, but is not ready (${own.why || 'no reason given'})`
-          : `${able ? '' : `start ${id} again with its store; `}it restores the missing blocks when it leads`),
+          : `${able ? '' : `start ${id} again with its store; `}it restores the missing blocks when it leads`,
+      ],
       idsOf(admitted),
       [
-        ...(own?.alive === true ? [] : start),
+        ...joinRoster(facts, options),
+        ...(own?.alive === true ? [] : [restart([id])]),
         ...(facts.hold !== null || isHeld(facts)
           ? [advice(`a failover pause (seq hold) keeps ${id} from leading`), seq('resume')]
           : []),
@@ -214,7 +232,10 @@ function secondLeader({ otherLeader }: Facts): Observation[] {
   return [
     observed(
       'TWO_LEADERS',
-      `two leaders are writing two chains; ${id} leads ${list(nodes)} with its own membership (${theirs.join(', ')})`,
+      [
+        'two leaders are writing two chains',
+        `${id} leads ${list(nodes)} with its own membership (${theirs.join(', ')})`,
+      ],
       nodes,
       [advice(`stop sequencer ${id}, because its list of nodes does not match this cluster`), seq('node list')],
     ),
@@ -225,7 +246,7 @@ function secondLeader({ otherLeader }: Facts): Observation[] {
 function newerFormat({ newer, configured, quorum }: Facts): Observation | null {
   if (newer.length === 0 || configured - newer.length >= quorum) return null;
   const reason = `this release of seq cannot read ${list(newer)}, which a later release has written`;
-  return { verdict: 'UNKNOWN', code: 'NODE_FOREIGN', reason, nodes: newer, next: [USE_NEWER_RELEASE] };
+  return { ...observed('NODE_FOREIGN', reason, newer, [USE_NEWER_RELEASE]), verdict: 'UNKNOWN' };
 }
 
 function leftOfRemovedLane({ lane }: Facts, { wasRemoved }: SummarizeOptions): Observation | null {
@@ -257,7 +278,7 @@ function otherCluster(facts: Facts): Observation | null {
   if (facts.answered > 0 && foreign.length === facts.answered)
     return observed(
       'WRONG_CLUSTER',
-      `every node that responded belongs to another cluster; ${foreign.map((n) => `${n.id}: ${n.note}`).join('; ')}`,
+      ['every node that responded belongs to another cluster', foreign.map((n) => `${n.id}: ${n.note}`).join('; ')],
       idsOf(foreign),
       [seq('status', { node: foreign.map((n) => `${n.id}=${n.url}`) })],
     );
@@ -272,8 +293,7 @@ function otherCluster(facts: Facts): Observation | null {
   if (names.size < 2 || Math.max(...[...names.values()].map((ids) => ids.length)) >= facts.quorum) return null;
   return observed(
     'CLUSTER_MIXED',
-    'the nodes belong to different clusters; ' +
-      `${list([...names].map(([name, ids]) => `${ids.join(', ')} to ${name}`))}`,
+    ['the nodes belong to different clusters', list([...names].map(([name, ids]) => `${ids.join(', ')} to ${name}`))],
     [...names.values()].flat(),
     [advice('list the nodes of one cluster only'), seq('config show')],
   );
@@ -296,62 +316,48 @@ const HAD_A_CHAIN: NextStep = manual(
     'cluster recover with --store, or start the sequencers if automatic recovery was on',
 );
 
-function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Observation | null {
-  const { answered, configured, quorum, lane } = facts;
+function notInitialised(facts: Facts, options: SummarizeOptions): Observation | null {
+  const { answered, configured, quorum, lane, start, sequencers, absent } = facts;
   const nodes = members(facts);
   const empty = nodes.filter((n) => n.state === 'EMPTY');
   const bootstrap = nodes.filter((n) => n.admission === 'bootstrap');
   if (answered < quorum || empty.length + bootstrap.length !== answered) return null;
   // A silent node may hold a chain that the others have lost.
   if (answered < configured && bootstrap.length === 0 && lane === DEFAULT_LANE) return null;
-  if (bootstrap.length === 0 && facts.sequencers.length > 0) return emptied(facts, empty);
-  if (bootstrap.length === 0 && isListed) {
-    const reason = `${empty.length} of ${configured} nodes have lost this lane, which is still in the list of lanes`;
-    return observed('NOT_INITIALISED', reason, idsOf(empty), [
-      { ...seq('cluster recover', { 'dry-run': true }), lane: DEFAULT_LANE },
-    ]);
+  const ids = idsOf([...empty, ...bootstrap]);
+  const stores = protectedReports(start);
+  const ifNew = (step: NextStep): NextStep[] => (stores.length === 0 ? [step] : []);
+  const found = (reason: Reason, next: NextStep[]): Observation => {
+    if (stores.length === 0) return observed('NOT_INITIALISED', reason, ids, next);
+    const known = start.cluster === '' ? `the nodes are empty, but ${describeStores(stores)}` : reason;
+    return observed('NOT_INITIALISED', known, ids, [...recoverReportedChain(start), ...next]);
+  };
+  const caution = configured === 1 ? [ONE_OF_MANY] : [];
+  if (bootstrap.length > 0) {
+    const reason = ['seq cluster init was interrupted', `it did not finish on ${list(idsOf(bootstrap))}`];
+    return found(reason, [...ifNew(seq('cluster init')), ...caution]);
   }
-  if (bootstrap.length === 0 && facts.absent.length > 0) return lostBefore(facts, empty);
-  return observed(
-    'NOT_INITIALISED',
-    bootstrap.length > 0
-      ? `seq cluster init was interrupted; it did not finish on ${list(idsOf(bootstrap))}`
-      : `${answered === configured ? 'all' : `${answered} of`} ${configured} nodes ` +
-          (lane === DEFAULT_LANE
-            ? 'are empty; this cluster was never initialised, or has lost its data'
-            : laneUnknown(lane)),
-    idsOf([...empty, ...bootstrap]),
-    lane === DEFAULT_LANE || bootstrap.length > 0
-      ? [
-          ...(bootstrap.length === 0 ? [HAD_A_CHAIN, INIT_IF_NEW] : [seq('cluster init')]),
-          ...(configured === 1 ? [ONE_OF_MANY] : []),
-        ]
-      : unknownLaneSteps(lane),
-  );
-}
-
-/** A sequencer announces itself only in a lane that it has joined. So the lane had a chain, and its store has it. */
-function emptied({ sequencers, configured }: Facts, empty: readonly NodeRow[]): Observation {
-  const ids = list(sequencers.map(({ id }) => id));
-  const reason = `${empty.length} of ${configured} nodes have lost their data; the chain can be recovered from ${ids}`;
-  return observed('NO_QUORUM', reason, idsOf(empty), [seq('cluster recover', { 'dry-run': true })]);
-}
-
-/** Sequencers with a chain have met these nodes since they became empty, and do not run now. */
-function lostBefore({ absent, configured, lane }: Facts, empty: readonly NodeRow[]): Observation {
-  const ids = list(absent.map(({ id }) => id));
-  const reason = `${empty.length} of ${configured} nodes are empty, but ${ids} had blocks from these nodes`;
-  return observed('NOT_INITIALISED', reason, idsOf(empty), [
-    ...(lane === DEFAULT_LANE ? [HAD_A_CHAIN] : []),
-    // Only a store that is given can be read: no sequencer runs.
-    seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
-    lane === DEFAULT_LANE ? INIT_IF_NEW : addIfNew(lane),
-  ]);
-}
-
-/** Other lanes of the cluster may stand on the same servers. */
-function laneUnknown(lane: string): string {
-  return `have no data for lane ${lane}; the name is wrong, the lane was never added, or the nodes have lost it`;
+  const some = `${empty.length} of ${configured} nodes`;
+  // A sequencer announces itself only in a lane that it has joined. So the lane had a chain, and its store has it.
+  if (sequencers.length > 0) {
+    const reason = [`${some} have lost their data`, `the chain can be recovered from ${list(idsOf(sequencers))}`];
+    return observed('NO_QUORUM', reason, ids, [...reviveNodes(facts, options), RECOVER]);
+  }
+  if (options.isListed) return found(`${some} have lost this lane, which is still in the list of lanes`, [RECOVER_ALL]);
+  const isDefault = lane === DEFAULT_LANE;
+  const begin = ifNew(isDefault ? INIT_IF_NEW : addIfNew(lane));
+  // Sequencers with a chain have met these nodes since they became empty, and do not run now.
+  if (absent.length > 0) {
+    const reason = `${some} are empty, but ${list(idsOf(absent))} had blocks from these nodes`;
+    return found(reason, [...(isDefault ? [HAD_A_CHAIN] : []), RECOVER_FROM_STORE, ...begin]);
+  }
+  const all = answered === configured ? `all ${configured} nodes` : some;
+  if (isDefault) {
+    const reason = [`${all} are empty`, 'this cluster was never initialised, or has lost its data'];
+    return found(reason, [HAD_A_CHAIN, ...begin, ...caution]);
+  }
+  const causes = 'the name is wrong, the lane was never added, or the nodes have lost it';
+  return found([`${all} have no data for lane ${lane}`, causes], unknownLaneSteps(lane, begin));
 }
 
 function sameServer(nodes: readonly NodeRow[]): string[][] {

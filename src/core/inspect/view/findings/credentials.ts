@@ -29,15 +29,16 @@ function deniedRelay(process: SequencerRow, leader: string): Observation | undef
   const { id, alive, lanes, httpErrors } = process;
   if (!alive || lanes === undefined || !httpErrors?.some(({ code }) => code === 'FORWARD_DENIED')) return undefined;
   if (deniedForwarding('FORWARDING_DEGRADED', process, leader)) return undefined;
-  const reason =
-    `other sequencers have rejected the credentials of ${id}; requests through ${id} to any of their lanes ` +
-    'get FORWARD_DENIED';
+  const reason = [
+    `other sequencers have rejected the credentials of ${id}`,
+    `requests through ${id} to any of their lanes get FORWARD_DENIED`,
+  ];
   const fix = 'give all processes the same first token in --http-token-file, and check any client certificates';
   return aboutSequencer(id, observed('FORWARDING_DEGRADED', reason, [], [advice(fix)]));
 }
 
 function invalidTokenFile({ id, tokenFileProblem }: SequencerRow): Observation {
-  const reason = `${id} cannot load its token file, and keeps the previous tokens; ${tokenFileProblem}`;
+  const reason = [`${id} cannot load its token file, and keeps the previous tokens`, tokenFileProblem];
   const fix = advice(`correct the token file of ${id} before any restart; it is reloaded automatically`);
   return aboutSequencer(id, observed('TOKEN_FILE_INVALID', reason, [], [fix]));
 }
@@ -50,9 +51,10 @@ export function deniedForwarding(
 ): Observation | undefined {
   const isToken = tokenDeniedBy?.includes(leader);
   if (!isToken && !certificateDeniedBy?.includes(leader)) return undefined;
-  const reason =
-    `the leader ${leader} rejects the ${isToken ? 'token' : 'client certificate'} of ${id}; ` +
-    `submissions through ${id} fail with FORWARD_DENIED`;
+  const reason = [
+    `the leader ${leader} rejects the ${isToken ? 'token' : 'client certificate'} of ${id}`,
+    `submissions through ${id} fail with FORWARD_DENIED`,
+  ];
   const fix = isToken
     ? `give ${id} and ${leader} the same first token in --http-token-file; it is reloaded automatically`
     : `give ${id} a client certificate that is signed by the --http-client-ca of ${leader}`;

@@ -1,5 +1,5 @@
 // What every finding is made from, and the words and steps that all of them share. Pure.
-import { advice, blank, essential, seq, type NextStep, type StepFlags } from '../../../base/steps.js';
+import { advice, blank, essential, seq, type NextStep, type SeqStep, type StepFlags } from '../../../base/steps.js';
 import { isAboutCertificate, mismatchedProtocol } from '../../../base/tls-causes.js';
 import { reachCommand } from '../reach-command.js';
 import { clusterNamed, familyOf, generationOf } from '../../../format/generation.js';
@@ -38,7 +38,7 @@ export const isSilent = ({ state }: NodeRow): boolean => state === 'DOWN' || sta
 
 export const isAtClientLimit = ({ error }: NodeRow): boolean => error?.atClientLimit === true;
 
-export const idsOf = (nodes: readonly NodeRow[]): string[] => nodes.map((n) => n.id);
+export const idsOf = (rows: readonly { id: string }[]): string[] => rows.map(({ id }) => id);
 
 /** The step for a node that shows no state. If it refuses, the step depends on its reason. */
 export function letIn(node: NodeRow, options: SummarizeOptions): NextStep {
@@ -93,7 +93,7 @@ function reach(node: NodeRow, options: SummarizeOptions): NextStep {
 }
 
 /** How the first sequencer of a lane is started. Only the operator knows the command of an exec producer. */
-export function runStep({ producer }: Pick<Facts, 'producer'>, flags: StepFlags): NextStep {
+export function runStep({ producer }: Pick<Facts, 'producer'>, flags: StepFlags): SeqStep {
   if (!producer.startsWith('exec:')) return seq('run', flags);
   return { ...seq('run', { ...flags, producer: 'exec' }), child: [blank('CMD')] };
 }
@@ -104,10 +104,6 @@ export function runStep({ producer }: Pick<Facts, 'producer'>, flags: StepFlags)
  */
 export function firstHttpAddress(lane: string): string {
   return lane === DEFAULT_LANE ? '127.0.0.1:7070' : '127.0.0.1:0';
-}
-
-export function known(commands: readonly NextStep[] | undefined, ...otherwise: NextStep[]): NextStep[] {
-  return commands === undefined || commands.length === 0 ? otherwise : [...commands];
 }
 
 /** `a`, `a and b`, `a, b and c`. */

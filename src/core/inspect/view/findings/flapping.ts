@@ -5,6 +5,7 @@ import { seq } from '../../../base/steps.js';
 import { formatDuration } from '../../../base/units.js';
 import type { Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { fact, time } from '../statements.js';
 
 const WINDOW = duration(FLAPPING.windowMs);
 const SINCE = formatDuration(FLAPPING.windowMs);
@@ -55,9 +56,8 @@ function repeatedFailovers({ sequencers }: Facts): Observation[] {
   if (best === undefined || best.ages.length < FLAPPING.minFailovers) return [];
   const { ages, lastFailover } = best;
   const count = `${ages.length}${ages.length < FLAPPING.maxFailovers ? '' : ' or more'}`;
-  const reason =
-    `${count} unplanned failovers in the last ${WINDOW}, the latest ${duration(ages[0]!)} ago` +
-    (lastFailover ? ` (${lastFailover.cause})` : '');
+  const latest = fact`${time(ages[0]!, 'rounded')} ago${lastFailover ? ` (${lastFailover.cause})` : ''}`;
+  const reason = [fact`${count} unplanned failovers in the last ${WINDOW}, the latest ${latest}`];
   const isHarmful = lastFailover?.code.startsWith('PRODUCER_') && isOngoing(ages);
   return [
     observed(isHarmful ? 'PRODUCER_FLAPPING' : 'LEADER_FLAPPING', reason, [], [seq('history', { since: SINCE })]),

@@ -34,19 +34,13 @@ const FINDINGS = {
   },
 } satisfies Declarations;
 
-/** `withFork` runs after every other rule, because it replaces their steps. */
+/** A fork also matters on nodes without a cluster, so verdict.ts calls `forkFindings`. */
 export const FORK: Topic<typeof FINDINGS> = { findings: FINDINGS };
 
-/** Puts an unresolved fork first. The steps of other findings could forget or empty one side, so they get its steps. */
-export function withFork(found: readonly Observation[], facts: Facts, options: SummarizeOptions): Observation[] {
-  const fork = forkFinding(facts, options);
-  return fork === undefined ? [...found] : [fork, ...found.map((one) => ({ ...one, next: fork.next }))];
-}
-
 /** The default lane reports the forks of all lanes, because a survey of many lanes reads the roster only there. */
-function forkFinding({ lane }: Facts, { roster: seen }: SummarizeOptions): Observation | undefined {
+export function forkFindings({ lane }: Facts, { roster: seen }: SummarizeOptions): Observation[] {
   const forks = [...(seen ? openForks(seen.roster) : [])].filter(([name]) => lane === DEFAULT_LANE || name === lane);
-  if (forks.length === 0) return undefined;
+  if (forks.length === 0) return [];
   const [name, fork] = forks.sort(([a], [b]) => a.localeCompare(b))[0]!;
   const more = forks.length > 1 ? ` (also forked: ${namesText(forks.slice(1).map(([other]) => other))})` : '';
   const reason =
@@ -56,17 +50,13 @@ function forkFinding({ lane }: Facts, { roster: seen }: SummarizeOptions): Obser
   const hosts = [...new Set(stores.map(({ host }) => host))];
   const where =
     hosts.length === 1 ? `on ${hosts[0]}` : `on one host, with copies of the stores from ${namesText(hosts)}`;
-  return observed(
-    'FORKED',
-    reason,
-    [],
-    [
-      advice(
-        'copy the stores of both chains first; when you choose one chain, the items that only the other ' +
-          'chain has are lost',
-      ),
-      advice('to continue with the chain that is now on the nodes', plan([])),
-      advice(`to keep the chain of ${fork.store.name}, run ${where}`, plan([...new Set(stores.map(({ dir }) => dir))])),
-    ],
-  );
+  const next = [
+    advice(
+      'copy the stores of both chains first; when you choose one chain, the items that only the other ' +
+        'chain has are lost',
+    ),
+    advice('to continue with the chain that is now on the nodes', plan([])),
+    advice(`to keep the chain of ${fork.store.name}, run ${where}`, plan([...new Set(stores.map(({ dir }) => dir))])),
+  ];
+  return [observed('FORKED', reason, [], next)];
 }

@@ -14,6 +14,6 @@ export const FREEZE: Topic<typeof FINDINGS> = {
         ? 'the freeze has expired, and the next leader ends it'
         : 'new items get 503 LANE_FROZEN';
     const undo = seq('lane freeze', ...(lane === '' ? [] : [lane]), { undo: true });
-    return [observed('LANE_FROZEN', `${describeFreeze(freeze)}; ${effect}`, [], [undo])];
+    return [observed('LANE_FROZEN', [describeFreeze(freeze), effect], [], [undo])];
   },
 };

@@ -20,9 +20,10 @@ const FINDINGS = {
   },
 } satisfies Declarations;
 
-const REASON =
-  'automatic recovery is half applied; the lanes have it on and the stores have it off, so a power cut would need a ' +
-  'manual recovery';
+const REASON = [
+  'automatic recovery is half applied',
+  'the lanes have it on and the stores have it off, so a power cut would need a manual recovery',
+];
 
 function switchTo(value: 'on' | 'off'): NextStep {
   return advice(`to turn it ${value}`, { ...seq('cluster set', { 'auto-recover': value }), lane: DEFAULT_LANE });

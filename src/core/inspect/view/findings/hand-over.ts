@@ -1,13 +1,8 @@
-// The steps that take the leadership away from an impaired sequencer, and what stands in their way. Pure.
-import { isSeq, seq, type NextStep } from '../../../base/steps.js';
+// The steps that take the leadership away from an impaired sequencer. Pure.
+import { seq, type NextStep } from '../../../base/steps.js';
 import type { SummarizeOptions } from '../cluster-view.js';
-import { stageOf } from '../plan.js';
 import type { SequencerRow } from '../presence.js';
-import { isHeld } from '../standstill.js';
-import { canLead } from '../why-unable.js';
-import { uncordonSteps } from './cordon.js';
 import { idsOf, isSilent, type Facts } from './facts.js';
-import type { Observation } from './topic.js';
 
 /** Empty unless one of the `others` is known to be better off. */
 export function handOverSteps(impaired: SequencerRow, others: readonly SequencerRow[], facts: Facts): NextStep[] {
@@ -16,20 +11,6 @@ export function handOverSteps(impaired: SequencerRow, others: readonly Sequencer
   if (impaired.lanes === undefined) return [seq('stepdown', { to: successor.id })];
   // After a stepdown, a fleet would move the lane back. A cordon covers all lanes, so it names none.
   return impaired.cordoned ? [] : [{ ...seq('cordon', impaired.id), lane: '' }];
-}
-
-/** The remedies for a hold and for cordons, where they would keep the next leader from ending the finding. */
-export function obstaclesTo({ code, verdict, next: [first] }: Observation, facts: Facts): NextStep[][] {
-  const isHandOver = stageOf(first) === 'hand-over';
-  const needsNewLeader = isHandOver || code === 'LEADER_STALLED' || (code === 'LEADER_SILENT' && verdict !== 'WARN');
-  if (!needsNewLeader) return [];
-  const named = isSeq(first) ? first.flags['to'] : undefined;
-  const successors = facts.sequencers.filter(
-    (one) => one.id !== facts.leader?.id && canLead(one) && one.id === (named ?? one.id),
-  );
-  // A cordoned sequencer takes over when the leader is gone, but no command hands a lane over to it.
-  const areCordoned = isHandOver && successors.every(({ cordoned }) => cordoned);
-  return [isHeld(facts) ? [seq('resume')] : [], areCordoned ? uncordonSteps(successors.slice(0, 1)) : []];
 }
 
 function isBetterOff(candidate: SequencerRow, impaired: SequencerRow, { nodes }: Facts): boolean {

@@ -1,15 +1,15 @@
 // The harm that the flags of one host do to a lane. A difference alone is no finding, because rolling changes and a
 // single backup host are normal. A sequencer without a summary is unknown, and is never blamed. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { duration } from '../../../base/duration.js';
 import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { GUARDS, hasBackup, hasChild, type SettingsSummary } from '../../../format/settings-summary.js';
-import type { SummarizeOptions } from '../cluster-view.js';
+import type { Statement, SummarizeOptions } from '../cluster-view.js';
 import type { AbsentSequencer, SequencerRow } from '../presence.js';
 import { isFresh } from '../summaries.js';
 import { verb } from '../words.js';
 import { list, type Facts } from './facts.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { fact, time } from '../statements.js';
 
 const SERVICE = { kind: 'service', severity: 'WARN', check: 'leader', alert: { next: seq('doctor') } } as const;
 
@@ -126,7 +126,7 @@ export function restartWith(summary: SettingsSummary, name: string, value?: stri
 interface BackupLoss {
   summary: SettingsSummary;
   atMs: number;
-  what: string;
+  what: Statement;
   next: NextStep[];
 }
 
@@ -140,7 +140,7 @@ function droppedBackup(facts: Facts): Observation[] {
   const isIntended = ({ name, atMs }: { name: string; atMs: number }): boolean =>
     name === 'backup' && atMs >= latest!.atMs;
   if (latest === undefined || known.some(({ summary }) => summary?.intended.some(isIntended))) return [];
-  const reason = `no backup is made, because ${nameOf(latest.summary)} ${latest.what}`;
+  const reason = [fact`no backup is made, because ${nameOf(latest.summary)} ${latest.what}`];
   return [
     { subject: { kind: 'backup', id: latest.summary.id }, ...observed('BACKUP_DROPPED', reason, [], latest.next) },
   ];
@@ -159,12 +159,12 @@ function backupLossOf(sequencer: SequencerRow | AbsentSequencer): BackupLoss[] {
     return [{ summary, atMs, what: 'was restarted without --backup', next: restartWith(summary, 'backup', value) }];
   }
   const runsWith = 'runsWith' in sequencer ? sequencer.runsWith : undefined;
-  const state = runsWith ? `now runs with ${runsWith}` : `was last seen ${duration(seenMs ?? 0)} ago`;
+  const state = runsWith ? `now runs with ${runsWith}` : fact`was last seen ${time(seenMs ?? 0, 'rounded')} ago`;
   const next = [
     advice(`bring ${nameOf(summary)} back, or restart another sequencer of the lane with --backup TARGET`),
     advice('if the lane needs no backup, restart one of its sequencers with --intended backup'),
   ];
-  return [{ summary, atMs: summary.startedAtMs, what: `had the only --backup and ${state}`, next }];
+  return [{ summary, atMs: summary.startedAtMs, what: fact`had the only --backup and ${state}`, next }];
 }
 
 function missingChild(
@@ -184,9 +184,10 @@ function missingChild(
   const whose = hadChild
     ? 'it had before'
     : `${list(holders.map((one) => one.id))} ${holders.length > 1 ? 'have' : 'has'}`;
-  const reason =
-    `${nameOf(summary)} ${harm} without the child process (--apply) that ${whose}; ` +
-    'it returns no results and answers no queries';
+  const reason = [
+    `${nameOf(summary)} ${harm} without the child process (--apply) that ${whose}`,
+    'it returns no results and answers no queries',
+  ];
   return [aboutSequencer(id, observed('CHILD_MISSING', reason, [], restartWith(summary, 'child')))];
 }
 
@@ -211,9 +212,10 @@ function lostAddresses(serving: readonly SequencerRow[], { leader }: Facts): Obs
     const { id, summary, lanes } = one;
     const before = summary && lossOf(summary, 'http')?.value;
     if (lanes === undefined || summary === undefined || before === undefined || !lacksAddress(one)) return [];
-    const reason =
-      `${nameOf(summary)} was restarted without --http; it no longer listens at ${before}, and callers cannot reach ` +
-      'the lanes that it takes over';
+    const reason = [
+      `${nameOf(summary)} was restarted without --http`,
+      `it no longer listens at ${before}, and callers cannot reach the lanes that it takes over`,
+    ];
     return [aboutSequencer(id, observed('ADDRESS_LOST', reason, [], restartWith(summary, 'http', before)))];
   });
 }
@@ -226,7 +228,7 @@ function lostAddress({ id, summary, lanes }: SequencerRow, serving: readonly Seq
     `the leader ${nameOf(summary)} was restarted without --http; it no longer listens at ${before}`,
     ...(serving.every(lacksAddress) ? [`no sequencer${lanes ? ' of the lane' : ''} accepts callers now`] : []),
     ...(others.length > 0 ? [`${list(others.map(nameOf))} also ${verb(others, 'runs', 'run')} without --http`] : []),
-  ].join('; ');
+  ];
   const restarts = others.flatMap((other) => {
     const address = lossOf(other, 'http')?.value;
     return address === undefined ? [] : restartWith(other, 'http', address).slice(0, 1);
@@ -270,7 +272,7 @@ function lostMembers(serving: readonly SequencerRow[], facts: Facts, options: Su
 function failingRelay({ id, host, unreachedGroups = [] }: SequencerRow): Observation[] {
   return unreachedGroups.map(({ group, id: target, url, why }) => {
     const detail = url === '' ? `${target} runs without --http` : `${target} advertises ${url} (${why})`;
-    const reason = `${id} on ${host} cannot relay requests to group ${group}; ${detail}`;
+    const reason = [`${id} on ${host} cannot relay requests to group ${group}`, detail];
     const fix =
       url === ''
         ? `restart ${target} with --http HOST:PORT`

@@ -1,28 +1,21 @@
 // Findings about leadership: who leads, whether the leader makes progress, and who could take over. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { isRestart } from '../../../base/launch.js';
 import { advice, blank, manual, seq, type NextStep } from '../../../base/steps.js';
 import { generationOf } from '../../../format/generation.js';
-import { inWords, isLate, leaseTiming } from '../lease.js';
-import type { LeaderRow, SummarizeOptions } from '../cluster-view.js';
+import { isLate, leaseTiming } from '../lease.js';
+import type { LeaderRow, Statement, SummarizeOptions } from '../cluster-view.js';
 import type { AbsentSequencer, SequencerRow } from '../presence.js';
-import {
-  beforeStart,
-  canLead,
-  helpUnready,
-  holdsOtherChain,
-  IF_IT_RUNS,
-  isLockedOut,
-  lastSeen,
-  whyUnable,
-} from '../why-unable.js';
+import { beforeStart, canLead, helpUnready, holdsOtherChain, isLockedOut, lastSeen, whyUnable } from '../why-unable.js';
 import { isHeld } from '../standstill.js';
-import { firstHttpAddress, idsOf, isSilent, known, list, members, restoreNodes, runStep, type Facts } from './facts.js';
+import { firstHttpAddress, idsOf, isSilent, list, members, restoreNodes, type Facts } from './facts.js';
 import { restartWith } from './host-settings.js';
-import { additionSteps, restartSteps } from './restart.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { describeUnmatched } from './unmatched-lane.js';
-import { describeRetired, retiredIds, withoutRetired } from './known-stores.js';
+import { describeRetired, retiredIds, unregisteredIds, withoutRetired } from './known-stores.js';
+import { addSequencer, NEW_SEQUENCER, restart, type Intent, type Restart } from './intents.js';
+import { forgetLostStores, joinRoster } from './roster.js';
+import { fact, joinStatements, time } from '../statements.js';
+import { verb } from '../words.js';
 
 const FINDINGS = {
   LEADER_UNKNOWN: {
@@ -142,6 +135,8 @@ export const LEADER: Topic<typeof FINDINGS> = {
   rule: ({ facts, options }) => standbyFindings(facts, options),
 };
 
+const WATCH = seq('status', { watch: true });
+
 export function leaderFindings(facts: Facts, options: SummarizeOptions): Observation[] {
   const { leader } = facts;
   // The short term of a repair is no leadership either.
@@ -155,26 +150,17 @@ function stalledLeader(facts: Facts, leader: LeaderRow, options: SummarizeOption
   const { sequencers } = facts;
   const own = sequencers.find((s) => s.id === leader.id);
   if (own === undefined || own.ready) return [];
-  return [
-    observed(
-      'LEADER_STALLED',
-      `the leader ${own.id} cannot produce blocks; ${own.why || 'it reports that it is not ready'}`,
-      [],
-      sequencers.some(canLead)
-        ? [seq('stepdown')]
-        : [...makeAble(facts, own.id, options), helpUnready([own], facts.lane)],
-    ),
-  ];
+  const reason = [`the leader ${own.id} cannot produce blocks`, own.why || 'it reports that it is not ready'];
+  const next = sequencers.some(canLead)
+    ? [seq('stepdown')]
+    : [...makeAble(facts, own.id, options), helpUnready([own], facts.lane)];
+  return [observed('LEADER_STALLED', reason, [], next)];
 }
 
 function leaderUnknown(facts: Facts, options: SummarizeOptions): Observation {
   const silent = members(facts).filter(isSilent);
-  return {
-    code: 'LEADER_UNKNOWN',
-    nodes: idsOf(silent),
-    next: restoreNodes(silent, facts, options),
-    reason: `the leader is unknown, because too few nodes responded; ${list(idsOf(silent))} may hold its lock`,
-  };
+  const reason = ['the leader is unknown, because too few nodes responded', `${list(idsOf(silent))} may hold its lock`];
+  return observed('LEADER_UNKNOWN', reason, idsOf(silent), restoreNodes(silent, facts, options));
 }
 
 /** Locks that never expire, when the remaining nodes are fewer than a quorum. */
@@ -184,8 +170,10 @@ function stuckLocks(facts: Facts): Observation | null {
   if (admitted.length - stuck.length >= facts.quorum) return null;
   return observed(
     'LOCK_STUCK',
-    `no sequencer can lead, because the lock is stuck on ${list(idsOf(stuck))}; ` +
+    [
+      `no sequencer can lead, because the lock is stuck on ${list(idsOf(stuck))}`,
       list([...new Set(stuck.map((n) => n.lockStuck))]),
+    ],
     idsOf(stuck),
     [seq('stepdown', { revoke: true }), ...(facts.heldOn.length > 0 ? [seq('resume')] : [])],
   );
@@ -193,74 +181,64 @@ function stuckLocks(facts: Facts): Observation | null {
 
 function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
   const { hold, quorum, sequencers } = facts;
-  const noLeader = (why: string, next: readonly NextStep[]): Observation =>
-    observed('NO_LEADER', `there is no leader; ${why}`, [], next);
-  const unable = [...sequencers.filter((one) => !canLead(one)).map(whyUnable), ...facts.absent.map(lastSeen)];
-  const told = unable.length === 0 ? '' : ` (${unable.join('; ')})`;
-  const withAbsent = (why: string, next: readonly NextStep[]): Observation => ({
-    ...noLeader(why, next),
-    toldAbsent: facts.absent,
+  const found = (why: Statement[], next: readonly Intent[], toldAbsent = facts.absent): Observation => ({
+    ...observed('NO_LEADER', ['there is no leader', ...why], [], [...joinRoster(facts, options), ...next]),
+    toldAbsent,
   });
+  const unable = [...sequencers.filter((one) => !canLead(one)).map(whyUnable), ...facts.absent.map(lastSeen)];
+  const details = unable.length === 0 ? '' : fact` (${joinStatements(unable)})`;
   if (hold !== null)
-    return withAbsent([`elections are paused (seq hold by ${hold.by}: ${hold.reason})`, ...unable].join('; '), [
-      seq('resume'),
-    ]);
-  if (isHeld(facts))
-    return noLeader(
-      `a failover pause (seq hold) is still set on ${list(facts.heldOn)}, and the other nodes are too ` +
-        'few for a quorum',
-      [seq('resume')],
-    );
+    return found([`elections are paused (seq hold by ${hold.by}: ${hold.reason})`, ...unable], [seq('resume')]);
+  if (isHeld(facts)) {
+    const paused = `a failover pause (seq hold) is still set on ${list(facts.heldOn)}`;
+    return found([`${paused}, and the other nodes are too few for a quorum`], [seq('resume')], []);
+  }
+  const isAnyRunning = sequencers.some(({ alive, role }) => alive && role !== 'stopping');
   const holders = [...new Set(members(facts).flatMap((n) => (!n.admitted || n.holder === null ? [] : [n.holder])))];
-  if (holders.length > 0)
-    return noLeader(
-      `${list(holders)} ${holders.length === 1 ? 'holds' : 'hold'} fewer than ${quorum} ` +
-        `locks ` +
-        `(${holders.some((id) => isAlive(facts, id)) ? 'an election is in progress, or ' : ''}a lease is expiring)`,
-      othersAlive(facts, '')
-        ? [seq('status', { watch: true })]
-        : known(options.startSequencers?.(), ...restartSteps(facts, options, holders[0]!)),
-    );
-  const able = sequencers.filter(canLead).map(({ id }) => id);
+  if (holders.length > 0) {
+    const mayBeElecting = sequencers.some(({ id, alive }) => alive && holders.includes(id));
+    const why = `${mayBeElecting ? 'an election is in progress, or ' : ''}a lease is expiring`;
+    const next = [isAnyRunning ? WATCH : restart([holders[0]!], { orAny: true })];
+    return found([`${list(holders)} ${verb(holders, 'holds', 'hold')} fewer than ${quorum} locks (${why})`], next, []);
+  }
+  const able = idsOf(sequencers.filter(canLead));
   if (able.length > 0)
-    return withAbsent(`${list(able)} ${able.length === 1 ? 'is' : 'are'} ready and should take over soon${told}`, [
-      seq('status', { watch: true }),
-    ]);
-  const trimmed = othersAlive(facts, '') ? fetchTrimmed(facts) : [];
+    return found([fact`${list(able)} ${verb(able, 'is', 'are')} ready and should take over soon${details}`], [WATCH]);
+  const trimmed = isAnyRunning ? fetchTrimmed(facts) : [];
   // An empty store in the place of an abandoned one would lack the same blocks.
   const absent = facts.absent.filter((one) => trimmed.length === 0 || !holdsOtherChain(one));
-  const steps = makeAble({ ...facts, absent }, '', options);
-  if (othersAlive(facts, ''))
-    return withAbsent(`no sequencer is ready to lead; ${unable.join('; ')}`, [
-      ...trimmed,
-      ...steps,
-      // It is short, because the obstacle may be the last word of a sequencer that a recovery has ended.
-      seq('wait', { for: 'leader', timeout: '10s' }),
-    ]);
-  const start = steps.length > 0 ? steps : known(options.startSequencers?.(), ...startUnknown(facts, options));
+  const stopped = stoppedIds(facts);
+  const retired = retiredIds(facts, options).filter((id) => stopped.includes(id));
+  const lastResorts = retired.length < stopped.length ? retired : [];
+  const remarks = describeRetired(lastResorts);
+  const steps = makeAble({ ...facts, absent }, '', options, { lastResorts });
+  if (isAnyRunning) {
+    // The wait is short, because the obstacle may be the last word of a sequencer that a recovery has ended.
+    const wait = seq('wait', { for: 'leader', timeout: '10s' });
+    return found(['no sequencer is ready to lead', ...unable, ...remarks], [...trimmed, ...steps, wait]);
+  }
+  const start = steps.length > 0 ? steps : startUnknown(facts, options);
   const unmatched = describeUnmatched(facts, options, start);
-  if (unmatched !== undefined) return withAbsent(unmatched.why, unmatched.next);
+  if (unmatched !== undefined) return found([unmatched.why], unmatched.next);
   // One that has failed in this lane has said why.
   const opening = (options.fitting ?? []).filter((id) => !facts.absent.some((one) => one.id === id && one.lastWord));
-  if (opening.length === 0) return withAbsent(whyNoSequencer(facts, told), start);
-  const have = opening.length === 1 ? 'runs with --lanes, and has' : 'run with --lanes, and have';
-  if (options.isHomeLost)
-    return withAbsent(`${list(opening)} ${have} no list of lanes while the default lane has no quorum`, [
-      advice('recover the default lane too; seq status (without --lane or --lanes) shows the steps'),
-    ]);
-  return withAbsent(`${list(opening)} ${have} not opened this lane${told}`, [
-    seq('wait', { for: 'leader', timeout: '15s' }),
-    advice(`if there is still no leader, the log of ${opening[0]} says why`),
-    ...start,
-  ]);
+  if (opening.length === 0) return found([whyNoSequencer(facts, details), ...remarks], start);
+  const have = `${list(opening)} ${verb(opening, 'runs with --lanes, and has', 'run with --lanes, and have')}`;
+  if (options.isHomeLost) {
+    const recover = advice('recover the default lane too; seq status (without --lane or --lanes) shows the steps');
+    return found([`${have} no list of lanes while the default lane has no quorum`], [recover]);
+  }
+  const wait = seq('wait', { for: 'leader', timeout: '15s' });
+  const readLog = advice(`if there is still no leader, the log of ${opening[0]} says why`);
+  return found([fact`${have} not opened this lane${details}`, ...remarks], [wait, readLog, ...start]);
 }
 
 /** `details`: what is known about each sequencer. It is left out if all of them simply went silent. */
-function whyNoSequencer({ sequencers, absent }: Facts, details: string): string {
+function whyNoSequencer({ sequencers, absent }: Facts, details: Statement): Statement {
   if (absent.length === 0 || sequencers.length > 0 || absent.some((one) => one.lastWord ?? one.runsWith))
-    return `no sequencer is sending heartbeats${details}`;
-  const ids = absent.map(({ id }) => id).sort();
-  return `no heartbeat from ${ids.join(' or ')} for ${inWords(Math.min(...absent.map(({ seenMs }) => seenMs)))}`;
+    return fact`no sequencer is sending heartbeats${details}`;
+  const silentMs = Math.min(...absent.map(({ seenMs }) => seenMs));
+  return fact`no heartbeat from ${idsOf(absent).sort().join(' or ')} for ${time(silentMs)}`;
 }
 
 /** The last block that the nodes have trimmed, if no running sequencer has it. */
@@ -306,21 +284,21 @@ function fromAbandonedStore({ absent, lane }: Facts, floor: number): NextStep[] 
 }
 
 /** The nodes know of no sequencer. If the lane has blocks, there was one, and its store has the chain. */
-function startUnknown(facts: Facts, options: SummarizeOptions): NextStep[] {
+function startUnknown(facts: Facts, options: SummarizeOptions): Intent[] {
   const { newId: id = 'seq-a' } = options;
-  if (facts.committed?.height !== 0) return restartSteps(facts, options, blank('ID'));
+  if (facts.committed?.height !== 0 || options.startSequencers?.().length) return [restart([])];
   // Where nobody ever ran the default lane, the lanes of the cluster may be what is used.
   const otherLanes = facts.lane === DEFAULT_LANE ? [seq('lane ls')] : [];
   const http = firstHttpAddress(facts.lane);
-  if (!wasRecovered(facts)) return [runStep(facts, { id, http }), ...otherLanes];
+  if (!wasRecovered(facts)) return [addSequencer({ id, http }), ...otherLanes];
   // The nodes may have lost every trace of a sequencer. The first block of a new one would end the chain in its store.
   return [
-    ...restartSteps(facts, options, blank('ID')),
+    restart([]),
     advice(
       'the lane was recovered with an empty chain; start a sequencer with a new store only if no ' +
         'existing store has blocks of this lane',
     ),
-    runStep(facts, { id: blank('NEW'), http }),
+    addSequencer({ id: blank('NEW'), http }),
     ...otherLanes,
   ];
 }
@@ -330,36 +308,38 @@ function wasRecovered(facts: Facts): boolean {
   return generationOf(facts.cluster) > 1 && members(facts).some(({ epoch }) => (epoch ?? 0) > 0);
 }
 
-/** The steps after which the sequencers that are known, but `except`, could lead. None of them can now. */
-function makeAble(facts: Facts, except: string, options: SummarizeOptions): NextStep[] {
+/** The sequencers that a start would bring back. The record of one that was stopped, or died, is there for a while. */
+function stoppedIds({ sequencers, absent }: Facts): string[] {
+  const stopped = sequencers.filter(({ alive, role }) => !alive || role === 'stopping');
+  return idsOf([...stopped, ...absent.filter((one) => one.runsWith === undefined && !holdsOtherChain(one))]);
+}
+
+/** What lets the sequencers that are known, but `except`, lead. None of them can now. */
+function makeAble(facts: Facts, except: string, options: SummarizeOptions, details?: Partial<Restart>): Intent[] {
   const others = facts.sequencers.filter(({ id }) => id !== except);
   const missing = facts.absent.filter(({ id }) => id !== except);
   const absent = missing.filter(({ runsWith }) => runsWith === undefined);
   const excluded = missing.filter((one) => !absent.includes(one));
-  // The record of one that was stopped, or that died, is there for a while.
   const unready = others.filter((one) => one.alive && one.role !== 'stopping');
-  const gone = [...others.filter((one) => !unready.includes(one)), ...absent.filter((one) => !holdsOtherChain(one))];
-  const starts = restartSteps(facts, options, ...gone.map(({ id }) => id));
-  const unexplained = others.some(({ alive }) => !alive) || absent.some(({ lastWord }) => lastWord === undefined);
+  const stopped = stoppedIds(facts).filter((id) => id !== except);
+  const mayStillRun = others.some(({ alive }) => !alive) || absent.some(({ lastWord }) => lastWord === undefined);
   return [
     ...beforeStart(absent),
-    ...starts,
-    // The lab sees for itself whether a process runs.
-    ...(unexplained && (starts.length === 0 || starts.some(isRestart)) ? [IF_IT_RUNS] : []),
+    ...(stopped.length > 0 ? [restart(stopped, { mayStillRun, ...details })] : []),
     ...(unready.length > 0 ? [waitOrHelp(unready, facts.lane, findMissingBlock(facts))] : []),
-    ...replaceExcluded(excluded, facts, options),
+    ...replaceExcluded(excluded, options),
   ];
 }
 
 /** For processes that run with a flag that keeps them out of the lane. GROUP_MEMBER_LOST corrects a `--group`. */
-function replaceExcluded(excluded: readonly AbsentSequencer[], facts: Facts, { group }: SummarizeOptions): NextStep[] {
+function replaceExcluded(excluded: readonly AbsentSequencer[], { group }: SummarizeOptions): Intent[] {
   if (excluded.length === 0) return [];
   const corrections = excluded.flatMap(({ summary }) => {
     const before = summary?.lost.find(({ name }) => name === 'lanes');
     return summary && before ? restartWith(summary, 'lanes', before.value).slice(0, 1) : [];
   });
   const lanes = group?.pattern ?? blank('PATTERN');
-  return [...corrections, ...additionSteps(facts, { lanes })];
+  return [...corrections, addSequencer({ lanes, ...NEW_SEQUENCER })];
 }
 
 /** A sequencer whose child is still loading needs no help, unless the child waits for a block that nobody has. */
@@ -383,57 +363,23 @@ function leaseFindings(facts: Facts, leader: LeaderRow, options: SummarizeOption
   const own = sequencers.find((one) => one.id === leader.id);
   const timing = leaseTiming(leader.id, sequencers);
   const late = leader.renewedMs !== null && isLate(leader.renewedMs, timing);
-  const left = `the lease expires in ${inWords(leader.ttlMs)}`;
-  const canFollow = sequencers.some((one) => one.id !== leader.id && canLead(one));
-  const next =
-    canFollow || options.fitting?.includes(leader.id)
-      ? [seq('status', { watch: true })]
-      : known(options.startSequencers?.(), ...restartSteps(facts, options, leader.id), IF_IT_RUNS);
-  if (own?.alive !== true) {
-    const gone = absent.find((one) => one.id === leader.id);
-    const since = gone === undefined ? '' : ` for ${inWords(gone.seenMs)}`;
-    const silent = `the leader ${leader.id} has sent no heartbeat${since}`;
-    if (leader.renewedMs !== null && !late)
-      return [
-        {
-          verdict: 'WARN',
-          code: 'LEADER_SILENT',
-          reason: `${silent}, but it renewed its lease ${inWords(leader.renewedMs)} ago`,
-          nodes: [],
-          next: [seq('doctor')],
-        },
-      ];
-    return [
-      {
-        code: 'LEADER_SILENT',
-        reason:
-          silent +
-          (leader.renewedMs === null ? '' : `; it last renewed its lease ${inWords(leader.renewedMs)} ago`) +
-          `; nothing is committed until ${left}`,
-        nodes: [],
-        next,
-      },
-    ];
+  if (own?.alive && !late) return [];
+  const left = fact`the lease expires in ${time(leader.ttlMs)}`;
+  const renewed = time(leader.renewedMs ?? 0);
+  const needsNoStart = sequencers.some((one) => one !== own && canLead(one)) || options.fitting?.includes(leader.id);
+  const next = [needsNoStart ? WATCH : restart([leader.id], { orAny: true, mayStillRun: true })];
+  if (own?.alive) {
+    const due = fact`a renewal is due every ${time(timing.renewMs)}, and ${left}`;
+    return [observed('LEASE_CLOSING', [fact`${leader.id} has not renewed its lease for ${renewed}`, due], [], next)];
   }
-  if (!late) return [];
-  return [
-    {
-      code: 'LEASE_CLOSING',
-      reason:
-        `${leader.id} has not renewed its lease for ${inWords(leader.renewedMs ?? 0)}; a renewal is due every ` +
-        `${inWords(timing.renewMs)}, and ${left}`,
-      nodes: [],
-      next,
-    },
-  ];
-}
-
-function isAlive({ sequencers }: Facts, id: string): boolean {
-  return sequencers.some((one) => one.id === id && one.alive);
-}
-
-function othersAlive({ sequencers }: Facts, id: string): boolean {
-  return sequencers.some((one) => one.id !== id && one.alive && one.role !== 'stopping');
+  const gone = absent.find((one) => one.id === leader.id);
+  const silent = fact`the leader ${leader.id} has sent no heartbeat${gone ? fact` for ${time(gone.seenMs)}` : ''}`;
+  if (leader.renewedMs !== null && !late) {
+    const reason = [fact`${silent}, but it renewed its lease ${renewed} ago`];
+    return [{ ...observed('LEADER_SILENT', reason, [], [seq('doctor')]), verdict: 'WARN' }];
+  }
+  const lastRenewal = late && fact`it last renewed its lease ${renewed} ago`;
+  return [observed('LEADER_SILENT', [silent, lastRenewal, fact`nothing is committed until ${left}`], [], next)];
 }
 
 /** Who would take over? Only asked where the cluster has, or had within a day, more than one sequencer. */
@@ -448,15 +394,13 @@ function standbyFindings(all: Facts, options: SummarizeOptions): Observation[] {
   if (others.length + gone.length === 0) return [];
   if (others.some(canLead)) return [];
   const reasons = [...others.map(whyUnable), ...describeRetired(retiredIds(all, options)), ...gone.map(lastSeen)];
-  return [
-    {
-      code: 'NO_STANDBY',
-      reason: `no sequencer can take over if ${leader.id} fails; ${reasons.join('; ')}`,
-      nodes: [],
-      next: makeAble(facts, leader.id, options),
-      toldAbsent: gone,
-    },
-  ];
+  const reason = [`no sequencer can take over if ${leader.id} fails`, ...reasons];
+  return [{ ...observed('NO_STANDBY', reason, [], restoreStandby(facts, leader.id, options)), toldAbsent: gone }];
+}
+
+function restoreStandby(facts: Facts, except: string, options: SummarizeOptions): Intent[] {
+  const unregistered = unregisteredIds(stoppedIds(facts), options);
+  return [...makeAble(facts, except, options, { unregistered }), ...forgetLostStores(facts, options)];
 }
 
 /** A fleet holds the default lane, and the sequencers that have served it within a day cannot take it back. */
@@ -466,10 +410,9 @@ function unservedLane(all: Facts, options: SummarizeOptions): Observation | unde
   const facts = onlyServing(all);
   const reasons = [...facts.sequencers.map(whyUnable), ...facts.absent.map(lastSeen)];
   if (reasons.length === 0 || facts.sequencers.some(canLead)) return undefined;
-  const reason =
-    `the default lane accepts no items, because only sequencers with --lanes are ` + `running; ${reasons.join('; ')}`;
-  const next = makeAble(facts, '', options);
-  return { code: 'NO_STANDBY', impact: 'callers', reason, nodes: [], next, toldAbsent: facts.absent };
+  const reason = ['the default lane accepts no items, because only sequencers with --lanes are running', ...reasons];
+  const next = restoreStandby(facts, '', options);
+  return { ...observed('NO_STANDBY', reason, [], next), impact: 'callers', toldAbsent: facts.absent };
 }
 
 /** A fleet holds the default lane only while no sequencer serves it, and takes no items there. So it is no standby. */

@@ -33,6 +33,8 @@ import {
 } from './remedies.js';
 import { emptyCopy, usePrimary } from './revive.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { RECOVER, type Intent } from './intents.js';
+import { forgetLostStores } from './roster.js';
 
 const FINDINGS = {
   NODE_DOWN: {
@@ -231,12 +233,7 @@ function nodeFinding(
     case 'OK':
       return null;
     case 'DOWN':
-      return observed(
-        'NODE_DOWN',
-        `${id} ${isAtClientLimit(n) ? 'accepts no new connections' : 'is unreachable'} (${note})`,
-        [id],
-        restoreNodes([n], facts, options),
-      );
+      return downFinding(facts, n, options);
     case 'REFUSED':
       return observed('NODE_REFUSED', `${id} rejects requests (${note})`, [id], [letIn(n, options)]);
     case 'FOREIGN':
@@ -248,19 +245,28 @@ function nodeFinding(
       return withCause(facts, n, admissionFinding(facts, n, blocker));
     case 'WARN':
       if (isNearEnd(n) || (n.epoch ?? 0) > (facts.leader?.epoch ?? Infinity) + MAX_EPOCH_LEAP)
-        return observed('NODE_FENCED', `${id} rejects all blocks; ${note}`, [id], [deleteEpoch(n.url, facts.lane)]);
+        return observed('NODE_FENCED', [`${id} rejects all blocks`, note], [id], [deleteEpoch(n.url, facts.lane)]);
       return withCause(facts, n, admittedFinding(facts, n, blocker));
   }
+}
+
+function downFinding(facts: Facts, n: NodeRow, options: SummarizeOptions): Observation {
+  const { id, note } = n;
+  const next: Intent[] = restoreNodes([n], facts, options);
+  if (isAtClientLimit(n)) return observed('NODE_DOWN', `${id} accepts no new connections (${note})`, [id], next);
+  // A node that a known command starts, as in the lab, has not lost its host.
+  if (!options.startCommand?.(id)) next.push({ kind: 'replace-node', id }, ...forgetLostStores(facts, options));
+  return observed('NODE_DOWN', `${id} is unreachable (${note})`, [id], next);
 }
 
 /** Names what keeps the leader from fixing the node. The code stays that of the node's fault, as alerts use it. */
 function withCause(facts: Facts, n: NodeRow, found: Observation | null): Observation | null {
   if (found === null) return null;
   if (n.info['role'] === 'slave')
-    return { ...found, reason: `${n.id} is not usable; ${n.note}`, next: [usePrimary(n)] };
+    return { ...found, statements: [`${n.id} is not usable`, n.note], next: [usePrimary(n)] };
   const cutOff = cutOffFromLeader(facts, n);
   if (cutOff === undefined) return found;
-  return { ...found, reason: `${cutOff.reason}; ${n.id} ${faultOf(n)}`, next: cutOff.next };
+  return { ...found, statements: [cutOff.reason, `${n.id} ${faultOf(n)}`], next: cutOff.next };
 }
 
 function faultOf({ admitted, firstDivergentHeight, lag }: NodeRow): string {
@@ -270,16 +276,16 @@ function faultOf({ admitted, firstDivergentHeight, lag }: NodeRow): string {
 }
 
 /** The record of an unfinished re-admission does not keep its cause. */
-const WHY_READMITTED = '; unless it is new, it had lost its data or restarted';
+const WHY_READMITTED = 'unless it is new, it had lost its data or restarted';
 
 function admissionFinding(facts: Facts, n: NodeRow, blocker: Observation | undefined): Observation {
   const { id } = n;
-  const what = n.state === 'EMPTY' ? `${id} is empty and has lost its data` : `${id} is not admitted; ${n.note}`;
-  const found = (progress: string, next: readonly NextStep[]): Observation =>
-    observed('NODE_NOT_ADMITTED', `${what}${progress}`, [id], next);
+  const what = n.state === 'EMPTY' ? [`${id} is empty and has lost its data`] : [`${id} is not admitted`, n.note];
+  const found = (progress: string, next: readonly Intent[]): Observation =>
+    observed('NODE_NOT_ADMITTED', [...what, progress], [id], next);
   if (n.strayConfig) return found('', [deleteConfiguration(n.url, facts.lane)]);
   const noReadmit = noReadmitRemedy(facts);
-  if (noReadmit !== undefined) return found(`; ${noReadmit.reason}`, noReadmit.next);
+  if (noReadmit !== undefined) return found(noReadmit.reason, noReadmit.next);
   // Without a quorum there is nobody to promise a re-admission, and only a recovery may help.
   if (blocker?.code === 'NO_QUORUM') return found(n.admission === 'admitting' ? WHY_READMITTED : '', blocker.next);
   const later = 'will re-admit it';
@@ -299,16 +305,16 @@ function admittedFinding(facts: Facts, n: NodeRow, blocker: Observation | undefi
     return leader === null
       ? null
       : {
-          ...observed('LOCK_STUCK', `${id} cannot vote; ${note}`, [id], [seq('stepdown', { revoke: true })]),
+          ...observed('LOCK_STUCK', [`${id} cannot vote`, note], [id], [seq('stepdown', { revoke: true })]),
           verdict: 'WARN',
         };
   if ((n.lag ?? 0) > 0) {
     const { progress, next } =
       quarantineRemedy(facts, n) ?? remedyFor(facts, blocker, { now: 'is backfilling it', later: 'will backfill it' });
-    return observed('NODE_LAGGING', `${id} is ${count(n.lag!, 'block')} behind${progress}`, [id], next);
+    return observed('NODE_LAGGING', [`${id} is ${count(n.lag!, 'block')} behind`, progress], [id], next);
   }
   if (leader !== null && (n.epoch ?? 0) > leader.epoch) {
-    const reason = `${id} rejects the leader's writes; ${note}, so ${leader.id} has to start a new term`;
+    const reason = [`${id} rejects the leader's writes`, `${note}, so ${leader.id} has to start a new term`];
     return observed('NODE_FENCED', reason, [id], [seq('epoch show')]);
   }
   if (facts.conflicts.some((one) => one.height === n.head && one.nodes.includes(id))) return null;
@@ -319,29 +325,30 @@ function admittedFinding(facts: Facts, n: NodeRow, blocker: Observation | undefi
       [id],
       [seq('epoch heal')],
     );
-  return observed('NODE_UNLEASED', `${id} is not part of the lease; ${note}`, [id], [WAIT_UNTIL_HEALTHY]);
+  return observed('NODE_UNLEASED', [`${id} is not part of the lease`, note], [id], [WAIT_UNTIL_HEALTHY]);
 }
 
 /** The leader ignores a quarantined node until a repair asks for it. */
 function quarantineRemedy(facts: Facts, { id }: NodeRow): Remedy | undefined {
   const problem = leaderProblem(facts, id);
   if (problem?.kind !== 'quarantined') return undefined;
-  return { progress: `; ${describeNodeProblem(facts.leader!.id, problem)}`, next: [seq('repair')] };
+  return { progress: describeNodeProblem(facts.leader!.id, problem), next: [seq('repair')] };
 }
 
 function divergedFinding(facts: Facts, n: NodeRow, blocker: Observation | undefined): Observation {
   const { id, diverged, headHash, firstDivergentHeight } = n;
   const committed = diverged?.committed ?? facts.committed?.hash ?? '';
-  const what =
-    `${id} diverged at height ${firstDivergentHeight}; ` +
-    `it holds block ${shortHash(headHash ?? '')}, but ${shortHash(committed)} is committed`;
+  const what = [
+    `${id} diverged at height ${firstDivergentHeight}`,
+    `it holds block ${shortHash(headHash ?? '')}, but ${shortHash(committed)} is committed`,
+  ];
   // A leader replaces an uncommitted block only if an earlier epoch wrote it.
   const needsChoice = diverged !== null && (n.headEpoch ?? 0) >= diverged.epoch;
   const { progress, next } = needsChoice
     ? { progress: '', next: [seq('repair plan')] }
     : (quarantineRemedy(facts, n) ??
       remedyFor(facts, blocker, { now: 'is replacing the block', later: 'will replace the block' }));
-  return observed(diverged === null ? 'NODE_ORPHAN' : 'DIVERGED', `${what}${progress}`, [id], next);
+  return observed(diverged === null ? 'NODE_ORPHAN' : 'DIVERGED', [...what, progress], [id], next);
 }
 
 /** Without a leader there is no epoch to compare a node with, so the healthy nodes are compared with each other. */
@@ -370,7 +377,7 @@ const REFILL = 'the leader re-admits the node once its admission record is delet
 function foreignFinding(facts: Facts, n: NodeRow): Observation {
   const { id, url, note } = n;
   if (facts.newer.includes(id))
-    return observed('NODE_FOREIGN', `${id} cannot be read; ${note}`, [id], [USE_NEWER_RELEASE]);
+    return observed('NODE_FOREIGN', [`${id} cannot be read`, note], [id], [USE_NEWER_RELEASE]);
   const to = facts.replacements?.find((one) => one.id === id)?.to;
   if (to !== undefined) {
     const reason = `the server of ${id} is retired, but the node's move to ${to} is unfinished`;
@@ -384,24 +391,25 @@ function foreignFinding(facts: Facts, n: NodeRow): Observation {
   if (isOwn && isOfFamily(facts.cluster, n) && n.cluster !== facts.cluster && others >= facts.quorum) {
     const isOlder = !isMisnamed(facts, n) && generationOf(n.cluster) < generationOf(facts.cluster);
     if (isOlder) {
-      const missed = `${id} missed a recovery; ${note}, and the other nodes are in ${facts.cluster}`;
+      const missed = [`${id} missed a recovery`, `${note}, and the other nodes are in ${facts.cluster}`];
       // One command hands it to the leaders of all lanes, and keeps its streams aside.
-      return observed('NODE_FOREIGN', missed, [id], [seq('cluster recover', { 'dry-run': true })]);
+      return observed('NODE_FOREIGN', missed, [id], [RECOVER]);
     }
     const byHand = isMisnamed(facts, n) ? ', which is not a valid generation number' : '';
-    const reason =
-      `${id} has a different generation (recovery count) in its cluster id; ${note}${byHand}, and the ` +
-      `other nodes are in ${facts.cluster}; ` +
-      REFILL;
+    const reason = [
+      `${id} has a different generation (recovery count) in its cluster id`,
+      `${note}${byHand}, and the other nodes are in ${facts.cluster}`,
+      REFILL,
+    ];
     return observed('NODE_FOREIGN', reason, [id], [forgetRecord(url, facts.lane)]);
   }
   if (copy === undefined && replaces(facts.cluster, n.cluster) && others >= facts.quorum) {
-    const reason = `${id} still holds the chain from before the lane was re-created; ${note}; ${REFILL}`;
+    const reason = [`${id} still holds the chain from before the lane was re-created`, note, REFILL];
     const aside = (n.head ?? 0) > (n.floor ?? 0) ? [setStreamAside(url, facts.lane, n.cluster)] : [];
     return observed('NODE_FOREIGN', reason, [id], [...aside, forgetRecord(url, facts.lane)]);
   }
   if (copy === undefined)
-    return observed('NODE_FOREIGN', `${id} is not this cluster's node; ${note}`, [id], [seq('config show')]);
-  const reason = `${id} holds a copy of the data of ${copy.of}; ${note}; ${REFILL}`;
+    return observed('NODE_FOREIGN', [`${id} is not this cluster's node`, note], [id], [seq('config show')]);
+  const reason = [`${id} holds a copy of the data of ${copy.of}`, note, REFILL];
   return observed('NODE_FOREIGN', reason, [id], emptyCopy(facts, n, copy));
 }

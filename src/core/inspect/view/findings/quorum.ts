@@ -1,6 +1,6 @@
 // Findings about a quorum that is missing, or that this command cannot see. cluster.ts declares their codes. Pure.
 import { IF_MEMBERS_CHANGED } from '../../../base/remedies.js';
-import { advice, blank, seq, type NextStep } from '../../../base/steps.js';
+import { advice, type NextStep } from '../../../base/steps.js';
 import { isNearEnd } from '../../../protocol/types.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { findDistantLeader } from '../distant-leader.js';
@@ -11,8 +11,10 @@ import { verb } from '../words.js';
 import { canVote, letWrite, voterCount } from '../write-refusal.js';
 import { idsOf, isAtClientLimit, isSilent, list, members, restoreNodes, type Facts } from './facts.js';
 import { nodesUnreached } from './reach.js';
-import { undoByHand } from './revive.js';
+import { reviveNodes, undoByHand } from './revive.js';
 import { observed, type Observation } from './topic.js';
+import { RECOVER, RECOVER_FROM_STORE } from './intents.js';
+import { waitForRecovery } from './roster.js';
 
 const IF_GONE = advice(
   'only if these servers are permanently lost, recover onto new ones (docs/RECOVERY.md, "A quorum is gone for good")',
@@ -26,11 +28,12 @@ export function noQuorum(facts: Facts, options: SummarizeOptions): Observation |
   const silent = nodes.filter(isSilent);
   const denied = silent.filter(locksUsOut);
   // They answer, and refuse us: whether they can vote is not known. The sequencers may have the right password.
-  if (admitted.length + denied.length >= quorum) return quorumDenied(denied, facts);
+  if (admitted.length + denied.length >= quorum) return quorumDenied(denied, facts, options);
   const unreached = nodesUnreached(facts, options);
   if (unreached !== null) return unreached;
   const out = nodes.filter((n) => !n.admitted && !isSilent(n));
-  const parts = [
+  const reason = [
+    noQuorumText(facts),
     ...(['DOWN', 'REFUSED'] as const).flatMap((state) => {
       const some = silent.filter((n) => n.state === state);
       const words = [...new Set(some.map((n) => n.error?.code))].join(', ');
@@ -50,24 +53,18 @@ export function noQuorum(facts: Facts, options: SummarizeOptions): Observation |
   const hasNoSource = facts.sequencers.length === 0 && admitted.length === 0 && out.every((n) => n.state === 'EMPTY');
   const sources = [
     ...(hasNoSource || nodes.length - silent.length < quorum ? bringBack : []),
-    ...(hasNoSource ? [seq('cluster recover', { store: blank('DIR'), 'dry-run': true })] : []),
+    ...(hasNoSource ? [RECOVER_FROM_STORE] : []),
   ];
-  if (!enoughWithSilent && admitted.length + undone.length >= quorum)
-    return observed(
-      'NO_QUORUM',
-      `${noQuorumText(facts)}; ${parts.join('; ')}; their admission records were edited by hand, and ` +
-        'the commands below undo the edit',
-      idsOf(out),
-      undone,
-    );
-  return observed(
-    'NO_QUORUM',
-    `${noQuorumText(facts)}; ${parts.join('; ')}`,
-    idsOf([...silent, ...out]),
-    enoughWithSilent
-      ? [...bringBack, ...byLaterMembers(facts), ...lastResort(facts, silent)]
-      : [...sources, seq('cluster recover', { 'dry-run': true })],
-  );
+  if (!enoughWithSilent && admitted.length + undone.length >= quorum) {
+    const edited = 'their admission records were edited by hand, and the commands below undo the edit';
+    return observed('NO_QUORUM', [...reason, edited], idsOf(out), undone);
+  }
+  const recovery = enoughWithSilent ? byLaterMembers(facts) : [...sources, RECOVER];
+  return observed('NO_QUORUM', reason, idsOf([...silent, ...out]), [
+    ...(recovery.length > 0 ? reviveNodes(facts, options) : []),
+    ...(enoughWithSilent ? [...bringBack, ...recovery, ...lastResort(facts, silent)] : recovery),
+    ...waitForRecovery(facts, options),
+  ]);
 }
 
 /** A recovery is mentioned only if a node has shown that no leader works, and the other servers may really be gone. */
@@ -90,7 +87,7 @@ export function noQuorumText(view: Pick<Facts, 'nodes' | 'margin' | 'configured'
 function byLaterMembers({ nodes }: Facts): NextStep[] {
   if (!nodes.some((n) => n.state === 'STRANGER')) return [];
   if (nodes.some((n) => n.admitted) || !nodes.some((n) => n.admission === 'restarted')) return [];
-  return [advice(IF_MEMBERS_CHANGED, seq('cluster recover', { store: blank('DIR'), 'dry-run': true }))];
+  return [advice(IF_MEMBERS_CHANGED, RECOVER_FROM_STORE)];
 }
 
 /** A quorum remembers, but some of it takes no writes. Nodes that only lock us out may vote for the sequencers. */
@@ -100,36 +97,31 @@ function tooFewWrite(facts: Facts, options: SummarizeOptions): Observation | nul
   const voters = nodes.filter(canVote).length;
   if (voters >= quorum) return null;
   const denied = nodes.filter(locksUsOut);
-  if (voters + denied.length >= quorum) return quorumDenied(denied, facts);
+  if (voters + denied.length >= quorum) return quorumDenied(denied, facts, options);
   const unreached = nodesUnreached(facts, options);
   if (unreached !== null) return unreached;
   const others = nodes.filter((n) => !canVote(n));
-  const notes = others.map(({ id, note }) => `${id}: ${note}`).join('; ');
-  return observed('NO_QUORUM', `${noQuorumText(facts)}; ${notes}`, idsOf(others), [
+  const notes = others.map(({ id, note }) => `${id}: ${note}`);
+  return observed('NO_QUORUM', [noQuorumText(facts), ...notes], idsOf(others), [
     ...others.filter((n) => n.admitted).flatMap((n) => (isNearEnd(n) ? deleteEpoch(n.url, facts.lane) : letWrite(n))),
     ...restoreNodes(others.filter(isSilent), facts, options),
   ]);
 }
 
-function quorumDenied(denied: readonly NodeRow[], facts: Facts): Observation {
+function quorumDenied(denied: readonly NodeRow[], facts: Facts, options: SummarizeOptions): Observation {
   const leader = findDistantLeader(facts);
   const alive = facts.sequencers.filter((one) => one.alive);
+  const ids = idsOf(denied);
   // A node that lets us in shows what the sequencers say, and that settles it.
-  if (alive.length > 0 && alive.every(isLockedOut))
-    return observed(
-      'NO_QUORUM',
-      `there is no quorum, because access to ${list(idsOf(denied))} is denied to this command and ` +
-        `to every sequencer; ${alive.map(whyUnable).join('; ')}`,
-      idsOf(denied),
-      deniedNext(denied),
-    );
-  return {
-    code: 'NODE_DENIED',
-    reason:
-      `the quorum is unknown, because this command cannot log in to ${list(idsOf(denied))}; ` +
-      [...new Set(denied.map((n) => n.note))].join('; ') +
-      (leader ? `; the leader ${leader.id} reports a quorum` : ''),
-    nodes: idsOf(denied),
-    next: deniedNext(denied),
-  };
+  if (alive.length > 0 && alive.every(isLockedOut)) {
+    const cause = `there is no quorum, because access to ${list(ids)} is denied to this command and to every sequencer`;
+    const next = [...deniedNext(denied), ...waitForRecovery(facts, options)];
+    return observed('NO_QUORUM', [cause, ...alive.map(whyUnable)], ids, next);
+  }
+  const reason = [
+    `the quorum is unknown, because this command cannot log in to ${list(ids)}`,
+    ...new Set(denied.map((n) => n.note)),
+    leader && `the leader ${leader.id} reports a quorum`,
+  ];
+  return observed('NODE_DENIED', reason, ids, deniedNext(denied));
 }

@@ -7,14 +7,15 @@ import { activeLeader, connectionProblem, type Leadership } from '../leader-view
 import { somebodyMayLead, isHeld } from '../standstill.js';
 import { canLead } from '../why-unable.js';
 import type { Facts } from './facts.js';
+import type { Intent } from './intents.js';
 import type { Observation } from './topic.js';
 
 export const WAIT_UNTIL_HEALTHY: NextStep = seq('wait', { for: 'healthy', timeout: '30s' });
 
 export interface Remedy {
-  /** A clause to append to the finding, with its separator. '' when nobody is fixing the fault. */
+  /** Who is fixing the fault. '' when nobody is. */
   progress: string;
-  next: readonly NextStep[];
+  next: readonly Intent[];
 }
 
 /** What a leader does about a fault, in two tenses: `is backfilling it`, `will backfill it`. */
@@ -26,12 +27,12 @@ interface Healing {
 /** `blocker`: the worst finding about the cluster as a whole. */
 export function remedyFor(facts: Facts, blocker: Observation | undefined, { now, later }: Healing): Remedy {
   const leader = activeLeader(facts);
-  if (leader?.nodeProblems !== undefined) return { progress: `; ${leader.id} ${now}`, next: [WAIT_UNTIL_HEALTHY] };
+  if (leader?.nodeProblems !== undefined) return { progress: `${leader.id} ${now}`, next: [WAIT_UNTIL_HEALTHY] };
   // A leader of an older release does not publish whether it reaches the node.
   if (leader !== undefined)
-    return { progress: `; ${leader.id} ${later} if it can reach the node`, next: [WAIT_UNTIL_HEALTHY, seq('repair')] };
+    return { progress: `${leader.id} ${later} if it can reach the node`, next: [WAIT_UNTIL_HEALTHY, seq('repair')] };
   if (needsManualRepair(facts, blocker)) return { progress: '', next: [seq('repair')] };
-  return { progress: `; the next leader ${later}`, next: blocker?.next ?? [WAIT_UNTIL_HEALTHY] };
+  return { progress: `the next leader ${later}`, next: blocker?.next ?? [WAIT_UNTIL_HEALTHY] };
 }
 
 /** No sequencer is about to lead, and nothing keeps a command from taking the lease. */

@@ -1,20 +1,16 @@
 // The steps that undo what keeps a node out. They lose nothing, so they come before a manual recovery, which may. Pure.
-import { advice, redis, seqIn, type NextStep } from '../../../base/steps.js';
+import { advice, redis, type NextStep } from '../../../base/steps.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import type { CopiedNode } from '../copied-node.js';
 import { deleteConfiguration, forgetRecord, restoreCluster, setStreamAside } from '../epochs.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
 import { letWrite, whyNoWrites } from '../write-refusal.js';
 import { isMisnamed, members, resumeHanging, type Facts } from './facts.js';
-import type { Observation } from './topic.js';
 
 /** A server that is down is left out, because it may be lost for good, and its step would then hide the recovery. */
-export function withRevivals(finding: Observation, facts: Facts, options: SummarizeOptions): Observation {
-  const recovers = finding.next.some((step) => seqIn(step)?.command === 'cluster recover');
-  if (finding.code !== 'NO_QUORUM' || !recovers) return finding;
+export function reviveNodes(facts: Facts, options: SummarizeOptions): NextStep[] {
   const nodes = members(facts);
-  const undone = nodes.flatMap((node) => revive(facts, node));
-  return { ...finding, next: [...undone, ...resumeHanging(nodes, options), ...finding.next] };
+  return [...nodes.flatMap((node) => revive(facts, node)), ...resumeHanging(nodes, options)];
 }
 
 function revive(facts: Facts, node: NodeRow): NextStep[] {

@@ -1,8 +1,7 @@
 // What the roster of stores says of a cluster: for which store a recovery waits, or would. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { startMembers } from '../../../base/remedies.js';
-import { restartedId, startStep } from '../../../base/launch.js';
-import { advice, blank, essential, manual, redis, seq, type NextStep } from '../../../base/steps.js';
+import { advice, manual, redis, seq, type NextStep } from '../../../base/steps.js';
 import { HOST_TIMES } from '../../../base/times.js';
 import { absentStores, LIVE_MS, seatText, type Posts } from '../../../nodes/roster-posts.js';
 import { parseConfiguration, type Member } from '../../../protocol/configuration.js';
@@ -10,21 +9,11 @@ import { quorumOf } from '../../../protocol/quorum.js';
 import { isMember, isOn, openForks, type Seat } from '../../../protocol/roster.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { LATE_MS } from '../power-cut.js';
-import {
-  idsOf,
-  isAtClientLimit,
-  isSilent,
-  known,
-  list,
-  members,
-  resumeHanging,
-  runStep,
-  startStopped,
-  type Facts,
-} from './facts.js';
-import { launchOf } from './restart.js';
+import { idsOf, isSilent, list, members, startStopped, type Facts } from './facts.js';
 import { verb } from '../words.js';
-import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { observed, type Declarations, type Observation, type Reason, type Topic } from './topic.js';
+import { addSequencer, RECOVER_ALL, restart, type Intent } from './intents.js';
+import { reviveNodes } from './revive.js';
 
 const FINDINGS = {
   STORE_ABSENT: {
@@ -62,125 +51,112 @@ const WITHOUT_SILENT = advice(
 );
 
 /** A dump brings the roster along. Other addresses do not prove a copy, because they may lead to the same servers. */
-const IF_COPY = '; if these nodes are a copy, those stores belong to the original, so leave them alone';
+const IF_COPY = 'if these nodes are a copy, those stores belong to the original, so leave them alone';
 
-const IF_REPLACED = advice('if the listed servers replace lost ones, do not wait, and recover manually', {
-  ...seq('cluster recover', { 'dry-run': true }),
-  lane: DEFAULT_LANE,
-});
-const IF_IT_LASTS = advice('if there is still no leader, the following command shows what the recovery is missing', {
-  ...seq('cluster recover', { 'dry-run': true }),
-  lane: DEFAULT_LANE,
-});
+const IF_STORE_LOST = manual(
+  { type: 'pass-stores' },
+  'if a store is permanently lost, recover manually, and pass the other stores with --store DIR',
+);
+const IF_REPLACED = advice('if the listed servers replace lost ones, do not wait, and recover manually', RECOVER_ALL);
+const IF_IT_LASTS = advice(
+  'if there is still no leader, the following command shows what the recovery is missing',
+  RECOVER_ALL,
+);
 
-/** A quorum that has lost its data is the sequencers' matter. The finding then says what they wait for. */
-export function withRecovery(finding: Observation, facts: Facts, options: SummarizeOptions): Observation {
-  const { roster: seen } = options;
-  if (seen === undefined || !isOn(seen.roster) || seen.roster.stores.size === 0) return finding;
+function isToldLost({ posts }: Posts, lane: string): boolean {
+  return posts.some(({ isLive, lost }) => isLive && lost.includes(lane));
+}
+
+/** Undefined unless the sequencers would recover this lane by themselves. */
+function coveringRoster({ lane, cluster }: Facts, { roster: seen }: SummarizeOptions): Posts | undefined {
+  if (seen === undefined || !isOn(seen.roster) || seen.roster.stores.size === 0) return undefined;
   // No automatic recovery follows a fork.
-  if (openForks(seen.roster).has(facts.lane)) return finding;
-  const nodes = members(facts);
-  const forgetful = nodes.filter((node) => !node.admitted && !isSilent(node));
-  const isToldLost = seen.posts.some(({ isLive, lost }) => isLive && lost.includes(facts.lane));
+  if (openForks(seen.roster).has(lane)) return undefined;
   // A lane of `cluster init --lane` shares the servers with the roster, and no store of that knows it.
-  if (facts.cluster === '' && facts.lane !== DEFAULT_LANE && !isToldLost) return finding;
-  const quorum = quorumOf(nodes.length);
+  return cluster === '' && lane !== DEFAULT_LANE && !isToldLost(seen, lane) ? undefined : seen;
+}
+
+/** For a lane without a quorum, in which a quorum of servers responds. */
+export function waitForRecovery(facts: Facts, options: SummarizeOptions): NextStep[] {
+  const answering = members(facts).filter((node) => !isSilent(node));
+  return coveringRoster(facts, options) && answering.length >= facts.quorum ? [WITHOUT_SILENT] : [];
+}
+
+/** A quorum that has lost its data is the sequencers' matter. This finding then stands in for the `symptom`. */
+export function recoveryFinding(
+  symptom: Pick<Observation, 'code' | 'nodes'>,
+  facts: Facts,
+  options: SummarizeOptions,
+): Observation | undefined {
+  const seen = coveringRoster(facts, options);
+  if (seen === undefined) return undefined;
+  const { code } = symptom;
+  const nodes = members(facts);
+  const away = nodes.filter(isSilent);
+  const forgetful = nodes.filter((node) => !node.admitted && !isSilent(node));
+  const hasBegun = isToldLost(seen, facts.lane);
+  const mayHaveQuorum = nodes.length - forgetful.length >= quorumOf(nodes.length);
   // The nodes may have a quorum in a generation that the stores have given up.
-  const isGivenUp = isToldLost && (finding.code === 'NO_LEADER' || finding.code === 'NODES_SET_BACK');
-  const isLost =
-    isGivenUp || (finding.code === 'NO_QUORUM' && (nodes.length - forgetful.length < quorum || isToldLost));
-  const answering = nodes.filter((node) => !isSilent(node));
-  const isShort = answering.length >= quorum && answering.length - forgetful.length < quorum;
-  if (finding.code === 'NO_QUORUM' && !isLost && isShort)
-    return { ...finding, next: [...finding.next, WITHOUT_SILENT] };
-  if (!isLost && !(finding.code === 'NOT_INITIALISED' && (facts.lane === DEFAULT_LANE || isToldLost)))
-    return withNewcomers(finding, seen, facts, options);
-  const isMinority =
-    forgetful.length > 0 && nodes.length - forgetful.length >= quorum && answering.length < nodes.length;
+  const isGivenUp = hasBegun && (code === 'NO_LEADER' || code === 'NODES_SET_BACK');
+  const isLost = code === 'NO_QUORUM' && (!mayHaveQuorum || hasBegun);
+  const isEmpty = code === 'NOT_INITIALISED' && (facts.lane === DEFAULT_LANE || hasBegun);
+  if (!isGivenUp && !isLost && !isEmpty) return undefined;
+  const isMinority = forgetful.length > 0 && mayHaveQuorum && away.length > 0;
   const lost = isGivenUp
     ? 'the sequencers have stopped writing so that the cluster can be recovered'
     : `${lossText(forgetful, facts.configured)}${isMinority ? ', and too few others respond for a quorum' : ''}`;
-  const absent = absentStores(seen);
-  const doubts = seen.posts.flatMap((post) => (post.isLive ? (post.doubts.get(facts.lane) ?? []) : []));
-  // One recovery covers all lanes, and only that one takes a lost store off the roster.
-  const byHand = { ...seq('cluster recover', { 'dry-run': true }), lane: DEFAULT_LANE };
+  const found = (reason: Reason, next: Intent[]): Observation => observed('NO_QUORUM', reason, symptom.nodes, next);
+  const revivals = reviveNodes(facts, options);
+  const wait = seq('wait', { for: 'leader', timeout: '1m' });
   const { later, silent } = membersMissed(seen, facts);
+  const startMissed = [
+    startMembers([...later, ...silent]),
+    ...[...later, ...silent].map(({ url }) => redis(url, 'ping')),
+  ];
   if (silent.length > 0 && later.length === 0)
-    return observed('NO_QUORUM', `${lost}; too few of the member nodes recorded in the stores respond`, finding.nodes, [
-      startMembers(silent),
-      ...silent.map(({ url }) => redis(url, 'ping')),
-    ]);
-  const ifCopy = atOtherAddresses(nodes, seen).length === nodes.length ? IF_COPY : '';
-  if (absent.length > 0)
-    return observed(
-      'NO_QUORUM',
-      `${lost}; the recovery waits for ${list(absent.map(seatText))}${ifCopy}`,
-      finding.nodes,
-      [
-        ...absent.flatMap((seat) => giveSecondStore(seat, seen) ?? bringBack(seat, seen, facts, options)),
-        manual(
-          { type: 'pass-stores' },
-          'if a store is permanently lost, recover manually, and pass the other stores with --store DIR',
-        ),
-        byHand,
-      ],
-    );
-  if (doubts.length > 0)
-    return observed('NO_QUORUM', `${lost}; the recovery waits: ${doubts[0]}`, finding.nodes, [byHand]);
-  if (!seen.posts.some(({ isLive, joined }) => isLive && joined))
-    return observed(
-      'NO_QUORUM',
-      `${lost}, and no running sequencer has a store that is registered for automatic recovery`,
-      finding.nodes,
-      [byHand],
-    );
+    return found([lost, 'too few of the member nodes recorded in the stores respond'], startMissed);
+  const absent = absentStores(seen);
+  if (absent.length > 0) {
+    const mayBeCopy = atOtherAddresses(nodes, seen).length === nodes.length;
+    const reason = [lost, `the recovery waits for ${list(absent.map(seatText))}`, mayBeCopy && IF_COPY];
+    const starts = absent.map((seat) => giveSecondStore(seat, seen) ?? bringBack(seat, seen));
+    return found(reason, [...revivals, ...starts, IF_STORE_LOST, RECOVER_ALL]);
+  }
+  const live = seen.posts.filter(({ isLive }) => isLive);
+  const [doubt] = live.flatMap(({ doubts }) => doubts.get(facts.lane) ?? []);
+  if (doubt !== undefined) return found([lost, `the recovery waits: ${doubt}`], [...revivals, RECOVER_ALL]);
+  if (!live.some(({ joined }) => joined)) {
+    const reason = `${lost}, and no running sequencer has a store that is registered for automatic recovery`;
+    return found(reason, [...revivals, RECOVER_ALL]);
+  }
   if (later.length > 0) {
-    const reason =
-      `${lost}; the recovery may be waiting for the members ${placesOf(later)}, which only the stores ` +
-      'have on record';
-    return observed('NO_QUORUM', reason, finding.nodes, [
-      startMembers([...later, ...silent]),
-      ...[...later, ...silent].map(({ url }) => redis(url, 'ping')),
-      seq('wait', { for: 'leader', timeout: '1m' }),
-    ]);
+    const why = `the recovery may be waiting for the members ${placesOf(later)}, which only the stores have on record`;
+    return found([lost, why], [...startMissed, wait]);
   }
   // Posts that came back with a dump are young for a moment, although their sequencers may have ended. Whether they
   // have is known within seconds, and nobody should wait a minute for a recovery that cannot begin.
   const late = absentStores({ roster: seen.roster, posts: seen.posts.filter(({ ageMs }) => ageMs <= LATE_MS) });
   if (late.length > 0) {
-    const reason = `${lost}; the recovery needs ${list(late.map(seatText))}, which may have stopped`;
-    return observed('NO_QUORUM', reason, finding.nodes, [
-      seq('wait', { for: 'leader', timeout: `${LIVE_MS / 1000}s` }),
-    ]);
+    const why = `the recovery needs ${list(late.map(seatText))}, which may have stopped`;
+    return found([lost, why], [seq('wait', { for: 'leader', timeout: `${LIVE_MS / 1000}s` })]);
   }
-  const elsewhere = isToldLost ? [] : atOtherAddresses(forgetful, seen);
-  if (elsewhere.length > 0)
-    return observed(
-      'NO_QUORUM',
-      `${lost}; the sequencers have ${placesOf(elsewhere)} on record, and recover only the servers that they reach`,
-      finding.nodes,
-      [seq('wait', { for: 'leader', timeout: '1m' }), IF_REPLACED],
-    );
-  const [failure] = seen.posts.flatMap((post) => (post.isLive ? (post.failure ?? []) : []));
-  if (isMinority && isToldLost && !isGivenUp && failure === undefined) {
-    const away = nodes.filter(isSilent);
-    const reason =
-      `${lost}; the sequencers wait up to ${HOST_TIMES.recovery.silentNodeMs / 1000} s for ${list(idsOf(away))}, ` +
+  const elsewhere = hasBegun ? [] : atOtherAddresses(forgetful, seen);
+  if (elsewhere.length > 0) {
+    const why = `the sequencers have ${placesOf(elsewhere)} on record, and recover only the servers that they reach`;
+    return found([lost, why], [...revivals, wait, IF_REPLACED]);
+  }
+  const [failure] = live.flatMap((post) => post.failure ?? []);
+  if (failure !== undefined)
+    return found([lost, `the sequencers are retrying the recovery, which failed (${failure})`], [wait, seq('doctor')]);
+  if (isMinority && hasBegun && !isGivenUp) {
+    const why =
+      `the sequencers wait up to ${HOST_TIMES.recovery.silentNodeMs / 1000} s for ${list(idsOf(away))}, ` +
       'and then recover the cluster on the nodes that respond';
-    return observed('NO_QUORUM', reason, finding.nodes, [
-      ...startStopped(away, options),
-      ...resumeHanging(away, options),
-      seq('wait', { for: 'leader', timeout: '1m' }),
-      IF_IT_LASTS,
-    ]);
+    return found([lost, why], [...revivals, ...startStopped(away, options), wait, IF_IT_LASTS]);
   }
   const subject = isGivenUp ? 'the chain' : 'them';
-  const doing = isToldLost ? `are recovering ${subject}` : `will recover ${subject} if they are running`;
-  const trying = failure === undefined ? doing : `are retrying the recovery, which failed (${failure})`;
-  return observed('NO_QUORUM', `${lost}; the sequencers ${trying}`, finding.nodes, [
-    seq('wait', { for: 'leader', timeout: '1m' }),
-    failure === undefined ? IF_IT_LASTS : seq('doctor'),
-  ]);
+  const doing = hasBegun ? `are recovering ${subject}` : `will recover ${subject} if they are running`;
+  return found([lost, `the sequencers ${doing}`], [...revivals, wait, IF_IT_LASTS]);
 }
 
 /** A node that restarted with its files has no vote either, but it may lack only its last write, or nothing. */
@@ -224,25 +200,22 @@ function placesOf(some: readonly Member[]): string {
 }
 
 /** Only a member of the roster leads. While none runs, the stores that do cannot join. */
-function withNewcomers(finding: Observation, seen: Posts, facts: Facts, options: SummarizeOptions): Observation {
-  const running = seen.posts.filter(({ isLive, hasStopped }) => isLive && !hasStopped);
-  const isUnled = finding.code === 'NO_LEADER' || finding.code === 'NODES_SET_BACK';
-  if (!isUnled || running.length === 0 || running.some((post) => isMember(post, seen.roster))) return finding;
-  const absent = absentStores(seen);
-  const withoutThem =
-    absent.length > 0
-      ? seq('store forget', ...absent.map(({ id }) => id), { 'dry-run': true })
-      : seq('cluster set', { 'auto-recover': 'on' });
-  if (absent.length === 0 && seen.founding) return finding;
-  const steps = [
-    ...absent.flatMap((seat) => bringBack(seat, seen, facts, options)),
+export function joinRoster(facts: Facts, options: SummarizeOptions): Intent[] {
+  const seen = coveringRoster(facts, options);
+  const running = seen?.posts.filter(({ isLive, hasStopped }) => isLive && !hasStopped) ?? [];
+  if (seen === undefined || running.length === 0 || running.some((post) => isMember(post, seen.roster))) return [];
+  const stores = absentStores(seen);
+  if (stores.length === 0 && seen.founding) return [];
+  return [
+    ...stores.map((seat) => bringBack(seat, seen)),
     advice(
       'only if every store that is registered for automatic recovery is lost, register the stores of ' +
         'the running sequencers instead',
     ),
-    { ...withoutThem, lane: DEFAULT_LANE },
+    stores.length > 0
+      ? { kind: 'forget-stores', stores }
+      : { ...seq('cluster set', { 'auto-recover': 'on' }), lane: DEFAULT_LANE },
   ];
-  return { ...finding, next: [...steps, ...finding.next] };
 }
 
 /** Automatic recovery is on, and would not recover a power cut for longer than a restart takes. */
@@ -252,87 +225,42 @@ function rosterFindings(facts: Facts, options: SummarizeOptions): Observation[] 
     return [];
   if (facts.locksOnly && seen.roster.stores.size === 0) {
     const reason = 'automatic recovery is on, but no sequencer is running, so a power cut would need a manual recovery';
-    return [observed('STORE_ABSENT', reason, [], [runStep(facts, { id: options.newId ?? 'seq-a' })])];
+    return [observed('STORE_ABSENT', reason, [], [addSequencer({ id: options.newId ?? 'seq-a' })])];
   }
   const awayMs = (id: string): number => seen.posts.find((post) => post.id === id)?.ageMs ?? Infinity;
   const missed = absentStores(seen).filter(
     (seat) => awayMs(seat.id) > HOST_TIMES.recovery.restartMs || isReplaced(seat, seen),
   );
-  const replaced = missed.filter((seat) => isReplaced(seat, seen)).map(({ id }) => id);
-  return missed
-    .sort((a, b) => Number(replaced.includes(a.id)) - Number(replaced.includes(b.id)))
-    .map((seat): Observation => {
-      // A store that was replaced cannot come back, so one command takes all of those with it.
-      const forget = {
-        ...seq('store forget', ...new Set([seat.id, ...replaced]), { 'dry-run': true }),
-        lane: DEFAULT_LANE,
-      };
-      const effect = 'automatic recovery is unavailable until that store is';
-      const restart = bringBack(seat, seen, facts, options);
-      const retire = advice(`every lane has two sequencers without ${seat.name}; if it will not return`, forget);
-      const [state, next] = isReplaced(seat, seen)
-        ? [`was replaced; ${effect} forgotten`, [forget]]
-        : [`is offline; ${effect} back`, options.areGroupsComplete ? [retire, ...restart] : [...restart, forget]];
-      return {
-        subject: { kind: 'store', id: seat.id },
-        ...observed('STORE_ABSENT', `${seatText(seat)} ${state}`, [], next),
-      };
-    });
-}
-
-/** Adds what to do when a host will not come back, and keeps a forgotten store from being started again. */
-export function withLostHosts(finding: Observation, facts: Facts, options: SummarizeOptions): Observation {
-  const { roster: seen, startCommand } = options;
-  const roster = seen !== undefined && isOn(seen.roster) ? seen : undefined;
-  const forget = (roster ? absentStores(roster) : []).map((seat) =>
-    advice(`if the store of ${seat.name} is permanently lost`, {
-      ...seq('store forget', seat.id, { 'dry-run': true }),
-      lane: DEFAULT_LANE,
-    }),
-  );
-  // Both commands need a quorum, and `node replace` also needs a leader.
-  if (facts.leader === null) return finding;
-  // A node that a known command starts, as in the lab, has not lost its host.
-  const isRunning = facts.nodes.some((node) => node.id === finding.nodes[0] && isAtClientLimit(node));
-  if (finding.code === 'NODE_DOWN' && !isRunning && startCommand?.(finding.nodes[0]!) === undefined) {
-    const replace = seq('node replace', {
-      on: finding.nodes[0],
-      to: blank('URL'),
-      'old-server-is-gone': true,
-      'dry-run': true,
-    });
-    const text = 'if its host is permanently lost, start an empty Redis server, and move the node to it';
-    return { ...finding, next: [...finding.next, essential(advice(text, replace)), ...forget] };
-  }
-  if (finding.code !== 'NO_STANDBY' || roster === undefined) return finding;
-  const names = [...roster.roster.stores.values()].map(({ name }) => name);
-  const next = finding.next.map((step) => {
-    const id = restartedId(step);
-    if (id === undefined || names.includes(id) || roster.roster.gone.size === 0) return step;
-    return manual(
-      { type: 'start-sequencers', ids: [id] },
-      `the store of ${id} is not registered for automatic recovery; if it was removed with seq store ` +
-        `forget, start ${id} with an empty store`,
-    );
+  const replaced = missed.filter((seat) => isReplaced(seat, seen));
+  return [...missed.filter((seat) => !replaced.includes(seat)), ...replaced].map((seat): Observation => {
+    // A store that was replaced cannot come back, so one command takes all of those with it.
+    const forget: Intent = { kind: 'forget-stores', stores: [...new Set([seat, ...replaced])] };
+    const start = bringBack(seat, seen);
+    const retire = {
+      ...forget,
+      condition: `every lane has two sequencers without ${seat.name}; if it will not return`,
+    };
+    const [state, end, next] = replaced.includes(seat)
+      ? ['was replaced', 'forgotten', [forget]]
+      : ['is offline', 'back', options.areGroupsComplete ? [retire, start] : [start, forget]];
+    const reason = [`${seatText(seat)} ${state}`, `automatic recovery is unavailable until that store is ${end}`];
+    return { subject: { kind: 'store', id: seat.id }, ...observed('STORE_ABSENT', reason, [], next) };
   });
-  return { ...finding, next: [...next, ...forget] };
 }
 
-function bringBack(seat: Seat, seen: Posts, facts: Facts, options: SummarizeOptions): NextStep[] {
-  if (isReplaced(seat, seen))
-    return [advice(`${seat.name} now runs with a different store, which was emptied, copied or restored`)];
-  const launch = launchOf(facts, options, seat.name);
-  // The last start under this name may have been on another store.
-  const isOfSeat = launch?.host === seat.host && (launch.by !== 'command' || launch.store === seat.dir);
-  const start: NextStep = isOfSeat
-    ? startStep(seat.name, launch)
-    : {
-        kind: 'advice',
-        text: `start ${seat.name} on ${seat.host} with its store ${seat.dir}, by its service or else by hand`,
-        command: seq('run', { again: true, store: seat.dir }),
-        action: { type: 'start-sequencers', ids: [seat.name] },
-      };
-  return known(options.startSequencers?.(seat.name), start);
+/** For a host that will not come back. Only a leader shows that there is the quorum which the command needs. */
+export function forgetLostStores({ leader }: Facts, { roster: seen }: SummarizeOptions): Intent[] {
+  return (leader && seen && isOn(seen.roster) ? absentStores(seen) : []).map((seat) => ({
+    kind: 'forget-stores',
+    stores: [seat],
+    condition: `if the store of ${seat.name} is permanently lost`,
+  }));
+}
+
+function bringBack(seat: Seat, seen: Posts): Intent {
+  return isReplaced(seat, seen)
+    ? advice(`${seat.name} now runs with a different store, which was emptied, copied or restored`)
+    : restart([seat.name], { seat });
 }
 
 /** A sequencer runs on one store. If it went back to this one, the recovery would wait for the other. */

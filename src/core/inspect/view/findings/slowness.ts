@@ -12,6 +12,7 @@ import { deniedForwarding } from './credentials.js';
 import { handOverSteps, withHostLinks } from './hand-over.js';
 import { locateSlowness } from './links.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { fact, time } from '../statements.js';
 
 const SLOW = {
   kind: 'service',
@@ -216,22 +217,25 @@ function hostFindings(sequencer: SequencerRow, name: string, handOver: readonly 
   const { cpu, disk } = load?.sustained ?? {};
   const found: Observation[] = [];
   if (sequencer.outOfDescriptors) {
-    const reason = `${name} is out of file descriptors; it cannot accept or open connections`;
+    const reason = [`${name} is out of file descriptors`, 'it cannot accept or open connections'];
     const raise = advice(`raise the limit of open files of ${id} (prlimit --pid ${sequencer.pid} --nofile=65536)`);
     found.push({ ...observed('OUT_OF_DESCRIPTORS', reason, [], [raise, ...handOver]), explains: ['LEADER_UNREACHED'] });
   }
   if (cpu) {
-    const reason = `${name} is short of CPU time; its event loop is blocked for up to ${latencyText(cpu.delayMs)}`;
+    const reason = [
+      `${name} is short of CPU time`,
+      fact`its event loop is blocked for up to ${time(cpu.delayMs, 'peak')}`,
+    ];
     const check = advice(`check the CPU load, CPU limit and swap use on the host of ${id}`);
     found.push({ ...observed('CPU_STARVED', reason, [], [...handOver, check]), ageMs: cpu.forMs });
   }
   if (disk) {
-    const reason = `the disk of ${name} is slow; blocks wait up to ${latencyText(disk.delayMs)} for a sync`;
+    const reason = [`the disk of ${name} is slow`, fact`blocks wait up to ${time(disk.delayMs, 'peak')} for a sync`];
     const check = advice(`examine the disk of ${id} with iostat -x and dmesg`);
     found.push({ ...observed('DISK_SLOW', reason, [], [...handOver, check]), ageMs: disk.forMs });
   }
   if (diskLow) {
-    const reason = `the disk of ${name} is almost full; ${formatSize(storeFreeBytes)} is free`;
+    const reason = [`the disk of ${name} is almost full`, `${formatSize(storeFreeBytes)} is free`];
     // A standby writes the same blocks, so a hand-over saves no space.
     found.push(
       observed('DISK_LOW', reason, [], [advice(`free up space on the disk of the store of ${id}`), ...handOver]),
@@ -247,12 +251,13 @@ function slowNodes(leader: SequencerRow, facts: Facts, handOver: readonly NextSt
   if (commitMs === undefined && slow.length === 0) return [];
   const names = list(idsOf(slow)) || 'the nodes';
   const located = locateSlowness(facts, leader, slow);
-  const reason =
-    `${names} ${slow.length === 1 ? 'responds' : 'respond'} slowly to the leader ${id}; ` +
-    (commitMs === undefined
+  const reason = [
+    `${names} ${slow.length === 1 ? 'responds' : 'respond'} slowly to the leader ${id}`,
+    commitMs === undefined
       ? 'commits are slow whenever their quorum needs a slow node'
-      : `a commit on the nodes takes up to ${latencyText(commitMs)}`) +
-    (located ? `; ${located.evidence}` : '');
+      : fact`a commit on the nodes takes up to ${time(commitMs, 'peak')}`,
+    located && located.evidence,
+  ];
   const steps = located?.isNetwork
     ? [...handOver, advice(`check the network between ${id} and ${names}`)]
     : [advice(`check the load and the disks of ${names}, and the network links from ${id}`)];
@@ -264,9 +269,9 @@ function slowChild(leader: SequencerRow, standbys: readonly SequencerRow[], fact
   const { id, load, lanes } = leader;
   const delayMs = load?.sustained.child?.delayMs;
   if (delayMs === undefined) return [];
-  const reason =
-    `the child process of the leader ${id} is slow; it causes waits of up to ${latencyText(delayMs)}` +
-    (lanes === 'many' ? `, and spends ${load!.childPercent} % of its time on this lane` : '');
+  const share = lanes === 'many' ? `, and spends ${load!.childPercent} % of its time on this lane` : '';
+  const waits = fact`it causes waits of up to ${time(delayMs, 'peak')}${share}`;
+  const reason = [`the child process of the leader ${id} is slow`, waits];
   const faster = standbys.filter(
     (one) => one.child && !one.child.behind && one.load && one.load.childPercent < load!.childPercent / 2,
   );
@@ -284,10 +289,11 @@ function slowChild(leader: SequencerRow, standbys: readonly SequencerRow[], fact
 function withFloodingCaller(found: Observation, { floodingCaller }: LoadSummary): Observation {
   if (floodingCaller === undefined) return found;
   const { name, percent } = floodingCaller;
+  const [headline = '', ...details] = found.statements;
   return {
     ...found,
     subject: { kind: 'caller', id: name },
-    reason: `the caller ${name} sends ${percent} % of the items, and ${found.reason}`,
+    statements: [fact`the caller ${name} sends ${`${percent} %`} of the items, and ${headline}`, ...details],
     next: [advice(`slow down or stop the caller ${name}`), ...found.next],
   };
 }
@@ -295,9 +301,11 @@ function withFloodingCaller(found: Observation, { floodingCaller }: LoadSummary)
 function backlog({ id, load }: SequencerRow): Observation[] {
   if (load?.sustained.queue === undefined || load.waitingItems === 0) return [];
   const limit = load.bottleneck && BOTTLENECKS[load.bottleneck];
-  const reason =
-    `the queue of the leader ${id} has a backlog of ${count(load.waitingItems, 'item')}; the oldest has waited ` +
-    `${latencyText(load.oldestWaitingMs)}${limit ? `, and ${limit.reason} at ${rateText(load.itemsPerSecond)}` : ''}`;
+  const cause = limit ? `, and ${limit.reason} at ${rateText(load.itemsPerSecond)}` : '';
+  const reason = [
+    `the queue of the leader ${id} has a backlog of ${count(load.waitingItems, 'item')}`,
+    fact`the oldest has waited ${time(load.oldestWaitingMs, 'peak')}${cause}`,
+  ];
   return [withFloodingCaller(observed('BACKLOG', reason, [], [reduceLoad(load)]), load)];
 }
 
@@ -311,13 +319,17 @@ function failingSubmissions({ id, load }: SequencerRow): Observation[] {
   const period = `in the last ${Math.round(windowMs / 1000)}s`;
   const found: Observation[] = [];
   if (sustained.busy && busy > 0) {
-    const reason =
-      `${id} is overloaded and refuses submissions; ${count(busy, 'item')} got BUSY ${period}` +
-      (bottleneck ? `, and ${BOTTLENECKS[bottleneck].reason}` : '');
+    const reason = [
+      `${id} is overloaded and refuses submissions`,
+      `${count(busy, 'item')} got BUSY ${period}${bottleneck ? `, and ${BOTTLENECKS[bottleneck].reason}` : ''}`,
+    ];
     found.push(withFloodingCaller(observed('SUBMISSIONS_FAILING', reason, [], [reduceLoad(load)]), load));
   }
   if (sustained.unknown && unknown > 0) {
-    const reason = `${id} cannot confirm submissions; ${count(unknown, 'item')} got OUTCOME_UNKNOWN (504) ${period}`;
+    const reason = [
+      `${id} cannot confirm submissions`,
+      `${count(unknown, 'item')} got OUTCOME_UNKNOWN (504) ${period}`,
+    ];
     found.push(observed('SUBMISSIONS_FAILING', reason, [], [seq('explain', 'OUTCOME_UNKNOWN')]));
   }
   return found.map((one) => aboutSequencer(id, one));
@@ -336,7 +348,7 @@ function forwarding(follower: SequencerRow, leader: SequencerRow, handOver: read
     const own = leader.load;
     if (own === undefined || own.itemsPerSecond + own.waitingItems + own.refused > 0)
       return [observed('FORWARDING_DEGRADED', reason, [], [check])];
-    const isolated = `${reason}; ${leader.id} gets no items from anyone, so its HTTP address may be unreachable`;
+    const isolated = [reason, `${leader.id} gets no items from anyone, so its HTTP address may be unreachable`];
     return [observed('FORWARDING_DEGRADED', isolated, [], [...handOver, check])];
   }
   if (load?.sustained.unknown && load.unknown > 0 && leader.load?.unknown === 0 && !hasProblem(leader)) {
@@ -348,8 +360,9 @@ function forwarding(follower: SequencerRow, leader: SequencerRow, handOver: read
   if (forwardMs === undefined || leader.load?.latency.receipt === undefined || leader.load.sustained.cpu) return [];
   const leaderMs = answerWaitMs(leader.load);
   if (forwardMs < leaderMs + Math.max(leaderMs / 2, MIN_FORWARDING_OVERHEAD_MS)) return [];
-  const reason =
-    `forwarding from ${id} to the leader ${leader.id} is slow; an answer takes ${latencyText(forwardMs)} through ` +
-    `${id}, but at most ${latencyText(leaderMs)} on the leader`;
+  const reason = [
+    `forwarding from ${id} to the leader ${leader.id} is slow`,
+    `an answer takes ${latencyText(forwardMs)} through ${id}, but at most ${latencyText(leaderMs)} on the leader`,
+  ];
   return [observed('FORWARDING_DEGRADED', reason, [], [advice(checkLink)])];
 }

@@ -75,7 +75,7 @@ export function stateFindings({ sequencers, leader }: Facts): Observation[] {
   const ofDeploy = versions.size > 1 ? [advice(FINISH_DEPLOY)] : [];
   if (outvoted.length === disputes.length) {
     const outcome = outvoted.length === 1 ? 'is in the minority, and does not' : 'are in the minority, and do not';
-    const reason = `${differ}; ${list(outvoted)} ${outcome} lead or answer queries`;
+    const reason = [differ, `${list(outvoted)} ${outcome} lead or answer queries`];
     const copy = advice(
       `if the state differs again with the same build, run seq snapshot, and restart ${list(outvoted)} ` +
         'with a new, empty --store; its child process then loads the snapshot of another sequencer',
@@ -87,23 +87,14 @@ export function stateFindings({ sequencers, leader }: Facts): Observation[] {
     ...(leader === null ? [] : [`${leader.id} continues to lead`]),
     ...(undecided.length === 0 ? [] : [`${list(undecided)} will not take over`]),
   ];
-  return [
-    {
-      ...observed(
-        'STATE_DIVERGED',
-        `${differ}; ${outcomes.join('; ')}`,
-        [],
-        [
-          advice('start one more sequencer with an empty store; the application state that it computes breaks the tie'),
-          ...ofDeploy,
-          advice(
-            'or, if you know which application state is right, restart the sequencer that has this state ' +
-              'once with --trust-state',
-          ),
-          explain,
-        ],
-      ),
-      verdict: 'CRIT',
-    },
+  const next = [
+    advice('start one more sequencer with an empty store; the application state that it computes breaks the tie'),
+    ...ofDeploy,
+    advice(
+      'or, if you know which application state is right, restart the sequencer that has this state ' +
+        'once with --trust-state',
+    ),
+    explain,
   ];
+  return [{ ...observed('STATE_DIVERGED', [differ, ...outcomes], [], next), verdict: 'CRIT' }];
 }

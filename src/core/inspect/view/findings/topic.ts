@@ -1,11 +1,12 @@
 // The form in which findings are declared. A topic is one file with the declarations of its codes and the rule that
 // detects them. registry.ts lists the topics, and CONTRIBUTING.md has the recipe.
-import type { NextStep, SeqStep } from '../../../base/steps.js';
+import type { SeqStep } from '../../../base/steps.js';
 import type { Impact, Verdict } from '../../../base/verdicts.js';
 import type { CheckName } from '../check-answer.js';
-import type { FindingDetails, ReasonCode, SummarizeOptions } from '../cluster-view.js';
+import type { FindingDetails, ReasonCode, Statement, SummarizeOptions } from '../cluster-view.js';
 import type { AbsentSequencer } from '../presence.js';
 import type { Facts } from './facts.js';
+import type { Intent } from './intents.js';
 
 /** The text of `seq explain CODE` and of docs/CODES.md. */
 interface Explanation {
@@ -67,15 +68,14 @@ interface Checkup extends Explained {
 export type Declaration = Fault | Remark | Checkup;
 export type Declarations = Record<string, Declaration>;
 
-/** One occurrence of a finding, as a rule reports it. */
-export interface Observation extends FindingDetails {
+/** One occurrence of a finding, as a rule reports it. The planner makes a finding of it. */
+export interface Observation<Next extends Intent = Intent> extends FindingDetails {
   code: ReasonCode;
-  /** The clause before the first `; ` is the headline. */
-  reason: string;
+  statements: readonly Statement[];
   /** The nodes that it is about. [] for the whole cluster. */
   nodes: string[];
   /** Best first. */
-  next: readonly NextStep[];
+  next: readonly Next[];
   /** Overrides the declared severity. */
   verdict?: Exclude<Verdict, 'OK'>;
   /**
@@ -87,9 +87,12 @@ export interface Observation extends FindingDetails {
   toldAbsent?: readonly AbsentSequencer[];
 }
 
-interface RuleContext {
+export interface LaneContext {
   facts: Facts;
   options: SummarizeOptions;
+}
+
+interface RuleContext extends LaneContext {
   /** The first finding about the cluster as a whole, such as NO_QUORUM or NO_LEADER. */
   blocker: Observation | undefined;
 }
@@ -108,6 +111,14 @@ export function aboutSequencer(id: string, found: Observation): Observation {
   return { subject: { kind: 'sequencer', id }, ...found };
 }
 
-export function observed(code: ReasonCode, reason: string, nodes: string[], next: readonly NextStep[]): Observation {
-  return { code, reason, nodes, next };
+/** One statement, or several with the headline first. Empty entries are left out. */
+export type Reason = string | readonly (Statement | false | undefined)[];
+
+export function observed<Next extends Intent = Intent>(
+  code: ReasonCode,
+  reason: Reason,
+  nodes: string[],
+  next: readonly Next[],
+): Observation<Next> {
+  return { code, statements: [reason].flat().flatMap((one) => (one ? [one] : [])), nodes, next };
 }

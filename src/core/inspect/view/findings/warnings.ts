@@ -4,7 +4,7 @@ import { advice, seq } from '../../../base/steps.js';
 import { producerText } from '../../../protocol/producers.js';
 import { wrongClockText } from '../../../nodes/node-clocks.js';
 import type { LeaderRow } from '../cluster-view.js';
-import { pendingText } from '../pending-text.js';
+import { pendingStatements } from '../pending-text.js';
 import type { SequencerRow } from '../presence.js';
 import { count } from '../words.js';
 import { AGREED_PRODUCERS } from '../../../protocol/producers.js';
@@ -12,6 +12,7 @@ import { list, members, type Facts } from './facts.js';
 import { deniedForwarding } from './credentials.js';
 import { needsManualRepair } from './remedies.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { fact, time } from '../statements.js';
 
 const FINDINGS = {
   PENDING_BLOCK: {
@@ -220,7 +221,7 @@ function pendingFindings(facts: Facts, blocker: Observation | undefined): Observ
   const next = needsRepair ? seq('repair') : seq('stream inspect', { from: height, to: height });
   return [
     {
-      ...observed('PENDING_BLOCK', pendingText(pending, facts), nodes, [next]),
+      ...observed('PENDING_BLOCK', pendingStatements(pending, facts), nodes, [next]),
       subject: { kind: 'lane', id: facts.lane },
     },
   ];
@@ -240,9 +241,10 @@ function holdFindings({ hold, heldOn, leader }: Facts, blocker: Observation | un
       `leader if ${leader.id} fails`;
     return [observed('HELD', left, [], [seq('resume')])];
   }
-  const reason =
-    `failover is paused for another ${Math.ceil(hold.ttlMs / 1000)} s (seq hold by ${hold.by}: ` +
-    `${hold.reason}); no sequencer takes over if ${leader.id} fails`;
+  const reason = [
+    fact`failover is paused for another ${time(hold.ttlMs, 'seconds')} (seq hold by ${hold.by}: ${hold.reason})`,
+    `no sequencer takes over if ${leader.id} fails`,
+  ];
   return [observed('HELD', reason, [], [seq('resume')])];
 }
 
@@ -255,8 +257,11 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
   if (s.retentionWhy !== '' && s.id === leader?.id)
     found.push(observed('RETENTION_NARROWED', `${s.id}: ${s.retentionWhy}`, [], [doctor]));
   if (s.storeDamaged !== '') {
-    const damaged = `is damaged at height ${s.storeDamaged}; no node or other sequencer has supplied the block yet`;
-    found.push(observed('STORE_DAMAGED', `the store of ${s.id} ${damaged}`, [], [doctor]));
+    const damaged = [
+      `the store of ${s.id} is damaged at height ${s.storeDamaged}`,
+      'no node or other sequencer has supplied the block yet',
+    ];
+    found.push(observed('STORE_DAMAGED', damaged, [], [doctor]));
   }
   // A backup that fails keeps the store from being trimmed, so the cause comes first.
   if (s.backupBehind !== undefined) {
@@ -280,17 +285,16 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
     );
   if (s.margin === 'falling') {
     found.push(
-      observed('RETENTION_CLOSING', `${behind}; the nodes will soon trim the blocks that it needs`, [], [watch]),
+      observed('RETENTION_CLOSING', [behind, 'the nodes will soon trim the blocks that it needs'], [], [watch]),
     );
   } else if (s.catchUp !== undefined) {
-    found.push(observed('RETENTION_LOST', `${behind}; it is ${s.catchUp} from a peer or its backup`, [], [watch]));
+    found.push(observed('RETENTION_LOST', [behind, `it is ${s.catchUp} from a peer or its backup`], [], [watch]));
   } else if (s.stranded !== undefined) {
-    const stranded =
-      `${behind}; the nodes and the other sequencers have trimmed the blocks that it ` + `needs; ${s.stranded}`;
+    const stranded = [behind, 'the nodes and the other sequencers have trimmed the blocks that it needs', s.stranded];
     found.push(observed('RETENTION_LOST', stranded, [], [seq('explain', 'RETENTION_LOST')]));
   } else if (s.margin === 'outside') {
     const lost = 'the nodes have trimmed the blocks that it needs, so it must fetch them from another sequencer';
-    found.push(observed('RETENTION_LOST', `${behind}; ${lost}`, [], [watch]));
+    found.push(observed('RETENTION_LOST', [behind, lost], [], [watch]));
   }
   return found.map((one) => aboutSequencer(s.id, one));
 }
@@ -300,9 +304,11 @@ function evictionFindings(facts: Facts): Observation[] {
   return members(facts).flatMap((node) => {
     const policy = node.info['maxmemory_policy'] ?? 'noeviction';
     if (policy === 'noeviction') return [];
-    const reason =
-      `${node.id} has maxmemory-policy ${policy}; when its memory is full, it may evict locks or blocks; ` +
-      EVICTION_CAVEAT;
+    const reason = [
+      `${node.id} has maxmemory-policy ${policy}`,
+      'when its memory is full, it may evict locks or blocks',
+      EVICTION_CAVEAT,
+    ];
     return observed('EVICTION', reason, [node.id], [configStep(node, 'maxmemory-policy', 'noeviction')]);
   });
 }

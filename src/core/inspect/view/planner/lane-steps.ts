@@ -1,8 +1,8 @@
 // The steps of a finding that several lanes share, which must end it in all of them. Pure.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { readsLanes, stepLine } from '../../base/step-lines.js';
-import { seqIn, withCommand, type NextStep, type SeqStep } from '../../base/steps.js';
-import { effectOf } from './plan.js';
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
+import { readsLanes, stepLine } from '../../../base/step-lines.js';
+import { seqIn, withCommand, type NextStep, type SeqStep } from '../../../base/steps.js';
+import { effectOf } from './stages.js';
 
 export interface LaneSteps {
   lane: string;

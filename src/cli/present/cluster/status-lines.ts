@@ -1,0 +1,148 @@
+// The `name: value` lines of `seq status`. Each line decides whether it needs attention, because a terminal shows only
+// those that do. `-o wide` and `-o plain` have them all. Pure.
+import { DEFAULT_LANE } from '../../../core/base/default-lane.js';
+import { FORMAT_LEVEL } from '../../../core/format/level.js';
+import { formatText } from '../../../core/format/skew.js';
+import type { Status } from '../../../core/inspect/report/status.js';
+import { statesText, type Overview } from '../../../core/inspect/survey/overview.js';
+import { countsText } from '../../../core/inspect/survey/whole.js';
+import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
+import { delaysText, findDelays } from '../../../core/inspect/view/delays.js';
+import { fleetLoadText, laneLoad, loadText } from '../../../core/inspect/view/lane-load.js';
+import { isUsedByLeaderOnly } from '../../../core/inspect/view/leader-view.js';
+import { powerCutOfAll, powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
+import {
+  marginText,
+  restartSafety,
+  unsafeRestart,
+  type RestartSafety,
+} from '../../../core/inspect/view/restart-safety.js';
+import { count } from '../../../core/inspect/view/words.js';
+import { isMinCommitted } from '../../../core/inspect/view/write-refusal.js';
+import type { Fact } from '../result.js';
+import { seconds } from './cluster-view.js';
+
+export const UNREAD_LANES = { verdict: 'UNKNOWN', reason: 'reading the lanes timed out', counts: null } as const;
+
+export function statusLines(status: Status, isBrief: boolean): Fact[] {
+  const { own, others, isPattern, fleet, report } = status;
+  const { view } = own;
+  const survey = others?.survey;
+  const cluster: Fact = ['cluster', view.cluster];
+  if (survey && isPattern)
+    return [...fleetLines(survey, isBrief), ...loadLines(status, true), ...powerCutLines(status, isBrief)];
+  if (survey && fleet && isBrief) {
+    const hasLeader = survey.lanes.some(({ leader }) => leader !== null);
+    const lanes = report.findings.length > 0 ? otherLaneLines(status) : [];
+    return [
+      cluster,
+      ...lanes,
+      ...fleetLines(survey, true),
+      ...loadLines(status, hasLeader),
+      ...riskLines(status, true),
+    ];
+  }
+  const { pending, hold, configured } = view;
+  const lines: Fact[] = [cluster, ['leader', leaderText(view)], committedLine(view), ['margin', laneMarginText(view)]];
+  lines.push(...riskLines(status, isBrief));
+  // The finding about the block says the same.
+  if (pending && !isBrief) lines.push(['pending', `${pending.height} on ${pending.nodes.length}/${configured}`]);
+  if (hold) lines.push(['hold', `by ${hold.by} for ${seconds(hold.ttlMs)} (${hold.reason})`]);
+  return [...lines, ...loadLines(status, !isBrief || view.leader !== null), ...otherLaneLines(status)];
+}
+
+/** Covers all the lanes that were read. */
+export function restartOf({ own, others }: Status): RestartSafety {
+  const risk = others && (others.survey?.restartUnsafe ?? 'the other lanes were not read');
+  return risk ? unsafeRestart(risk) : restartSafety(own.view);
+}
+
+export function powerCutOf({ own: { name, view }, others }: Status): PowerCut {
+  // Without a quorum, nothing shows whether the cluster has other lanes.
+  const mayHaveOthers = name === DEFAULT_LANE && view.verdict !== 'OK' && view.verdict !== 'WARN';
+  return others || mayHaveOthers ? powerCutOfAll(view.powerCut, others?.survey?.manual) : view.powerCut;
+}
+
+function leaderText(view: ClusterView): string {
+  if (view.leader === null) return view.leaderKnown ? 'none' : 'unknown';
+  const { id, epoch, nodes, ttlMs } = view.leader;
+  const bound = view.nodes.some((node) => isUsedByLeaderOnly(view, node)) ? 'at least ' : '';
+  return `${id}, epoch ${epoch}, lease on ${bound}${nodes.length}/${view.configured} nodes, ${seconds(ttlMs)} left`;
+}
+
+function committedLine(view: ClusterView): Fact {
+  const { committed, pending } = view;
+  if (committed === null) return ['committed', 'unknown'];
+  const exact = `${committed.height}${committed.hash === null ? '' : ` ${committed.hash.slice(0, 16)}`}`;
+  const doubt = pending?.mayBeCommitted ? ` (block ${pending.height} may be committed too)` : '';
+  const shown = doubt || isMinCommitted(view) ? `at least ${committed.height}${doubt}` : exact;
+  return ['committed', exact, ['committed', shown]];
+}
+
+/** The number counts only what this command has verified, because restarts are decided by it. */
+function laneMarginText(view: ClusterView): string {
+  const { reasonCode, margin, answered, quorum } = view;
+  if (answered === 0 || reasonCode === 'NODE_DENIED' || reasonCode === 'NODES_UNREACHED') return 'unknown';
+  // During a recovery, admitted nodes may belong to a generation that can no longer commit.
+  if (reasonCode === 'NO_QUORUM' && margin >= 0) return 'unknown';
+  const unseen = view.nodes.filter((node) => isUsedByLeaderOnly(view, node)).map(({ id }) => id);
+  if (unseen.length === 0) return marginText(margin, quorum);
+  return `unknown from here (the leader reports no problem with ${unseen.join(', ')})`;
+}
+
+function fleetLines(survey: Overview, isBrief: boolean): Fact[] {
+  const nodes = survey.nodes.map(
+    (node) => `${node.id} ${isBrief && node.atClientLimit ? 'REFUSED' : statesText(node)}`,
+  );
+  return [
+    ['nodes', nodes.join('; ')],
+    ['margin', fleetMarginText(survey)],
+  ];
+}
+
+function fleetMarginText({ margin, whole }: Overview): string | null {
+  if (margin === null) return null;
+  if (margin > 0) return `${count(margin, 'more node')} can fail in every lane`;
+  const weakest = 'the lane with the fewest healthy nodes';
+  if (margin === 0) return `no more nodes can fail in ${weakest}`;
+  return whole.verdict === 'UNKNOWN' ? 'unknown' : `${weakest} is ${count(-margin, 'node')} short of a quorum`;
+}
+
+function riskLines(status: Status, isBrief: boolean): Fact[] {
+  const { verdict, margin, format } = status.own.view;
+  const { safe, why } = restartOf(status);
+  // A critical verdict and a margin of zero already say that no node may be stopped.
+  const lines: Fact[] = isBrief && (safe || verdict === 'CRIT' || margin < 1) ? [] : [['restart', why]];
+  lines.push(...powerCutLines(status, isBrief));
+  const isCurrent =
+    format?.level === FORMAT_LEVEL &&
+    format.sequencers.every(({ level, version }, _, [first]) => level === FORMAT_LEVEL && version === first!.version);
+  if (format && !(isBrief && isCurrent)) lines.push(['format', formatText(format.level, format.sequencers)]);
+  return lines;
+}
+
+function powerCutLines(status: Status, isBrief: boolean): Fact[] {
+  const { autoRecover, verdict, findings } = status.own.view;
+  const powerCut = powerCutOf(status);
+  const codes = findings.map(({ code }) => code);
+  // During an outage the outage comes first. The finding about an absent store says the same.
+  const isCovered = verdict === 'CRIT' || (codes.includes('STORE_ABSENT') && !codes.includes('NO_STANDBY'));
+  if (isBrief && (!autoRecover || powerCut.recovers || (isCovered && !status.isPattern))) return [];
+  const state = powerCut.recovers === null ? 'unknown' : powerCut.recovers ? 'ready' : 'unavailable';
+  // On a terminal, a line named `power cut` would read as if one had happened.
+  return [['power cut', powerCutText(powerCut), ['automatic recovery', `${state} (${powerCut.why})`]]];
+}
+
+function loadLines({ own: { name, view }, others, isPattern }: Status, showsLoad: boolean): Fact[] {
+  const load = laneLoad(view);
+  const open = others?.survey?.lanes.filter(({ state }) => state === 'open');
+  const ofFleet = open ? fleetLoadText(isPattern ? open : [{ name, load }, ...open]) : 'unknown';
+  const lines: Fact[] = showsLoad ? [['load', others ? ofFleet : loadText(load)]] : [];
+  const delays = [...findDelays(view), ...(others?.survey?.delays ?? [])];
+  return delays.length === 0 ? lines : [...lines, ['delays', delaysText(delays)]];
+}
+
+function otherLaneLines({ others }: Status): Fact[] {
+  const { reason, counts } = others?.survey?.whole ?? UNREAD_LANES;
+  return others ? [['lanes', reason, ['lanes', counts ? countsText(counts) : reason]]] : [];
+}

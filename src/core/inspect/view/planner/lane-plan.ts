@@ -1,0 +1,101 @@
+// The planner's part for one lane. It puts each observation under its cause, and turns those of its intents that can
+// succeed into steps. Commands that read a single lane stop here, and cluster-report.ts plans across lanes. Pure.
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
+import { advice, blank, distinct, essential, isSeq, orExplain, seq, type NextStep } from '../../../base/steps.js';
+import type { Notice } from '../cluster-view.js';
+import { uncordonStep, uncordonSteps } from '../findings/cordon.js';
+import { findGroupFault } from '../findings/groups.js';
+import type { Intent } from '../findings/intents.js';
+import { protectedReports, START_REPORTS } from '../findings/start-reports.js';
+import type { LaneContext, Observation } from '../findings/topic.js';
+import { isHeld } from '../standstill.js';
+import { reasonText } from '../statements.js';
+import { canLead } from '../why-unable.js';
+import { stageOf, withPreconditions } from './stages.js';
+import { additionSteps, restartSteps } from './starts.js';
+
+/** `all` are the observations of the lane, including this one. */
+export function planFinding(found: Observation, all: readonly Observation[], lane: LaneContext): Notice {
+  const { code, nodes, ageMs } = found;
+  const sharesNodes = (other: Observation): boolean =>
+    nodes.length === 0 || other.nodes.length === 0 || other.nodes.some((id) => nodes.includes(id));
+  const cause = all.find((other) => other.explains?.includes(code) && sharesNodes(other));
+  const group = findGroupFault(code, lane);
+  const subject = group?.subject ?? found.subject;
+  // Until the operator has chosen a side of a fork, other steps could forget or empty one side.
+  const fork = code in START_REPORTS.findings ? undefined : all.find((one) => one.code === 'FORKED');
+  const steps = (cause ? [cause, found] : [found]).flatMap((one) => planIntents(fork ?? one, lane));
+  const statements = [cause, group, found].flatMap((one) => one?.statements ?? []);
+  return {
+    code,
+    statements,
+    reason: reasonText(statements),
+    nodes,
+    next: orExplain(cause?.code ?? code, distinct([...steps, ...(group && !fork ? group.next : [])])),
+    ...(cause && {
+      cause: { code: cause.code, reason: reasonText(cause.statements), statements: cause.statements },
+    }),
+    ...(subject && { subject }),
+    ...(ageMs !== undefined && { ageMs }),
+  };
+}
+
+/** Somebody is working on a host that is down under a cordon, so no step starts its sequencer or forgets its store. */
+function planIntents(found: Observation, lane: LaneContext): NextStep[] {
+  const down = lane.facts.cordons?.filter(({ isDown }) => isDown) ?? [];
+  const inMaintenance = down.map(({ id }) => id);
+  const steps = found.next.flatMap((intent) => stepsFor(intent, inMaintenance, lane));
+  const postponed = down
+    .filter(({ id }) => found.next.flatMap(sequencersOf).includes(id))
+    .map((one) => advice(`${one.id} is down for maintenance by ${one.by}; when that is over`, uncordonStep(one)));
+  return withPreconditions([...steps, ...postponed], obstaclesTo(found, steps[0], lane));
+}
+
+function sequencersOf(intent: Intent): readonly string[] {
+  if (intent.kind === 'forget-stores') return intent.stores.map(({ name }) => name);
+  return intent.kind === 'restart' ? intent.ids : [];
+}
+
+/** Empty if the intent cannot succeed now, or would do harm. */
+function stepsFor(intent: Intent, inMaintenance: readonly string[], lane: LaneContext): NextStep[] {
+  const ids = sequencersOf(intent).filter((id) => !inMaintenance.includes(id));
+  switch (intent.kind) {
+    case 'restart':
+      if (ids.length === 0 && intent.ids.length > 0) return [];
+      return restartSteps({ ...intent, ids, orAny: intent.orAny && inMaintenance.length === 0 }, lane);
+    case 'add-sequencer':
+      // An empty store would begin a chain beside the reported one.
+      return protectedReports(lane.facts.start).length > 0 ? [] : additionSteps(intent.flags, lane);
+    case 'forget-stores': {
+      const { stores, condition } = intent;
+      if (ids.length < stores.length) return [];
+      const forget = { ...seq('store forget', ...stores.map(({ id }) => id), { 'dry-run': true }), lane: DEFAULT_LANE };
+      return [condition ? advice(condition, forget) : forget];
+    }
+    case 'replace-node': {
+      const flags = { on: intent.id, to: blank('URL'), 'old-server-is-gone': true, 'dry-run': true };
+      const text = 'if its host is permanently lost, start an empty Redis server, and move the node to it';
+      return lane.facts.leader === null ? [] : [essential(advice(text, seq('node replace', flags)))];
+    }
+    default:
+      return [intent];
+  }
+}
+
+/** The remedies for a hold and for cordons, where they would keep the next leader from ending the finding. */
+function obstaclesTo(
+  { code, verdict }: Observation,
+  first: NextStep | undefined,
+  { facts }: LaneContext,
+): NextStep[][] {
+  const isHandOver = stageOf(first) === 'hand-over';
+  const needsNewLeader = isHandOver || code === 'LEADER_STALLED' || (code === 'LEADER_SILENT' && verdict !== 'WARN');
+  if (!needsNewLeader) return [];
+  const named = isSeq(first) ? first.flags['to'] : undefined;
+  const successors = facts.sequencers.filter(
+    (one) => one.id !== facts.leader?.id && canLead(one) && one.id === (named ?? one.id),
+  );
+  // A cordoned sequencer takes over when the leader is gone, but no command hands a lane over to it.
+  const areCordoned = isHandOver && successors.every(({ cordoned }) => cordoned);
+  return [isHeld(facts) ? [seq('resume')] : [], areCordoned ? uncordonSteps(successors.slice(0, 1)) : []];
+}

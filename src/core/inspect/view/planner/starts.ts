@@ -1,0 +1,138 @@
+// The steps that start sequencers again, or add one. Pure.
+import { startStep, type Launch } from '../../../base/launch.js';
+import { shellWord } from '../../../base/step-lines.js';
+import { advice, blank, essential, manual, seq } from '../../../base/steps.js';
+import type { AdviceStep, NextStep, SeqStep, StepFlags } from '../../../base/steps.js';
+import { GUARDS } from '../../../format/settings-summary.js';
+import type { SeenReport } from '../../../format/start-report.js';
+import { list, runStep, type Facts } from '../findings/facts.js';
+import type { Restart } from '../findings/intents.js';
+import { rosterOf } from '../findings/known-stores.js';
+import type { LaneContext } from '../findings/topic.js';
+import type { AbsentSequencer, SequencerRow } from '../presence.js';
+import { IF_IT_RUNS } from '../why-unable.js';
+
+type KnownSequencers = Pick<Facts, 'sequencers' | 'absent'>;
+
+const WITH_ALL_FLAGS = essential(
+  manual(
+    { type: 'start-sequencers' },
+    'start a sequencer again with the store and all flags that it had, such as --lanes, --http and --apply',
+  ),
+);
+
+/** The starts of those of these sequencers whose launch is known. */
+export function knownStarts(view: KnownSequencers, ids: readonly string[]): NextStep[] {
+  return ids.flatMap((id) => {
+    const launch = launchOf(id, view);
+    return launch ? startStep(id, launch) : [];
+  });
+}
+
+export function restartSteps(intent: Restart, lane: LaneContext): NextStep[] {
+  const { ids, seat, orAny, mayStillRun, lastResorts = [] } = intent;
+  const { startSequencers, hosts } = lane.options;
+  // The lab sees for itself whether a process runs.
+  const ofLab = orAny || ids.length === 0 ? startSequencers?.() : ids.flatMap((id) => startSequencers?.(id) ?? []);
+  if (ofLab?.length) return ofLab;
+  if (ids.length === 0) return [runInGroup({ id: blank('ID'), store: blank('DIR') }, lane), WITH_ALL_FLAGS];
+  const ordered = ids.toSorted((a, b) => Number(lastResorts.includes(a)) - Number(lastResorts.includes(b)));
+  return [
+    ...ordered.map((id) => restartStep(id, intent, lane)),
+    ...(seat || ids.every((id) => launchOf(id, lane.facts, hosts)) ? [] : [WITH_ALL_FLAGS]),
+    ...(mayStillRun ? [IF_IT_RUNS] : []),
+  ];
+}
+
+function restartStep(id: string, intent: Restart, lane: LaneContext): NextStep {
+  const action = { type: 'start-sequencers', ids: [id] } as const;
+  const lock = findStoreLock(id, lane);
+  // The start stays at the end of the step, because the report outlives the process that holds the lock.
+  const first = lock && `resume (kill -CONT) or end the process of ${id}, because ${lock.message}; once it has ended`;
+  const start = knownStart(id, intent, lane);
+  if (start === undefined) {
+    const command = startWithBlanks(id, lane);
+    return first ? { kind: 'advice', text: first, command, action } : command;
+  }
+  // A process that last ran with a mistyped `--group` would be started with it again.
+  const lost = findSequencer(id, lane.facts)?.summary?.lost;
+  const group = lost?.find(({ name, value }) => name === 'group' && value === lane.options.group?.name)?.value;
+  const run = start.command?.kind === 'seq' && start.command.command === 'run' ? start.command : undefined;
+  const command = run && group ? seq('run', run.flags, { group }) : start.command;
+  const caveat = intent.lastResorts?.includes(id) ? ' only as a last resort, because it was retired' : '';
+  const parts = [first, start.text + caveat, group && !run && `after changing its --group back to ${group}`];
+  return { kind: 'advice', text: parts.filter(Boolean).join(', '), ...(command && { command }), action };
+}
+
+function knownStart(
+  id: string,
+  { seat, unregistered }: Restart,
+  { facts, options }: LaneContext,
+): Pick<AdviceStep, 'text' | 'command'> | undefined {
+  if (unregistered?.includes(id)) {
+    const problem = `the store of ${id} is not registered for automatic recovery`;
+    return { text: `${problem}; if it was removed with seq store forget, start ${id} with an empty store` };
+  }
+  const launch = launchOf(id, facts, options.hosts);
+  if (seat === undefined || (launch?.host === seat.host && (launch.by !== 'command' || launch.store === seat.dir)))
+    return launch && startStep(id, launch);
+  const text = `start ${id} on ${seat.host} with its store ${seat.dir}, by its service or else by hand`;
+  return { text, command: seq('run', { again: true, store: seat.dir }) };
+}
+
+/** Even a known directory is a blank, because the command lacks the sequencer's address and its child. */
+function startWithBlanks(id: string, lane: LaneContext): SeqStep {
+  const { facts, options } = lane;
+  const seats = [...(rosterOf(facts, options)?.stores.values() ?? [])].filter(({ name }) => name === id);
+  const store = blank(seats.length === 1 ? shellWord(seats[0]!.dir) : 'DIR');
+  // Without `--lanes`, a fleet's process would run only the lane of the finding.
+  const needsLanes = options.group === undefined && findSequencer(id, facts)?.lanes === 'many';
+  return runInGroup({ id, store, ...(needsLanes && { lanes: blank('PATTERN') }) }, lane);
+}
+
+/** Without `--group`, the process would copy the lanes of all groups. */
+function runInGroup(flags: StepFlags, { facts, options: { group } }: LaneContext): SeqStep {
+  if (group === undefined) return runStep(facts, flags);
+  const { name, ofAbsent = name, pattern: lanes = blank('PATTERN') } = group;
+  const isNew = typeof flags['id'] !== 'string';
+  const run = runStep(facts, { lanes, ...flags });
+  return { ...run, flags: { ...run.flags, group: isNew ? name : (ofAbsent ?? blank('GROUP')) } };
+}
+
+/** Adds a sequencer that runs like the leader. Without the leader's child, backup or guards, it would harm the lane. */
+export function additionSteps(flags: StepFlags, lane: LaneContext): NextStep[] {
+  const { sequencers, absent, leader } = lane.facts;
+  const candidates = [...sequencers.filter(({ id }) => id === leader?.id), ...sequencers, ...absent];
+  const { id, settings = {} } = candidates.find(({ summary }) => summary !== undefined)?.summary ?? {};
+  const start =
+    settings['child'] === 'apply'
+      ? { ...runInGroup({ ...flags, apply: true }, lane), child: [blank('CMD')] }
+      : runInGroup(flags, lane);
+  const needed = ['backup', 'keep', ...GUARDS].flatMap((name) => (settings[name] === undefined ? [] : `--${name}`));
+  if (needed.length === 0) return [start];
+  return [start, essential(advice(`add the other flags of ${id}, above all ${list(needed)}`))];
+}
+
+/** A start that has met the store's lock shows that the silent process exists, so another start would fail too. */
+function findStoreLock(id: string, { facts, options }: LaneContext): SeenReport | undefined {
+  const { launch, seenMs } = findSequencer(id, facts) ?? {};
+  return [...facts.start.reports, ...(options.fleetLockedStarts ?? [])].find(
+    (report) =>
+      report.id === id &&
+      report.code === 'STORE_LOCKED' &&
+      (report.pattern !== '' || report.lane === facts.lane) &&
+      // With a mistaken --store, the lock is that of another sequencer.
+      (launch?.by !== 'command' || [launch.store, ''].includes(report.store)) &&
+      // A report from before the last heartbeat says nothing about the silence.
+      report.ageMs < (seenMs ?? Infinity),
+  );
+}
+
+function findSequencer(id: string, view: KnownSequencers): SequencerRow | AbsentSequencer | undefined {
+  return [...view.sequencers, ...view.absent].find((one) => one.id === id);
+}
+
+/** Undefined for a sequencer of an older release, and after the nodes have lost their data. */
+function launchOf(id: string, view: KnownSequencers, hosts: readonly SequencerRow[] = []): Launch | undefined {
+  return [...view.sequencers, ...view.absent, ...hosts].find((one) => one.id === id && one.launch)?.launch;
+}
