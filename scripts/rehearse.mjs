@@ -13,6 +13,7 @@ const MODES = {
   '--purges': 'scenarios/purges/stories',
   '--cordons': 'scenarios/cordons/stories',
   '--refusals': 'scenarios/refusals/stories',
+  '--gaps': 'scenarios/gaps/stories',
   '--everyday': 'rehearsal/everyday/stories',
   '--settings': 'scenarios/settings/stories',
 };

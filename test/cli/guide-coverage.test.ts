@@ -23,6 +23,7 @@ const DISK_RUNBOOKS = [
   'A forked chain',
   'Run a drill',
   'A quorum is gone for good',
+  'A gap in the chain',
 ];
 
 /** The tests that read whole blocks from a page and run them. */

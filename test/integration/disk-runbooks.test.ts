@@ -2,7 +2,7 @@
 // The runbooks about backups, disks and forks, line by line. They start sequencers of their own, so they have no lab.
 import { type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, writeFileSync } from 'node:fs';
+import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePort } from '../../src/lab/free-port.js';
@@ -62,7 +62,7 @@ async function follow(
       continue;
     }
     const slow = ['backup', 'explain', 'context'].includes(words[0]!) ? [] : ['--node-timeout', '1s'];
-    const { code, stdout, stderr } = await runSeq(home, [...words, ...slow]);
+    const { code, stdout, stderr } = await runSeq(home, [...words, ...slow], { cwd: home });
     expect([code, stdout + stderr], line).toEqual([exits, expect.stringContaining(filled(shows ?? ''))]);
     digest = /--confirm (\w+)/.exec(stdout + stderr)?.[1] ?? digest;
   }
@@ -166,6 +166,24 @@ test('runbook: a quorum is gone for good', async () => {
   expect(status.stdout).toContain('seq cluster recover --dry-run');
   expect(status.stdout).not.toContain('will recover');
   const url = await follow('A quorum is gone for good', home, nodes, () => ended, addresses);
+  expect(await placeOf(url)).toMatchObject({ height: receipt.height });
+});
+
+test('runbook: a gap in the chain', async () => {
+  const { home, nodes, receipt, stop } = await running();
+  await stop();
+  cpSync(join(home, 'stores/a'), join(home, 'stores/b'), { recursive: true });
+  const a = await start('seq-a', nodes, ['--retain-blocks', '2'], join(home, 'stores/a'));
+  for (const key of ['a', 'b', 'c', 'd', 'e']) await until('a receipt', () => a.submit(key));
+  await new Promise((ended) => a.child.once('exit', ended).kill('SIGTERM'));
+  rmSync(join(home, 'stores/a'), { recursive: true });
+  const ended = once((await start('seq-b', nodes, [], join(home, 'stores/b'))).child, 'exit');
+  await until('the last heartbeat of seq-a has expired', async () => {
+    const { stdout } = await runSeq(home, ['status', ...flagsOf(nodes), '--node-timeout', '1s', '--json']);
+    const { sequencers } = JSON.parse(stdout).data as { sequencers: { id: string }[] };
+    return sequencers.map(({ id }) => id).join() === 'seq-b' || undefined;
+  });
+  const url = await follow('A gap in the chain', home, nodes, () => ended);
   expect(await placeOf(url)).toMatchObject({ height: receipt.height });
 });
 

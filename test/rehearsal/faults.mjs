@@ -20,6 +20,8 @@ export const FAULTS = {
   'steps-reversed': [
     ['inspect/view/cluster-report.ts', '? findings : [], unfinished)', '? findings : [], unfinished).toReversed()'],
   ],
+  // For `--gaps`.
+  'abandoned-store-leads': [['lane/require-on-chain.ts', 'own && hasAbandonedBlocks(', 'false && hasAbandonedBlocks(']],
   'loss-not-stated': [['change/recovery/doubts.ts', "return 'possible';", "return 'none';"]],
   'loss-understated': [['change/recovery/unseen-blocks.ts', 'chainGeneration >= lastLossyGeneration', 'true']],
   'fork-not-reported': [['protocol/fork.ts', 'return isAfterOperator && isBeforeRecovery;', 'return false;']],

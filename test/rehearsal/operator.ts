@@ -271,7 +271,7 @@ export class Operator {
     // It finishes the switch that it has begun.
     if (command.command === 'cluster set')
       return value('--auto-recover') === this.changes.wantedRecovery ? this.command(line) : undefined;
-    if (command.command !== 'cluster recover') return undefined;
+    if (command.command !== 'cluster recover' || words.includes('--abandon-gap')) return undefined;
     if (words.includes('DIR')) {
       const own = command.kind === 'seq' ? recoveryIn(step) : words;
       // With a roster, a plan that asks for any further store has seen those that run.

@@ -60,7 +60,7 @@ export const fleetPage = allPages.find(({ title }) => title === 'Add and remove 
 /** They start sequencers of their own (test/integration/disk-runbooks.test.ts). */
 export const diskPages = [
   ...allPages.filter(({ text }) => text.includes('seq backup ') || text.includes('FORKED\n')),
-  pageOf(ofRecovery.get('A quorum is gone for good')!),
+  ...['A quorum is gone for good', 'A gap in the chain'].map((title) => pageOf(ofRecovery.get(title)!)),
   ...['RESTORE.md', 'PURGE.md'].flatMap(sectionsOf).map(pageOf),
 ];
 

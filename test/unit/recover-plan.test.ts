@@ -583,6 +583,28 @@ test.each([
   expect(decision.outcome === 'plan' ? decision.plan.cluster : refused).toEqual(outcome);
 });
 
+test.each<[string, string[], string[], number | undefined, string]>([
+  ['a store ends below the floor', ['a 20..30', 'a 20..30', 'a 20..30'], ['19'], undefined, 'keeps 19'],
+  ['the higher of two stores', ['a 20..30', 'a 20..30', '-'], ['5', '9'], undefined, 'keeps 9'],
+  ['only an empty sequencer runs', ['a 20..30', 'a 20..30', 'w'], [], 0, 'keeps 0'],
+  ['a lagging node ends below the floor', ['a 20..30', 'a 20..30', 'a 2..12'], ['5'], undefined, 'keeps 5'],
+  ['a lagging node bridges the gap', ['a 20..30', 'a 20..30', 'a 5..21'], ['5'], undefined, 'not-needed'],
+  ['a store reaches the floor', ['a 20..30', 'a 20..30', 'a 20..30'], ['5', '20'], undefined, 'not-needed'],
+  ['an unread sequencer reaches it', ['a 20..30', 'a 20..30', 'a 20..30'], ['5'], 25, 'not-needed'],
+  ['an unread sequencer has more', ['a 20..30', 'a 20..30', 'a 20..30'], ['5'], 9, 'impossible'],
+  ['no store is known', ['a 20..30', 'a 20..30', 'a 20..30'], [], undefined, 'not-needed'],
+  ['no quorum votes', ['a 20..30', 'r 20..30', 'r 20..30'], ['5'], undefined, 'keeps 30'],
+])('recover --abandon-gap: %s', (_, states, held, announcedHeight, outcome) => {
+  const nodes = states.map((state, at) => node(`r${at}`, state));
+  const heartbeat = { id: 'x', role: 'follower', height: announcedHeight, url: '', extra: {} };
+  const sequencers = announcedHeight === undefined ? [] : [heartbeat];
+  for (const { view, chain: own } of nodes)
+    if (own) Object.assign(view!, { floor: own.floor, head: own.links.at(-1)!.height, sequencers });
+  const stores = held.map((text, at) => ({ ...store(text, at), isGiven: true }));
+  const decision = decideRecovery({ nodes, stores, abandonGap: { genesis: hash(0) } }, 'c.1');
+  expect(decision.outcome === 'plan' ? `keeps ${decision.plan.top.height}` : decision.outcome).toBe(outcome);
+});
+
 describe('recover: the risk of data loss', () => {
   const config = '5.0 dedup-ms=1 dedup-items=1 max-block=1024 auto-recover=on | r1=n0@redis://r1';
   const ALL_READ = { isVouched: false, givenUp: undefined, least: undefined, home: '', others: [], isCurrent: true };
@@ -650,6 +672,36 @@ describe('recover: the risk of data loss', () => {
     });
   });
 
+  test.each([
+    ['empty nodes', ['w', 'w', 'w'], false],
+    ['one node has kept running', ['a 9', 'w', 'w'], false],
+    ['two of four have kept running', ['a 9', 'a 9', 'w', 'w'], true],
+  ])('%s → whether the plan rules out a recovery that only the unread store knows of', (_, states, isExact) => {
+    const nodes = states.map((state, at) => node(`r${at}`, state));
+    const evidence = { nodes, stores: [store('9', 0)], unreadProcesses: ['b'], oldGone: nodes.map(({ id }) => id) };
+    const decision = decideRecovery(evidence, 'c.1');
+    if (decision.outcome !== 'plan') throw new Error(JSON.stringify(decision));
+    expect(dataLossOf([{ lane: '', ...decision.plan }]).holders).toMatchObject([{ aboveHeight: 9, isExact }]);
+  });
+
+  test('the same writes with another risk, or with another unread store → another digest', () => {
+    const moreAway = [...AWAY, { ...AWAY[0]!, id: 'c' }];
+    const lacking = { least: { generation: 1, height: 12 } };
+    const rosters = [{}, { isCurrent: false }, lacking, { others: AWAY }, { others: moreAway }];
+    expect(new Set(rosters.map((roster) => planned('w', roster).digest)).size).toBe(rosters.length);
+  });
+
+  test('a restored backup beside a longer chain → the statement has the head of the backup', () => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'w'));
+    const stores = [
+      { ...store('84', 0), isGiven: true, owner: 'a' },
+      { ...store('35bfrom20', 1), isGiven: true },
+    ];
+    const decision = decideRecovery({ nodes, stores, restoredAtMs: 1, oldGone: ['r1', 'r2', 'r3'] }, '');
+    if (decision.outcome !== 'plan') throw new Error(JSON.stringify(decision));
+    expect(dataLossOf([{ lane: '', ...decision.plan }]).statement).toContain('backup, above height 35,');
+  });
+
   test('several lanes → the worst of them, and the stores that were read', () => {
     const none = planned('w', {});
     const possible = planned('w', { others: AWAY });
@@ -670,7 +722,7 @@ describe('recover: the risk of data loss', () => {
     const other = { store: { id: 'b', ...AWAY[0]!.seat }, head: { height: 9, hash: hash(9) } };
     const plan = planned('w', { fork: { generation: 2, timeUs: '2', height: 4, isExact: true, ...other } }, stores);
     expect(plan.top.height).toBe(head);
-    expect(dataLossOf([plan]).holders).toEqual([{ lane: '', source: holder, aboveHeight: 3 }]);
+    expect(dataLossOf([plan]).holders).toEqual([{ lane: '', source: holder, aboveHeight: 3, isExact: true }]);
   });
 
   test('a fork, and a store of the other chain stops after the dry run → the same height, and another digest', () => {
@@ -695,7 +747,7 @@ describe('recover: the risk of data loss', () => {
   test.each([
     ['a store is away', planned('w', { others: AWAY }), [true, false]],
     ['every store was read', planned('w', {}), [false, false]],
-    ['a restored backup', { ...planned('w', undefined), isFromBackup: true }, [false, true]],
+    ['a restored backup', { ...planned('w', undefined), backupHeight: 9 }, [false, true]],
   ])('%s → whether the statement names unlisted lanes, and the end of the backup', (_, plan, named) => {
     const { statement } = dataLossOf([plan]);
     expect([/lanes/.test(statement), /backup, above height 9/.test(statement)]).toEqual(named);

@@ -184,7 +184,8 @@ export const WORDS: Record<string, Term[]> = {
     term(
       'gap',
       "In `seq history`, the time without commits at a leader change, from the previous term's last " +
-        "block to this term's first block.",
+        "block to this term's first block. In a recovery, the blocks that the nodes have trimmed and that no " +
+        'remaining store has.',
       'seq history',
     ),
     term(

@@ -1,5 +1,7 @@
 // The machine on which a command runs: its time, its randomness, and its ways to nodes and stores. The rehearsal gives
 // the commands another one, in memory (docs/PROOF.md). An adapter is loaded only when a command asks for it.
+import type { BundleHead } from '../../core/adapters/bundle/format.js';
+import type { BundleWriter } from '../../core/adapters/bundle/writer.js';
 import type { RedisNodeOptions } from '../../core/adapters/redis/node.js';
 import type { CertificateSource } from '../../core/base/certificates.js';
 import type { Clock, NodePort, Random } from '../../core/base/ports.js';
@@ -13,6 +15,12 @@ export interface Machine {
   nodeOpener(): Promise<(options: RedisNodeOptions) => NodePort>;
   /** The function that reads a store's directory. It throws STORE_NOT_FOUND, STORE_FOREIGN or STORE_UNREADABLE. */
   storeReader(): Promise<(dir: string, options?: StoreReadOptions) => StoreFolder>;
+  /** Starts a new bundle file, from which `secrets` are removed. Throws FILE_EXISTS or OUTPUT_FAILED. */
+  createBundle(
+    path: string,
+    head: BundleHead,
+    secrets: readonly string[],
+  ): Promise<Pick<BundleWriter, 'write' | 'finish' | 'abandon'>>;
   /** Absent on a machine without DNS and TLS. */
   network?: {
     /** Waits for the first DNS answers for these node addresses, within a timeout of its own. */
@@ -31,6 +39,7 @@ export const thisMachine: Machine = {
     return (options) => new RedisNode(options);
   },
   storeReader: async () => (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder,
+  createBundle: async (...file) => (await import('../../core/adapters/bundle/writer.js')).BundleWriter.create(...file),
   network: {
     resolveNames: async (urls, signal) =>
       (await import('../../core/adapters/redis/follow-name.js')).resolveNames(urls, signal),

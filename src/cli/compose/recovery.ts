@@ -130,7 +130,8 @@ export async function confirmRecovery(plan: Recovery, asking: Asking & { acceptL
   const what = only?.outcome === 'plan' ? `the cluster as ${only.plan.cluster}` : countText(recovers.length, 'lane');
   // Without --confirm, the plan above has the statement already.
   const details = asking.confirm === undefined ? '' : `. ${dataLoss.statement}`;
-  const rule = `data loss is ${dataLoss.risk === 'possible' ? 'possible' : 'not ruled out'}${details}`;
+  const risk = dataLoss.risk === 'possible' ? 'possible' : 'not ruled out';
+  const rule = `data loss is ${dataLoss.gaps?.some(({ isAbandoned }) => isAbandoned) ? 'certain' : risk}${details}`;
   const against = { rule, flag: 'accept-possible-loss', given: asking.acceptLoss };
   await confirmChange(
     { level: 'decides-data', what: `recover ${what}`, effect: [], digest, ...(needsAcceptance && { against }) },

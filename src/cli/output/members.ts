@@ -74,8 +74,9 @@ const dataLoss = fields(
   {
     risk: oneOf('none', 'possible', 'unknown'),
     statement: text,
-    holders: list(fields({ lane: text, source: text, aboveHeight: digits })).describe(
-      'Items of the lane above that height may exist only in the source, which is usually a store',
+    holders: list(fields({ lane: text, source: text, aboveHeight: digits }, { isExact: boolean })).describe(
+      'Items of the lane above that height may exist only in the source, which is usually a store. If isExact is ' +
+        'false, the source may have taken part in a recovery that the plan cannot see, and may differ at any height',
     ),
     storesRead: texts,
   },
@@ -83,6 +84,12 @@ const dataLoss = fields(
     chains: list(
       fields({ lane: text, heightFrom: digits, isExact: boolean, kept: chainSide, dropped: chainSide }),
     ).describe('Each chain that the plan does not keep. It differs from heightFrom on, or without isExact also lower'),
+    gaps: list(
+      fields({ lane: text, storedHeight: digits, floor: digits, head: digits, isAbandoned: boolean }, { bundle: text }),
+    ).describe(
+      'Each lane whose stores end at storedHeight, while the nodes have only the blocks above floor. With ' +
+        'isAbandoned, the blocks above storedHeight up to head are lost, and bundle is the file with those above floor',
+    ),
   },
 ).describe('Whether the recovery can lose acknowledged items.');
 

@@ -19,11 +19,16 @@ import { applyRecovery, planRecovery, type RecoveryRequest } from '../../core/ch
 import { idleStoresHere } from '../../core/change/recovery/known-stores.js';
 import {
   insteadOfRecovery,
+  stepsAfterAbandoning,
   stepsForFormerMembers,
+  stepsOutOfGaps,
   stepsToApply,
   withoutDefaultLane,
   withoutSequencerStarts,
+  type LaneGap,
 } from '../../core/change/recovery/next-steps.js';
+import { isLaneName } from '../../core/base/lane-name.js';
+import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
 import { findUnusedCluster } from '../../cli/compose/unused-cluster.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
@@ -39,6 +44,9 @@ export default class ClusterRecover extends ChangeCommand<'cluster.recover'> {
       '"unknown" means that the command cannot tell which stores exist, so check that the store of ' +
       'each of your sequencers was read. The plan says when it needs --accept-possible-loss, and -o ' +
       'wide shows the reasons.',
+    'A lane has a gap if the nodes have trimmed blocks that no remaining store has. The plan then lists the ways to ' +
+      'supply them. As a last resort, --abandon-gap continues the lane from its highest store, and loses every later ' +
+      'item. It first exports the blocks above the gap to a bundle in the current directory.',
     "If a node's address now leads to an empty server or to a copy of the old server, the command " +
       'may ask for --old-server-is-gone. Stop the old server permanently first, because a sequencer ' +
       'could otherwise continue the old chain on it.',
@@ -86,12 +94,23 @@ export default class ClusterRecover extends ChangeCommand<'cluster.recover'> {
       helpGroup: 'CHANGE',
       description: 'continue although acknowledged items may be lost',
     }),
+    'abandon-gap': completes(
+      ['lanes'],
+      Flags.string({
+        multiple: true,
+        multipleNonGreedy: true,
+        helpGroup: 'CHANGE',
+        helpValue: 'LANE[,LANE]',
+        description: 'give up the missing blocks of this lane and all later ones (the default lane is "default")',
+      }),
+    ),
   };
   protected readonly kind = 'cluster.recover';
 
   protected async perform(): Promise<ResultOf<'cluster.recover'> | KindedResult> {
     const { flags } = await this.parse(ClusterRecover);
     const fenceAbove = fenceFlag(flags['fence-above']);
+    const abandonedLanes = lanesFlag(flags['abandon-gap'] ?? []);
     const unused = await findUnusedCluster(await this.surroundings(), {
       machine: this.machine,
       lane: flags.lanes === undefined ? undefined : DEFAULT_LANE,
@@ -122,6 +141,7 @@ export default class ClusterRecover extends ChangeCommand<'cluster.recover'> {
       http: await this.callerAccess(),
       command,
       insteadOf: (why, lane) => insteadOfRecovery(why, lane, command),
+      abandon: { lanes: abandonedLanes, exportBlocks: (gap) => this.exportBlocks(gap, found, request.access) },
     };
     const plan = await planRecovery(request);
     if (flags.lanes !== undefined) requireFit(plan.knownLanes.names, flags.lanes);
@@ -130,8 +150,11 @@ export default class ClusterRecover extends ChangeCommand<'cluster.recover'> {
     if (unused) plan.warnings.unshift(unused.cluster.warning);
     const dryRun = Boolean(flags['dry-run']);
     const acceptLoss = Boolean(flags['accept-possible-loss']);
+    const { gaps = [] } = plan.dataLoss;
+    const idleHere = (): string[] => idleStoresHere(request.roster?.others ?? [], request.readHere!);
+    const outOf = (some: LaneGap[]): NextStep[] => (some.length === 0 ? [] : stepsOutOfGaps(some, command, idleHere()));
     const toApply = (): NextStep[] => {
-      const steps = stepsToApply(plan, command, idleStoresHere(request.roster?.others ?? [], request.readHere!));
+      const steps = [...outOf(gaps), ...stepsToApply(plan, command, idleHere())];
       return unused ? withoutSequencerStarts(steps) : steps;
     };
     if (!dryRun)
@@ -151,18 +174,39 @@ export default class ClusterRecover extends ChangeCommand<'cluster.recover'> {
       home?.outcome === 'not-needed' || (dryRun && home?.plan.nodes.some(({ action }) => action === 'left-out'));
     const view = asksNodes ? await inspectCluster({ ...askOptions(found), expectedCluster: cluster }) : null;
     // Nodes that may come back come first: a recovery without them may lose what only they hold.
-    const first = home?.outcome === 'plan' ? (view?.next ?? []).filter((step) => !isSeq(step, 'cluster recover')) : [];
-    const former = home?.outcome === 'plan' ? stepsForFormerMembers(found.nodes, home.plan.nodes) : [];
-    const next = dryRun
-      ? [...first, ...toApply()]
-      : done.recovers.length > 0
-        ? [...former, restart, seq('status')]
+    const first =
+      home?.outcome === 'plan' && !home.plan.gap
+        ? (view?.next ?? []).filter((step) => !isSeq(step, 'cluster recover'))
         : [];
+    const former = home?.outcome === 'plan' ? stepsForFormerMembers(found.nodes, home.plan.nodes) : [];
+    const afterwards = [
+      ...(done.recovers.length > 0 ? [...former, restart, seq('status')] : []),
+      ...stepsAfterAbandoning(done.dataLoss.gaps ?? []),
+      ...outOf(gaps.filter(({ isAbandoned }) => !isAbandoned)),
+    ];
+    const next = dryRun ? [...first, ...toApply()] : afterwards;
     const showing = { dryRun, next, isBrief: (await this.format()) === 'table' };
     return flags.lanes === undefined
       ? recoveryResult(done, view, showing)
       : KindedResult.of('lanes.change', lanesRecoveryResult(done, showing));
   }
+
+  private async exportBlocks(gap: LaneGap, home: Cluster, access: RecoveryRequest['access']): Promise<string> {
+    const { exportAboveGap } = await import('../../cli/compose/write-bundle.js');
+    this.step('exporting the blocks above the gap');
+    const path = await exportAboveGap(gap, { home, access, version: this.config.version, signal: this.signal });
+    // The recovery may still fail, and its error does not name the file.
+    this.note(`exported the blocks above the gap to ${path}`);
+    return path;
+  }
+}
+
+function lanesFlag(lists: readonly string[]): string[] {
+  const names = [...new Set(lists.flatMap((list) => list.split(',')))];
+  if (names.every(isLaneName)) return names;
+  throw usageError('--abandon-gap needs the name of each lane, and takes no pattern', [
+    advice('name the lanes with commas between them; the default lane is "default"'),
+  ]);
 }
 
 /** The sequencers of the lanes that were recovered have ended, whatever becomes of the other lanes. */

@@ -4,13 +4,11 @@ import { advice } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { usageError } from '../../cli/support/failure.js';
 import { LANES_FLAG, RANGE_FLAGS } from '../../cli/support/flags.js';
-import { secretsOf } from '../../cli/support/operator.js';
 import { exportResult } from '../../cli/present/bundle.js';
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
-import { exportBundle, type ExportOptions } from '../../core/adapters/bundle/export.js';
-import { FORMAT, VERSION } from '../../core/adapters/bundle/format.js';
-import { BundleWriter } from '../../core/adapters/bundle/writer.js';
+import { writeBundle } from '../../cli/compose/write-bundle.js';
+import type { ExportOptions } from '../../core/adapters/bundle/export.js';
 import { makeFolder } from '../../core/base/home.js';
 
 type Wanted = Record<'from' | 'to', number | undefined> & { 'no-payloads': boolean };
@@ -77,46 +75,11 @@ export default class StreamExport extends SeqCommand<'stream.export'> {
     flags: Wanted,
     progress: ExportOptions['progress'],
   ): Promise<ResultOf<'stream.export'>> {
-    const { settings, identity, nodes, nodeTimeoutMs, clock } = cluster;
-    const madeAtMs = clock.wall();
+    const { from, to } = flags;
     const payloads = !flags['no-payloads'];
-    const writer = await BundleWriter.create(
-      path,
-      {
-        format: FORMAT,
-        version: VERSION,
-        by: `seqctl/${this.config.version}`,
-        madeAtMs,
-        cluster: identity.cluster,
-        expectedCluster: settings.cluster,
-        lane: settings.lane,
-        context: settings.context,
-        nodesFrom: settings.nodesFrom,
-        nodeTimeoutMs: settings.nodeTimeoutMs,
-        nodes: nodes.map(({ id, url }) => ({ id, url })),
-        payloads,
-      },
-      secretsOf(cluster),
-    );
-    let written: { bytes: number; sha256: string } | null = null;
-    try {
-      this.step(`reading every node into ${path}`);
-      const exported = await exportBundle({
-        nodes,
-        limitMs: nodeTimeoutMs,
-        clock,
-        signal: this.signal,
-        expectedCluster: identity.cluster,
-        payloads,
-        progress,
-        write: (line) => writer.write(line),
-        from: flags.from,
-        to: flags.to,
-      });
-      written = await writer.finish();
-      return exportResult(exported, { path, payloads, ...written });
-    } finally {
-      if (written === null) await writer.abandon();
-    }
+    this.step(`reading every node into ${path}`);
+    const request = { path, from, to, payloads, progress, version: this.config.version, signal: this.signal };
+    const { exported, ...written } = await writeBundle(cluster, request);
+    return exportResult(exported, { path, payloads, ...written });
   }
 }

@@ -156,11 +156,13 @@ export function flagWords(flags: StepFlags): Word[] {
   });
 }
 
+const ACCEPTS_LOSS = /^--(accept-possible-loss$|abandon-gap(=|$))/;
+
 export function commandLine(words: readonly Word[], { marksBlanks }: Aim = {}): StepLine {
   const blankText = (name: string): string => (marksBlanks ? name.replace(/^[A-Z][A-Z:=-]*/, '<$&>') : name);
   const text = words.map((word) => (isBlank(word) ? blankText(word.blank) : shellWord(String(word)))).join(' ');
   // Scripts and people in a hurry run `next` without reading, so it must never accept a loss of data.
-  const needsDecision = words.some((word) => isBlank(word) || word === '--accept-possible-loss');
+  const needsDecision = words.some((word) => isBlank(word) || ACCEPTS_LOSS.test(String(word)));
   return { label: needsDecision ? 'advice' : 'next', text };
 }
 

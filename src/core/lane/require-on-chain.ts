@@ -6,7 +6,7 @@ import { fatalError } from './fatal-error.js';
 import { askAll, type AskOptions } from '../nodes/ask-all.js';
 import { admittedViews } from '../nodes/probe.js';
 import type { AgreedSettings } from '../protocol/configuration.js';
-import { provenanceOf } from '../protocol/provenance.js';
+import { hasAbandonedBlocks, provenanceOf } from '../protocol/provenance.js';
 import { quorumOf } from '../protocol/quorum.js';
 import { nodesThatDiffer, whereTheyPart } from '../read/divergence.js';
 
@@ -23,6 +23,10 @@ export async function requireOnChain(seat: Seat, store: ChainStore, { limitMs, c
   const { height } = store.head();
   const generation = generationOf(identity.cluster);
   const own = proof && provenanceOf({ generation: proof.recorded, height, proof });
+  if (own && hasAbandonedBlocks(own, height, agreed.abandoned)) {
+    const abandoned = `this store ends in block ${height}, which seq cluster recover --abandon-gap has given up`;
+    throw fatalError('CHAIN_MISMATCH', abandoned, undefined);
+  }
   const isProven = own?.timeUs !== undefined && own.generation === generation && own.timeUs === proof?.opened.timeUs;
   const isUnbroken = losslessSince(generation, agreed.lossless) <= 1 && (proof?.recorded ?? 0) <= generation;
   // Stores that were forgotten also call their recovery lossless, so a store that missed a recovery is compared.

@@ -154,6 +154,8 @@ const TABLE = {
   } satisfies LaneSetting<Freeze | undefined>,
   /** `<generation>@<height>,…`: where earlier generations began that may have lost blocks (format/rewinds.ts). */
   rewinds: optionalText('rewinds'),
+  /** `<generation>@<height>`: an operator gave up the blocks that earlier generations have above that height. */
+  abandoned: optionalText('abandoned'),
 };
 
 type Table = typeof TABLE;

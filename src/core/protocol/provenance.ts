@@ -73,6 +73,27 @@ export function beginningOf(generation: number, began = ''): { height: Height; h
   return Number(of) === generation ? { height: Number(height), hash } : undefined;
 }
 
+/** The agreed setting `abandoned`. The blocks that generations before `generation` have above `height` are given up. */
+export interface Abandonment {
+  generation: number;
+  height: Height;
+}
+
+export function abandonmentText({ generation, height }: Abandonment): string {
+  return `${generation}@${height}`;
+}
+
+export function parseAbandonment(text = ''): Abandonment | undefined {
+  const [, generation, height] = /^(\d{1,10})@(\d{1,15})$/.exec(text) ?? [];
+  return height === undefined ? undefined : { generation: Number(generation), height: Number(height) };
+}
+
+/** Until the new chain has a block of its own, an abandoned chain continues it, so no hash tells the two apart. */
+export function hasAbandonedBlocks({ generation }: Provenance, head: Height, abandoned: string | undefined): boolean {
+  const abandonment = parseAbandonment(abandoned);
+  return abandonment !== undefined && generation < abandonment.generation && head > abandonment.height;
+}
+
 export function provenanceOf({ generation, height, proof }: RecordedChain): Provenance {
   if (proof?.recorded !== generation || height < proof.height) return { generation };
   if (proof.from !== undefined && height >= proof.from) return proof.opened;

@@ -2,6 +2,7 @@
 import { setImmediate } from 'node:timers';
 import type { RunMachine } from '../../../src/cli/compose/run-machine.js';
 import { Interrupted } from '../../../src/cli/support/interrupt.js';
+import type { BundleLine } from '../../../src/core/adapters/bundle/format.js';
 import { lineOf } from '../../../src/core/adapters/log/lines.js';
 import type { SeqLog } from '../../../src/core/adapters/log/log.js';
 import type { StoredRunRecord } from '../../../src/core/adapters/store/run-record-file.js';
@@ -25,6 +26,8 @@ const urlOf = (name: string): string => `redis://${name}.test:6379`;
 
 export class MemoryStage implements Stage {
   readonly slowness = 1;
+  /** The blocks of each finished bundle, by its path. */
+  readonly bundles = new Map<string, BundleLine[]>();
   private readonly time = new SimClock();
   private readonly world = new Life(this.time);
   private readonly web = new Web(this.world);
@@ -202,6 +205,17 @@ export class MemoryStage implements Stage {
       random: this.random,
       nodeOpener: async () => (options) => new ServerPort(options, servers, life),
       storeReader: async () => (dir) => this.disks.read(dir),
+      createBundle: async (path) => {
+        const lines: BundleLine[] = [];
+        return {
+          write: async (line) => void ('height' in line && lines.push(line)),
+          finish: async () => {
+            this.bundles.set(path, lines);
+            return { bytes: 0, sha256: '' };
+          },
+          abandon: async () => undefined,
+        };
+      },
       openStores: (dir) => this.disks.open(dir, life),
       loadChildSpawner: async () => () => virtualChild(life, () => ({ adds: () => 1 })),
       startBackup: this.backups.starterFor(life),

@@ -7,6 +7,7 @@ import type { Recovery } from '../../../core/change/recovery/recovery.js';
 import { everyLaneLines, everyLaneResult, withLanes } from './every-lane.js';
 import { EXIT } from '../../../core/base/errors.js';
 import type { RecoveryDecision, RecoveryPlan } from '../../../core/change/recovery/plan.js';
+import { describeGap } from '../../../core/change/recovery/next-steps.js';
 import { twoChainsText } from '../../../core/change/recovery/two-chains.js';
 import { fenceOf } from '../../../core/protocol/fence.js';
 import type { Data } from '../../output/outputs.js';
@@ -15,7 +16,7 @@ import { saidByAll } from '../../../core/inspect/view/standstill.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
 
 /** JSON lists all of them. */
-const MAX_CHAINS_SHOWN = 5;
+const MAX_FACTS_SHOWN = 5;
 const SEQUENCERS_EXIT =
   'A running sequencer of one lane exits and must be started again. A process with --lanes keeps running.';
 
@@ -55,11 +56,11 @@ export function recoveryResult(
   const own =
     home.outcome === 'plan'
       ? planResult(home.plan, recovery, showing)
-      : notNeededResult(home, dryRun ? [] : home.rejoin.map(({ id }) => id), view!, next);
+      : notNeededResult(home, dryRun ? [] : home.rejoin.map(({ id }) => id), view!, next, dataLoss.gaps !== undefined);
   const ofAllLanes = recovers.length > 0 && { result: resultOf(dryRun), digest, doubts };
   const data = { dataLoss: presentLoss(dataLoss), ...own.data, warnings, next: own.next, ...ofAllLanes };
   const shown = withLanes({ ...own, data }, isBrief ? withoutDoubts(recovery) : recovery);
-  if (recovers.length === 0) return shown;
+  if (recovers.length === 0) return { ...shown, facts: [...gapFacts(recovery), ...shown.facts!] };
   const facts: Display['facts'] =
     home.outcome === 'plan'
       ? own.facts!
@@ -93,13 +94,29 @@ function resultOf(dryRun: boolean): HomeData['result'] {
 }
 
 function presentLoss(dataLoss: Recovery['dataLoss']): Data<'cluster.recover'>['dataLoss'] {
-  return { ...dataLoss, chains: dataLoss.chains };
+  return { ...dataLoss, chains: dataLoss.chains, gaps: dataLoss.gaps?.map((gap) => ({ ...gap, bundle: gap.bundle })) };
 }
 
-function lossFacts({ dataLoss: { risk, statement, chains = [] } }: Recovery): [string, string][] {
-  const texts = chains.slice(0, MAX_CHAINS_SHOWN).map(twoChainsText);
-  if (chains.length > texts.length) texts.push(`Add -o json to see ${chains.length - texts.length} more.`);
-  return [['data loss', `${risk}. ${statement}`], ...texts.map((text): [string, string] => ['two chains', text])];
+/** The statement of the risk describes the gaps that the plan abandons. */
+function gapFacts({ dataLoss: { gaps = [] } }: Recovery): [string, string][] {
+  const open = gaps.flatMap((gap) => (gap.isAbandoned ? [] : describeGap(gap)));
+  const bundles = gaps.flatMap(({ bundle }) => bundle ?? []);
+  return [...firstFacts('gap', open), ...firstFacts('bundle', bundles)];
+}
+
+function firstFacts(name: string, texts: readonly string[]): [string, string][] {
+  const more = texts.length > MAX_FACTS_SHOWN ? [`Add -o json to see ${texts.length - MAX_FACTS_SHOWN} more.`] : [];
+  return [...texts.slice(0, MAX_FACTS_SHOWN), ...more].map((text) => [name, text]);
+}
+
+function lossFacts(recovery: Recovery): [string, string][] {
+  const { risk, statement, chains = [], gaps = [] } = recovery.dataLoss;
+  const word = gaps.some(({ isAbandoned }) => isAbandoned) ? 'certain' : risk;
+  return [
+    ['data loss', `${word}. ${statement}`],
+    ...firstFacts('two chains', chains.map(twoChainsText)),
+    ...gapFacts(recovery),
+  ];
 }
 
 function exitFacts({ recovers }: Recovery, dryRun: boolean): [string, string][] {
@@ -187,6 +204,7 @@ export function notNeededResult(
   rejoined: string[],
   view: ClusterView,
   steps: NextStep[],
+  hasGap = false,
 ): Result<HomeData> {
   const { cluster, admitted } = decision;
   const waiting = decision.rejoin.map(({ id }) => id).filter((id) => !rejoined.includes(id));
@@ -211,7 +229,7 @@ export function notNeededResult(
       floor: undefined,
     },
     facts: [
-      ['nothing to recover', `a quorum of nodes (${admitted.join(', ')}) can vote in ${cluster}`],
+      [hasGap ? 'nodes' : 'nothing to recover', `a quorum of nodes (${admitted.join(', ')}) can vote in ${cluster}`],
       ...(stands === null ? [] : [['and yet', stands.reason] as [string, string]]),
       ...(waiting.length === 0 ? [] : [['would hand to the leader', waiting.join(', ')] as [string, string]]),
       ...(rejoined.length === 0 ? [] : [['handed to the leader', rejoined.join(', ')] as [string, string]]),

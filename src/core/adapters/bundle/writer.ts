@@ -76,6 +76,7 @@ export class BundleWriter {
       await this.abandon();
       throw (error as NodeJS.ErrnoException).code === 'EEXIST' ? exists(this.path) : failed(this.path, error);
     }
+    await syncDirectoryOf(this.path);
     return { bytes: this.bytes, sha256: end.sha256 };
   }
 
@@ -102,6 +103,13 @@ export class BundleWriter {
     this.bytes += bytes.length;
     for (let at = 0; at < bytes.length;) at += (await this.handle.write(bytes, at)).bytesWritten;
   }
+}
+
+/** The name must survive a power cut, because a recovery drops the blocks next. Not every file system can do this. */
+async function syncDirectoryOf(path: string): Promise<void> {
+  const directory = await open(dirname(path), 'r').catch(() => undefined);
+  await directory?.sync().catch(() => undefined);
+  await directory?.close();
 }
 
 function exists(path: string): SeqError {

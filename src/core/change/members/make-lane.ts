@@ -80,7 +80,7 @@ export async function makeLane(name: string, registry: Registry, options: MakeOp
   // An earlier lane of this name may have given out fences, and the epochs of this one begin again at 1.
   const timesMs = memberViews(found).map(({ timeMs }) => timeMs);
   const genesis = { height: 0, hash: genesisHash(familyOf(cluster), name) };
-  const { rewinds: _ofDefaultLane, ...settings } = withoutFreeze(options.settings);
+  const { rewinds: _ofDefaultLane, abandoned: _inDefaultLane, ...settings } = withoutFreeze(options.settings);
   if (familyOf(cluster) !== clusterIdOf(cluster)) settings.fence = nextBase([settings.fence], timesMs);
   if (generationOf(cluster) > 1) settings.began = beganText(generationOf(cluster), genesis);
   const members = found.members.filter(({ id }) => !absent.includes(id));

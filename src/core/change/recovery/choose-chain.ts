@@ -3,7 +3,13 @@
 import { DEFAULT_LIMITS } from '../../base/config.js';
 import { generationOf } from '../../format/generation.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
-import { beginningOf, generationTime, isEarlier, type Provenance } from '../../protocol/provenance.js';
+import {
+  beginningOf,
+  generationTime,
+  hasAbandonedBlocks,
+  isEarlier,
+  type Provenance,
+} from '../../protocol/provenance.js';
 import type { Fork } from '../../protocol/roster.js';
 import { hashAt, topOf, type AnsweringNode, type Chain, type Retention, type StoreEvidence } from './evidence.js';
 
@@ -12,6 +18,8 @@ export interface Candidate {
   id: string;
   chain: Chain;
   provenance: Provenance;
+  /** The configuration that its node or store knows. */
+  config?: string | undefined;
   /** Absent: a node shows it. */
   store?: StoreEvidence;
 }
@@ -29,10 +37,12 @@ const FILLED = 0.9;
 
 export function candidatesOf(nodes: readonly AnsweringNode[], stores: readonly StoreEvidence[]): Candidate[] {
   return [
-    ...nodes.flatMap(({ id, chain, view }) => (chain ? { id, chain, provenance: provenanceOfNode(view, chain) } : [])),
+    ...nodes.flatMap(({ id, chain, view }) =>
+      chain ? { id, chain, provenance: provenanceOfNode(view, chain), config: view.config } : [],
+    ),
     ...stores.flatMap((store) => {
       const { id, chain, provenance = { generation: generationOf(store.cluster) } } = store;
-      return chain ? { id, chain, provenance, store } : [];
+      return chain ? { id, chain, provenance, config: store.config, store } : [];
     }),
   ];
 }
@@ -48,12 +58,20 @@ function provenanceOfNode({ cluster, config, pending, admission }: AnsweringNode
 
 /**
  * Whether a later generation has gone on without the head of `one`. A chain that is seen to continue the later one is
- * not abandoned: nothing contradicts it, and its sequencer would write those blocks back (NODES_SET_BACK).
+ * not abandoned: nothing contradicts it, and its sequencer would write those blocks back (NODES_SET_BACK). The
+ * exception is a chain that an operator gave up with its gap.
  */
 export function isAbandoned(one: Candidate, all: readonly Candidate[]): boolean {
   return all.some((other) => {
     const top = topOf(other.chain);
-    if (other.provenance.timeUs === undefined || hashAt(one.chain, top.height) === top.hash) return false;
+    if (other.provenance.timeUs === undefined) return false;
+    if (hashAt(one.chain, top.height) === top.hash) {
+      const { abandoned } = parseConfiguration(other.config ?? '')?.settings ?? {};
+      // An abandoned store has the setting too, if a release before 0.8.0 has run on it since.
+      const isGivenUp = ({ provenance, chain }: Candidate): boolean =>
+        hasAbandonedBlocks(provenance, topOf(chain).height, abandoned);
+      return isGivenUp(one) && !isGivenUp(other);
+    }
     return isEarlier(one.provenance, other.provenance) || seemsEarlier(one, other);
   });
 }

@@ -104,6 +104,7 @@ export function chosenIn({
   fence: _base,
   began: _beginning,
   losslessFrom: _start,
+  abandoned: _abandonment,
   rewinds: _rewinds,
   ...settings
 }: AgreedSettings): AgreedSettings {

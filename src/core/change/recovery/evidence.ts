@@ -132,6 +132,8 @@ export interface Evidence {
   nowMs?: number | undefined;
   /** When the newest of the given stores that come from a backup was restored. */
   restoredAtMs?: number;
+  /** The operator has named the lane with `--abandon-gap`. It restarts at `genesis` if no store has a block of it. */
+  abandonGap?: { genesis: Hash } | undefined;
   /** The lane may begin at its genesis, in this cluster, if no node and no store has a chain of it. */
   emptyChain?: { cluster: string; genesis: Hash; settings: AgreedSettings | undefined } | undefined;
 }

@@ -22,6 +22,8 @@ export interface Yardstick {
   lastGeneration: number;
   /** The highest head of a node. */
   nodesHead: Height;
+  /** The plan gives up the nodes' blocks above the chain, and has one doubt for all of them. */
+  abandonsGap: boolean;
 }
 
 export interface Judged {
@@ -51,6 +53,8 @@ export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yards
   const says = `ends in ${blockText(head)}`;
   if (head.hash === top.hash)
     return { action: 'keep', finding: `${says}, the newest block of the chain`, doubt: state };
+  if (yardstick.abandonsGap && head.height > top.height)
+    return { action: 'refill', finding: `${says}; its blocks are exported, and then set aside for a day` };
   const there = hashAt(chain, head.height);
   if (there === head.hash) {
     const behind = top.height - head.height;

@@ -21,7 +21,13 @@ import {
 } from '../../protocol/fence.js';
 import { losslessFromText, losslessStart } from '../../protocol/fork.js';
 import { settingsFrom } from '../../protocol/open-settings.js';
-import { beganText, generationTime, latestConfiguration } from '../../protocol/provenance.js';
+import {
+  abandonmentText,
+  beganText,
+  generationTime,
+  latestConfiguration,
+  parseAbandonment,
+} from '../../protocol/provenance.js';
 import { reached, serverOf, type Epoch, type Hash, type Height } from '../../protocol/types.js';
 import { firstFreeGeneration, generationsSkipped, losslessRecord } from './roster-evidence.js';
 import type { Scene } from './scene.js';
@@ -62,15 +68,20 @@ export function nextEpoch(scene: Scene): Epoch {
 export function nextConfiguration(
   scene: Scene,
   next: { cluster: string; epoch: Epoch; top: { height: Height; hash: Hash } },
+  abandonsGap: boolean,
 ): Configuration {
   const { nodes, ours, configuration, roster, emptyChain } = scene;
   const members = configuration?.members ?? nodes.map(({ id, url }) => ({ id, incarnation: '', url }));
   const level = levelOf(ours.map(({ view }) => view));
   const known = lastSettings(scene)?.settings ?? emptyChain?.settings ?? settingsFrom({});
-  const { lossless: before, losslessFrom: _replaced, ...kept } = withSettings(known, { level });
+  const { lossless: before, losslessFrom: _replaced, abandoned, ...kept } = withSettings(known, { level });
   const record = losslessRecord(roster, lastGeneration(scene), [before, ...losslessRecords(scene)]);
   const began = beganText(generationOf(next.cluster), next.top, nextTime(scene));
-  const settings = { ...kept, ...record, ...carryRewinds(known), began, fence: nextFenceBase(scene) };
+  const { height } = next.top;
+  const abandonment = abandonsGap ? { generation: generationOf(next.cluster), height } : parseAbandonment(abandoned);
+  // Once the chain has passed that height, its hashes keep the abandoned blocks out.
+  const guard = abandonment && height <= abandonment.height && { abandoned: abandonmentText(abandonment) };
+  const settings = { ...kept, ...record, ...guard, ...carryRewinds(known), began, fence: nextFenceBase(scene) };
   return firstConfiguration(membersOf(members, nodes), settings, next.epoch);
 }
 

@@ -22,6 +22,8 @@ import { READ_STORES_BESIDE_EMPTY_NODES } from './doubts.js';
 import type { RecoveryDecision } from './plan.js';
 import type { ProbeOptions } from './probe.js';
 
+export { describeGap, stepsAfterAbandoning, stepsOutOfGaps, type LaneGap } from './lane-gaps.js';
+
 /** Of a thousand lanes, most have the same remedy. */
 const MAX_REMEDIES = 5;
 /** Lanes on one command line. The next recovery names the rest. */
@@ -62,7 +64,9 @@ export function stepsToApply(plan: Planned, command: GivenStep, idleHere: readon
   // The stores that are passed choose the side of a fork, so no step may add one.
   if (plans.some(({ isForked }) => isForked))
     return [advice('this plan keeps one of two chains; to see the command for each chain', seq('status')), apply];
-  const doubts = dataLoss.risk === 'none' ? [] : plans.flatMap((one) => [...one.unproven, ...one.doubts]);
+  // `stepsOutOfGaps` has the remedies for the other plans.
+  const withoutGap = plans.filter(({ gap }) => gap === undefined);
+  const doubts = dataLoss.risk === 'none' ? [] : withoutGap.flatMap((one) => [...one.unproven, ...one.doubts]);
   // The configuration on the nodes outranks the list, so a line that already names these members can do no more.
   const isNamed = ({ id, url }: NodeAt): boolean => command.words.includes(`${id}=${url}`);
   const members = doubts.findLast((one) => one.members?.every(isNamed) === false)?.members;

@@ -1,8 +1,7 @@
 // Decides whether and how a lane that has lost its quorum is recovered (docs/PROTOCOL.md section 8). The plan says
 // which node keeps, fills or refills its stream, and lists the doubts. Pure: evidence in, plan out. Without doubts, the
 // plan explains everything that was shown.
-import { createHash } from 'node:crypto';
-import { advice } from '../../base/steps.js';
+import { advice, type NextStep } from '../../base/steps.js';
 import { forkText, seatText } from '../../nodes/roster-posts.js';
 import { familyOf, losslessSince, replaces } from '../../format/generation.js';
 import { factOf } from '../../format/presence.js';
@@ -31,6 +30,7 @@ import {
   type Chosen,
 } from './choose-chain.js';
 import { damageDoubts, describeDamage } from './damaged-blocks.js';
+import { digestOfPlan } from './digest.js';
 import { doubt, passStore, riskOf, type Doubt } from './doubts.js';
 import {
   blockText,
@@ -41,6 +41,7 @@ import {
   type Evidence,
   type NodeEvidence,
 } from './evidence.js';
+import { blocksText, findGap, storesOnChain, type Gap } from './gap.js';
 import { isBeingFilled, judgeNode, judgeStore, type JudgedNode, type Yardstick } from './judge-chains.js';
 import {
   lastGeneration,
@@ -56,7 +57,14 @@ import { rosterDoubts, unreadStores } from './roster-evidence.js';
 import { sceneOf, type Scene } from './scene.js';
 import { whyStandIn } from './stand-ins.js';
 import { twoChainsOf, type TwoChains } from './two-chains.js';
-import { afterDumps, dumpedNodes, interruptedRecovery, riskFloorOf, unreadSequencers } from './unseen-blocks.js';
+import {
+  afterDumps,
+  dumpedNodes,
+  interruptedRecovery,
+  knowsEveryRecovery,
+  riskFloorOf,
+  unreadSequencers,
+} from './unseen-blocks.js';
 import { droppedCommits, votingQuorum } from './voting-quorum.js';
 
 export interface NodePlan {
@@ -97,13 +105,17 @@ export interface RecoveryPlan {
   unproven: Doubt[];
   /** A store or node that was not read may hold other acknowledged blocks above this height. */
   riskFloor: Height;
+  /** False if only unread stores may know of an earlier recovery. They can then differ below `riskFloor` too. */
+  isRiskFloorExact: boolean;
+  /** The gap that this plan abandons, together with the blocks above it. */
+  gap?: Gap | undefined;
   /** A current roster names every store that can acknowledge items in this lane. */
   hasRoster: boolean;
   isForked: boolean;
   /** One entry for each chain that the plan sees and does not keep. */
   chains: TwoChains[];
-  /** A store that was passed comes straight from a backup. */
-  isFromBackup: boolean;
+  /** The head of the restored backup among the stores that were passed. */
+  backupHeight?: Height | undefined;
   /** The first configuration of the new generation, in which no incarnation is named yet. */
   configuration: Configuration;
   /** False: no node and no store knew the agreed settings. */
@@ -129,6 +141,8 @@ export type RecoveryDecision =
       admitted: string[];
       settings?: Configuration['settings'] | undefined;
       rejoin: { id: string; url: string; expect: string; epoch: Epoch }[];
+      /** No sequencer can lead although a quorum votes. */
+      gap?: Gap | undefined;
     }
   | {
       outcome: 'impossible';
@@ -141,6 +155,8 @@ export type RecoveryDecision =
       strayAt?: string;
       /** Running stores that hold more than any that can be read from here. */
       outdoneBy?: Seat[];
+      /** The one step that helps, in place of the usual steps for the code. */
+      remedy?: NextStep | undefined;
       /** Nodes that must first let go of a chain in whose place the lane was made anew. */
       replacedOn?: AnsweringNode[];
     }
@@ -149,7 +165,7 @@ export type RecoveryDecision =
 type Impossible = Extract<RecoveryDecision, { outcome: 'impossible' }>;
 /** Of one node or store. `other`: its chain, if that is not the plan's. */
 type Findings = { doubt?: Doubt | undefined; other?: Candidate | undefined };
-type Start = Chosen & Pick<RecoveryPlan, 'emptyChain'>;
+type Start = Chosen & Pick<RecoveryPlan, 'emptyChain' | 'gap'>;
 
 /** `named`: the cluster's name on nodes or in the configuration. '' when every record is gone; then stores name it. */
 export function decideRecovery(evidence: Evidence, named: string): RecoveryDecision {
@@ -157,6 +173,7 @@ export function decideRecovery(evidence: Evidence, named: string): RecoveryDecis
   const moved = movedNode(scene);
   if (moved !== null) return moved;
   const rest = notNeeded(scene);
+  if (rest?.gap && scene.abandonGap) return planBelowGap(scene, rest.gap, scene.abandonGap.genesis);
   if (rest !== null) return rest;
   const missing = stillLed(scene) ?? replacedChain(scene) ?? nothingToDecide(scene) ?? strayEpoch(scene);
   if (missing !== null) return missing;
@@ -175,6 +192,20 @@ export function decideRecovery(evidence: Evidence, named: string): RecoveryDecis
   // Old servers that are only cut off do no harm when nobody is left who may lead their generation.
   const standIns = scene.roster?.isVouched ? null : tooManyStandIns(scene);
   return standIns ?? { outcome: 'plan', plan: planOf(scene, chosen, candidates) };
+}
+
+/** Continues from the highest store, as if the nodes had lost their blocks. */
+function planBelowGap(scene: Scene, gap: Gap, genesis: Hash): RecoveryDecision {
+  const stores = storesOnChain(scene);
+  const best = chooseChain(stores);
+  const chosen = best ?? emptyStart(genesis);
+  const storedHeight = topOf(chosen.chain).height;
+  const refusal = strayEpoch(scene) ?? outdoneByRunning(stores, best) ?? tooManyStandIns(scene);
+  if (refusal !== null) return refusal;
+  const [unread] = unasked(scene, storedHeight);
+  if (unread) return { ...impossible('NOTHING_TO_RECOVER_FROM', unread.text), remedy: unread.remedy };
+  const start = { ...chosen, gap: { ...gap, storedHeight } };
+  return { outcome: 'plan', plan: planOf(scene, start, candidatesOf(scene.ours, scene.stores)) };
 }
 
 /** A store that runs can be had, so no confirmation goes on without its blocks. Other lanes are recovered meanwhile. */
@@ -267,7 +298,7 @@ function tooManyStandIns(scene: Scene): Impossible | null {
 }
 
 /** A quorum of the newest generation is admitted: the cluster goes on by itself. */
-function notNeeded(scene: Scene): RecoveryDecision | null {
+function notNeeded(scene: Scene): Extract<RecoveryDecision, { outcome: 'not-needed' }> | null {
   const { cluster, newest, ours, roster, configuration } = scene;
   if (newest <= (roster?.givenUp ?? -1)) return null;
   const current = `${familyOf(cluster)}.${newest}`;
@@ -280,6 +311,7 @@ function notNeeded(scene: Scene): RecoveryDecision | null {
     admitted: admitted.map((node) => node.id),
     settings: configuration?.settings,
     rejoin: behind.map(({ id, url, view }) => ({ id, url, expect: recoveryExpectation(view), epoch: view.epoch })),
+    gap: findGap(scene),
   };
 }
 
@@ -307,9 +339,24 @@ function nothingToDecide(scene: Scene): Impossible | null {
 }
 
 function fromGenesis({ emptyChain }: Scene): Start | null {
-  if (emptyChain === undefined) return null;
-  const source = { node: '', store: '' };
-  return { chain: { floor: 0, floorHash: emptyChain.genesis, links: [] }, source, emptyChain };
+  return emptyChain === undefined ? null : { ...emptyStart(emptyChain.genesis), emptyChain };
+}
+
+function emptyStart(genesis: Hash): Chosen {
+  return { chain: { floor: 0, floorHash: genesis, links: [] }, source: { node: '', store: '' } };
+}
+
+function abandonedBlocks({ storedHeight, head }: Gap): Doubt {
+  const holder = { name: 'the abandoned chain', aboveHeight: storedHeight };
+  return doubt('contradiction', `the plan abandons ${blocksText(storedHeight + 1, head)}`, { holder });
+}
+
+/** A store that comes straight from a backup has no owner yet. */
+function backupHeightOf({ restoredAtMs, stores }: Scene): Height | undefined {
+  const heights = stores.flatMap(({ isGiven, owner, chain }) =>
+    isGiven && !owner && chain ? topOf(chain).height : [],
+  );
+  return restoredAtMs && heights.length > 0 ? Math.max(...heights) : undefined;
 }
 
 /** The chain that the plan does not continue has acknowledged items of its own. */
@@ -366,12 +413,12 @@ function unasked({ ours, stores }: Scene, height: Height): Doubt[] {
 
 function planOf(
   scene: Scene,
-  { chain: whole, source, emptyChain }: Start,
+  { chain: whole, source, emptyChain, gap }: Start,
   candidates: readonly Candidate[],
 ): RecoveryPlan {
   const { height, hash } = topOf(whole);
   const top = { height, hash };
-  const yardstick = yardstickOf(scene, whole, candidates);
+  const yardstick = { ...yardstickOf(scene, whole, candidates), abandonsGap: gap !== undefined };
   const room = Math.min(...scene.ours.map(({ view }) => roomOn(view.info)));
   const share = scene.retention ? undefined : (scene.share ?? room / (scene.laneCount ?? 1));
   const chain = retained(whole, share ?? room, scene.retention);
@@ -379,7 +426,7 @@ function planOf(
   const stores = findStores(scene, yardstick, candidates);
   const others = [...nodes, ...stores].flatMap(({ other }) => other ?? []);
   const next = { cluster: nextGeneration(scene), epoch: nextEpoch(scene), top };
-  const configuration = nextConfiguration(scene, next);
+  const configuration = nextConfiguration(scene, next, gap !== undefined);
   const newest = lastSettings(scene);
   const isVouched = scene.roster?.isVouched === true;
   // A lane of `cluster init --lane` shares the servers with the roster, and its stores never join that.
@@ -388,7 +435,7 @@ function planOf(
   const doubts = [
     ...forkDoubts(scene, whole),
     ...damageDoubts(candidates),
-    ...droppedCommits(scene, whole),
+    ...(gap ? [abandonedBlocks(gap)] : droppedCommits(scene, whole)),
     ...[...nodes, ...stores].flatMap((one) => one.doubt ?? []),
     ...(isVouched ? [] : [...unasked(scene, height), ...interruptedRecovery(scene, height)]),
     ...(emptyChain ? [doubt('gap', 'no node or store has a block of this lane, so it restarts at height 0')] : []),
@@ -413,10 +460,12 @@ function planOf(
     moves: scene.configuration ? [] : addressWarnings(newest, configuration),
     unproven,
     riskFloor: riskFloorOf(scene, yardstick, newest?.settings.began),
+    isRiskFloorExact: knowsEveryRecovery(scene),
+    gap,
     hasRoster,
     isForked: scene.roster?.fork !== undefined,
     chains: twoChainsOf(whole, { all: candidates, others }, scene.roster?.fork),
-    isFromBackup: Boolean(scene.restoredAtMs) && scene.stores.some(({ isGiven, owner }) => isGiven && !owner),
+    backupHeight: backupHeightOf(scene),
     configuration: hasProof ? withLosslessFrom(scene, configuration, next.cluster) : configuration,
     knowsSettings: newest !== null,
     mayMissStores:
@@ -426,10 +475,11 @@ function planOf(
     assumed: scene.emptyChain,
     share,
   };
-  return { ...plan, digest: digestOf(plan, plan.isForked ? unreadStores(scene).map(({ id }) => id) : []) };
+  const unreadIds = unreadStores(scene).map(({ id }) => id);
+  return { ...plan, digest: digestOfPlan(plan, unreadIds) };
 }
 
-function yardstickOf(scene: Scene, chain: Chain, candidates: readonly Candidate[]): Yardstick {
+function yardstickOf(scene: Scene, chain: Chain, candidates: readonly Candidate[]): Omit<Yardstick, 'abandonsGap'> {
   const below = candidates.find(
     (one) => one.store && one.chain.floor < chain.floor && hashAt(one.chain, chain.floor) === chain.floorHash,
   );
@@ -522,13 +572,4 @@ function findStores(
       other: judged.isOtherChain ? own : undefined,
     };
   });
-}
-
-/** `unread`: in a forked lane, the stores that are left out are part of the operator's choice. */
-function digestOf({ cluster, epoch, top, nodes }: Omit<RecoveryPlan, 'digest'>, unread: readonly string[]): string {
-  const actions = nodes.map(({ id, action, expect, facts }) => [id, action, expect, facts]);
-  return createHash('sha256')
-    .update(JSON.stringify([cluster, epoch, top, actions, ...unread.toSorted()]))
-    .digest('hex')
-    .slice(0, 16);
 }

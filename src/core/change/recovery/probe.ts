@@ -6,6 +6,7 @@ import { IF_MEMBERS_CHANGED, startMembers } from '../../base/remedies.js';
 import { advice, blank, seq, type GivenStep, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { LaneAccess, NodeAt } from '../../nodes/find-lane.js';
+import { genesisHash } from '../../format/block.js';
 import { familyOf } from '../../format/generation.js';
 import { tellAll } from '../../nodes/ask-all.js';
 import type { NodePort } from '../../base/ports.js';
@@ -47,6 +48,8 @@ export interface LaneToProbe
   peers: readonly string[];
   /** Something besides its chain shows that there was such a lane, so it must not be initialised. */
   existed: boolean;
+  /** The operator has named it with `--abandon-gap`. */
+  abandonsGap?: boolean | undefined;
 }
 
 export interface LaneProbe {
@@ -105,7 +108,8 @@ export async function withProbe<T>(
     const fleetStoresWithout = lane === DEFAULT_LANE ? withOnlyFleetLanes(options, evidence) : [];
     const told = { oldGone, fenceAbove, emptyChain, announcedOn, roster, restoredAtMs, remembered, fleetStoresWithout };
     const ofOtherLanes = { homeRunsOn, unreadProcesses, laneCount, share };
-    const decision = decideRecovery({ ...evidence, ...told, ...ofOtherLanes, nowMs: clock.wall() }, now);
+    const abandonGap = sought.abandonsGap ? { genesis: genesisHash(familyOf(now), lane) } : undefined;
+    const decision = decideRecovery({ ...evidence, ...told, ...ofOtherLanes, abandonGap, nowMs: clock.wall() }, now);
     if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);
     return await use({ now, decision, evidence, open });
   } finally {
@@ -134,7 +138,7 @@ function hasOnlyFleetLanes(store: FolderAtHand): boolean {
 }
 
 function impossible(
-  { code: found, why, nodes = [], strayAt, outdoneBy = [], replacedOn }: Impossible,
+  { code: found, why, nodes = [], strayAt, outdoneBy = [], replacedOn, remedy }: Impossible,
   { lane, listed, existed, roster }: LaneToProbe,
   { command, insteadOf, oldGone }: ProbeOptions,
   evidence: Gathered,
@@ -164,7 +168,7 @@ function impossible(
       ? [...replacedOn.flatMap((node) => letGo(node, lane)), asDryRun(command)]
       : sources,
   };
-  const usual = unsure.length > 0 ? confirmation : (steps[code] ?? insteadOf(code, lane));
+  const usual = unsure.length > 0 ? confirmation : ((remedy && [remedy]) ?? steps[code] ?? insteadOf(code, lane));
   return new SeqError({
     code,
     exit: code === 'NO_QUORUM' ? EXIT.noQuorum : forks ? EXIT.safety : EXIT.precondition,

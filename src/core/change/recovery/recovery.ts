@@ -1,7 +1,6 @@
 // The recovery of a set of lanes, of which one is the small case (docs/PROTOCOL.md section 8). `planRecovery` only
 // reads. `applyRecovery` carries a plan out, and then gives the nodes the lane registry back. Between the two, the
 // caller decides whether the plan may go ahead: a person by its digest, a program by its having no doubts.
-import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { asDryRun } from '../../base/given-step.js';
@@ -31,9 +30,12 @@ import type { NodePort, Random } from '../../base/ports.js';
 import { settingsText } from '../../protocol/configuration.js';
 import { forgettingWarnings, resolveForks, rosterAfterRecovery } from '../edit-roster.js';
 import { dataLossOf, type DataLoss } from './data-loss.js';
+import { digestOfLanes } from './digest.js';
 import { riskOf } from './doubts.js';
 import { chosenIn, clusterAfter, emptyChainOf } from './empty-chain.js';
 import type { Evidence } from './evidence.js';
+import { blocksText } from './gap.js';
+import { laneWord, readLaneGaps, type LaneGap } from './lane-gaps.js';
 import type { RecoveryPlan } from './plan.js';
 import { lostTogether, withoutDefaultLane } from './next-steps.js';
 import { rejectOldCopy } from './old-copy.js';
@@ -58,6 +60,13 @@ export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> 
   roster?: KnownRoster | undefined;
   /** The addresses of the nodes that run with `appendfsync always`. */
   durableUrls?(): Promise<string[]>;
+  /** Only `seq cluster recover --abandon-gap` sets this. */
+  abandon?: {
+    /** See `laneWord`. */
+    lanes: readonly string[];
+    /** Saves the blocks above the gap, and returns the path of the bundle. Throws unless all of them are saved. */
+    exportBlocks(gap: LaneGap): Promise<string>;
+  };
   random: Random;
   operator: Operator;
   reason: string;
@@ -115,7 +124,8 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
   const recovers = planned.filter(({ digest }) => digest !== undefined);
   const plans = plansOf(recovers);
   const forgets = updatesRoster(lanes, request) && usesRoster(recovers, request);
-  const dataLoss = dataLossOf(plans);
+  const covered = lanes.filter(({ lane }) => lane === home || request.wanted(lane));
+  const dataLoss = dataLossOf(plans, await readLaneGaps(covered, request));
   const mayBeDurable = dataLoss.risk === 'possible' && plans.every(({ doubts }) => doubts.length === 0);
   const durableUrls = (mayBeDurable && (await request.durableUrls?.())) || [];
   return {
@@ -127,12 +137,13 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
     relists,
     knownLanes,
     laterMembers,
-    digest: recovers.length === 1 ? recovers[0]!.digest! : digestOf(recovers),
+    digest: digestOfLanes(recovers),
     doubts: recovers.flatMap(({ lane, doubts = [] }) =>
       doubts.map((doubt) => (lane === home ? doubt : `lane ${lane}: ${doubt}`)),
     ),
     warnings: [
       ...knownLanes.warnings,
+      ...notAbandonedWarnings(covered, dataLoss.gaps ?? [], request),
       ...new Set(plans.flatMap(({ moves }) => moves)),
       ...(forgets ? forgettingWarnings(request.roster) : []),
       ...plans.flatMap(({ lane, damage }) => damage.map((text) => (lane === home ? text : `lane ${lane}: ${text}`))),
@@ -143,6 +154,8 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
 
 /** Throws PLAN_STALE for a lane whose evidence has changed, and PARTIAL when only some lanes are recovered. */
 export async function applyRecovery(plan: Recovery, request: RecoveryRequest): Promise<Recovery> {
+  // Each lane is probed again afterwards, and its digest shows that the nodes still end in the exported blocks.
+  const gaps = await exportAbandoned(plan.dataLoss.gaps, request);
   const options = await laneOptions(request, plan.knownLanes, plan.laterMembers);
   const { lanes, warnings } = await applyLanes(plan.lanes, options);
   const home = lanes.at(-1)!;
@@ -165,7 +178,31 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
       isRosterUsed: usesRoster(plan.recovers, request),
     });
   requireRecovered(lanes, request);
-  return { ...plan, lanes, warnings: [...plan.warnings, ...warnings] };
+  return { ...plan, lanes, dataLoss: { ...plan.dataLoss, gaps }, warnings: [...plan.warnings, ...warnings] };
+}
+
+async function exportAbandoned(gaps: DataLoss['gaps'], { abandon }: RecoveryRequest): Promise<DataLoss['gaps']> {
+  if (gaps === undefined || abandon === undefined) return gaps;
+  const exported: LaneGap[] = [];
+  for (const gap of gaps) exported.push(gap.isAbandoned ? { ...gap, bundle: await abandon.exportBlocks(gap) } : gap);
+  return exported;
+}
+
+/** These are no errors, because an operator repeats the same command after an interruption. */
+function notAbandonedWarnings(
+  lanes: readonly LaneOutcome<LaneDecision>[],
+  gaps: readonly LaneGap[],
+  { abandon }: RecoveryRequest,
+): string[] {
+  return (abandon?.lanes ?? []).flatMap((name) => {
+    const named = lanes.find(({ lane }) => laneWord(lane) === name);
+    if (named?.state === 'refused' || gaps.some(({ lane }) => laneWord(lane) === name)) return [];
+    const start = `--abandon-gap ${name} has no effect, because`;
+    if (named?.result === undefined) return `${start} this recovery covers no such lane`;
+    return named.result.outcome === 'plan'
+      ? `${start} the lane needs its quorum back first; if a gap remains after this recovery, run the command again`
+      : `${start} a store has the blocks that the nodes have trimmed, or no sequencer of the lane is running`;
+  });
 }
 
 /** Whether one of these lanes runs only on stores that are on the roster. */
@@ -272,6 +309,7 @@ async function laneOptions(
     const peers = [...request.peers, ...running.map(([url]) => `${url}/lanes/${lane || HELD_LANE}`)];
     const { vouched } = request;
     const known = {
+      abandonsGap: request.abandon?.lanes.includes(laneWord(lane)),
       laneCount: knownLanes.names.length + 1,
       reported: vouched?.reported(lane),
       unreadProcesses: unreadProcesses(lane, knownLanes, request),
@@ -351,7 +389,8 @@ function planOf({ decision }: LaneProbe): LanePlan<LaneDecision> {
     };
   }
   const behind = decision.rejoin.map(({ id }) => id).join(', ');
-  if (behind === '') return { state: 'not-needed', text: '', result: decision };
+  if (behind === '')
+    return { state: 'not-needed', text: decision.gap ? 'has a quorum, but a gap' : '', result: decision };
   return { text: `the leader will re-admit ${behind}`, result: decision };
 }
 
@@ -364,11 +403,7 @@ async function recoverLane(
   const { decision, evidence } = probe;
   const { access, random, command, operator, reason, changing } = request;
   const { digest, doubts = [] } = planOf(probe);
-  const isRiskier =
-    decision.outcome === 'plan' &&
-    plansOf([confirmed]).some((before) => riskOf(before) === 'none' && riskOf(decision.plan) !== 'none');
-  if (digest !== confirmed.digest || isRiskier || (doubts.length > 0 && !confirmed.doubts?.length))
-    throw planStale(command);
+  if (digest !== confirmed.digest || (doubts.length > 0 && !confirmed.doubts?.length)) throw planStale(command);
   const kept = request.roster?.holds.get(confirmed.lane);
   const heldMs = Math.ceil((kept?.untilMs ?? 0) - access.clock.wall());
   const hold = kept && heldMs > 0 ? { by: kept.by, reason: kept.reason, ttlMs: heldMs } : undefined;
@@ -390,10 +425,11 @@ async function recoverLane(
   }
   const { plan } = decision;
   await carryOut(plan, evidence, options);
+  const abandoned = plan.gap ? `; abandoned ${blocksText(plan.top.height + 1, plan.gap.head)}` : '';
   const record = {
     what: 'cluster recover',
     before: `${plan.previous}: ${plan.nodes.map((node) => `${node.id} ${node.finding}`).join('; ')}`.slice(0, 2000),
-    after: `${plan.cluster}, head ${plan.top.height} ${plan.top.hash}`,
+    after: `${plan.cluster}, head ${plan.top.height} ${plan.top.hash}${abandoned}`,
     outcome: 'recovered',
     plan: plan.digest,
   };
@@ -440,16 +476,12 @@ function cautions(plans: ReturnType<typeof plansOf>, knownLanes: KnownLanes, { s
         'command',
     leaderless.length > 0 &&
       `in ${laneNamesText(leaderless)}, every store that was read ends below the oldest block on the ` +
-        'nodes; no sequencer can lead there until another store or a backup supplies the missing blocks',
+        'nodes; no sequencer can lead there until another store or a backup supplies the missing blocks; ' +
+        'if none has them, run seq cluster recover again afterwards',
     shortOfKeys.length > 0 &&
       `a store may lack de-duplication keys of ${laneNamesText(shortOfKeys)} (KEYS_MISSING), so a ` +
         "retry of an item older than that store's first block would be sequenced again",
   ].filter((text) => text !== false);
-}
-
-function digestOf(lanes: readonly LaneOutcome[]): string {
-  const digests = JSON.stringify(lanes.map(({ lane, digest }) => [lane, digest]));
-  return createHash('sha256').update(digests).digest('hex').slice(0, 16);
 }
 
 function planStale(command: GivenStep): SeqError {

@@ -24,6 +24,11 @@ export function riskFloorOf({ roster }: Scene, yardstick: Yardstick, began: stri
   return start && hashAt(chain, start.height)?.startsWith(start.hash) ? start.height : 0;
 }
 
+/** Every recovery marks a quorum, so one of the nodes that have run since their admission would show it. */
+export function knowsEveryRecovery({ nodes, ours, quorum }: Scene): boolean {
+  return ours.filter(({ view }) => view.admission === 'admitted').length > nodes.length - quorum;
+}
+
 /** A recovery marks the nodes with the head of its chain, and empties them before it fills them. */
 export function interruptedRecovery({ newest, configuration }: Scene, top: Height): Doubt[] {
   const height = beginningOf(newest, configuration?.settings.began)?.height ?? 0;
