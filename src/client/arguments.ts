@@ -10,6 +10,7 @@ import { targetOf, type ClientTls } from '../core/base/http-call.js';
 import { caFault, pairFault } from '../core/base/pem.js';
 import type { CommittedBlock } from '../core/base/ports.js';
 import type { Hash, Height } from '../core/protocol/types.js';
+import type { Attempt } from '../core/submit/call.js';
 import type { Outgoing } from '../core/submit/call.js';
 import { SHORTEN_UUID, usage } from './errors.js';
 import { sinceOf } from './since.js';
@@ -124,13 +125,14 @@ function inCallersContext(handler: CallableFunction, options: unknown): (value: 
 export interface Wishes {
   wantsResults: boolean;
   onRefused: ((refusal: { key: string; reason: string }) => unknown) | undefined;
+  earlierAttempts: readonly Attempt[] | undefined;
 }
 
-const NO_WISHES: Wishes = { wantsResults: false, onRefused: undefined };
+const NO_WISHES: Wishes = { wantsResults: false, onRefused: undefined, earlierAttempts: undefined };
 
 export function wishesOf(options: unknown): Wishes {
-  const { wait = null, onRefused = null } = fieldsOf(options, "{ wait: 'result' }");
-  if (wait === null && onRefused === null) return NO_WISHES;
+  const { wait = null, onRefused = null, firstSentAt = null } = fieldsOf(options, "{ wait: 'result' }");
+  if (wait === null && onRefused === null && firstSentAt === null) return NO_WISHES;
   if (wait !== null && wait !== 'result')
     throw usage("the option `wait` must be 'result' or omitted", "{ wait: 'result' }");
   if (onRefused !== null && typeof onRefused !== 'function')
@@ -138,7 +140,15 @@ export function wishesOf(options: unknown): Wishes {
   return {
     wantsResults: wait !== null,
     onRefused: onRefused === null ? undefined : inCallersContext(onRefused, options),
+    earlierAttempts: firstSentAt === null ? undefined : [attemptAt(firstSentAt)],
   };
+}
+
+function attemptAt(time: unknown): Attempt {
+  const sentAtWallMs = time instanceof Date ? time.getTime() : time;
+  if (typeof sentAtWallMs !== 'number' || !Number.isFinite(sentAtWallMs) || sentAtWallMs < 0)
+    throw usage('the option `firstSentAt` is not a time', 'pass a Date, or ms since 1970');
+  return { lastItem: Infinity, sentAtWallMs };
 }
 
 export function laneNameOf(name: unknown): string {

@@ -124,8 +124,8 @@ export class SequencerClient {
    *
    * Rejects with USAGE (an item that cannot be one), ITEM_TOO_LARGE, KEY_CONFLICT (the key was used for other bytes),
    * ITEM_REFUSED (by the producer), OUTCOME_UNKNOWN, NO_PROGRESS or NO_SEQUENCER (gave up), WRONG_CLUSTER,
-   * TOKEN_NEEDED, INTERRUPTED. Some items may be in the chain then: `changed` tells what is known. Submit the same
-   * items again, and none is sequenced twice.
+   * TOKEN_NEEDED, INTERRUPTED. Some items may be in the chain then: `changed` tells what is known. If the error is
+   * `retryable`, submit the same items again with `firstSentAt`, and none is sequenced twice.
    */
   submit(items: NewItem | readonly NewItem[], options?: SubmitOptions): Promise<ItemReceipt[]> {
     return this.#own.submit(items, options);

@@ -1,6 +1,6 @@
 // Rewrites the advice of an error for callers of the client. The engine's advice is for an operator and names command
 // flags; here the same codes get advice that a program can follow.
-import { advice } from '../core/base/steps.js';
+import { advice, isSeq } from '../core/base/steps.js';
 import type { ErrorCode } from '../core/base/error-codes.js';
 import { SeqError } from '../core/base/errors.js';
 import { isLaneName, LANE_NAME_RULE } from '../core/base/lane-name.js';
@@ -8,13 +8,14 @@ import { RAISE_BLOCK_LIMIT } from '../core/base/remedies.js';
 import { BlockTrimmed } from '../core/base/trimmed.js';
 import { TRUST_IT } from '../core/base/http-call.js';
 
-const SAME_KEYS = 'submit the same items again with the same keys; none is sequenced twice';
+const SAME_KEYS = 'submit the same items again with the same keys; with `firstSentAt`, none is sequenced twice';
+const ONLY_MISSING = 'check the later items of the call too, and submit again only those that are not in the chain';
 export const SHORTEN_UUID = "a UUID fits in 25 characters: BigInt('0x' + uuid.replaceAll('-', '')).toString(36)";
 
 const NEXT: Partial<Record<ErrorCode, string[]>> = {
   OUTCOME_UNKNOWN: [SAME_KEYS],
   NO_PROGRESS: [SAME_KEYS, 'call status() to see what is wrong with the cluster'],
-  INTERRUPTED: ['repeat the call; each key is sequenced only once'],
+  INTERRUPTED: ['repeat the call; within the de-duplication window, each key is sequenced only once'],
   NO_SEQUENCER: [
     'compare `urls` with the addresses of the sequencers (--http of seq run)',
     'call status() to see the cause',
@@ -55,7 +56,10 @@ export function withClientAdvice(error: unknown, { missingLane }: { missingLane?
   if (!(error instanceof SeqError)) return error;
   const isAboutLane = missingLane && (error.code === 'LANE_NOT_FOUND' || error.code === 'NO_SEQUENCER');
   const missing = isAboutLane ? explainMissingLane(missingLane, error.why) : undefined;
-  const next = (missing?.next ?? NEXT[error.code])?.map((text) => advice(text));
+  const search = error.steps.find((step) => isSeq(step, 'trace'));
+  const next = search
+    ? [search, advice(ONLY_MISSING)]
+    : (missing?.next ?? NEXT[error.code])?.map((text) => advice(text));
   if (next === undefined) return error;
   const { code, exit, message, why, changed, changedNodes, retryable } = error;
   const reworded = new SeqError({

@@ -44,7 +44,7 @@ export class Submitter {
     source: Iterable<unknown> | AsyncIterable<unknown>,
     signal: AbortSignal,
     onReceipt: ((receipt: ItemReceipt) => unknown) | undefined,
-    { wantsResults, onRefused }: Wishes,
+    { wantsResults, onRefused, earlierAttempts }: Wishes,
   ): Promise<SubmitResult> {
     const handlers = new Handlers();
     try {
@@ -53,6 +53,7 @@ export class Submitter {
         signal,
         limits,
         wantsResults,
+        earlierAttempts,
         onRefused: onRefused && (({ key }, reason) => handlers.track(onRefused({ key, reason }))),
         between: () => handlers.finished(signal),
         onReceipts(items, { receipts }) {
@@ -93,6 +94,10 @@ class Submission implements Caller {
 
   get wantsResults(): boolean {
     return this.wishes.wantsResults;
+  }
+
+  get earlierAttempts(): Caller['earlierAttempts'] {
+    return this.wishes.earlierAttempts;
   }
 
   get onRefused(): Caller['onRefused'] {

@@ -1,9 +1,7 @@
 import { Args, Flags } from '@oclif/core';
-import { seq, shellLine, type NextStep } from '../core/base/steps.js';
+import { amended, SeqError } from '../core/base/errors.js';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { shellWord } from '../core/base/step-lines.js';
 import { completes } from '../cli/support/completes.js';
-import { withoutSecrets } from '../cli/support/node-url.js';
 import { durationFlag } from '../cli/support/flags.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { sequencedNow, submitResult } from '../cli/present/submit.js';
@@ -11,6 +9,7 @@ import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';
 import { submitJob } from '../cli/submit/plan.js';
 import { SubmitMeter } from '../cli/submit/progress.js';
 import { ItemOutcomes } from '../cli/submit/results.js';
+import { aimTraceSteps, readFrom } from '../cli/submit/http-steps.js';
 import { submitItems } from '../core/submit/submit.js';
 import { requireLane } from '../cli/compose/require-lane.js';
 import { CALLER_FLAGS, HTTP_FLAG, readCallerFiles } from '../cli/compose/caller.js';
@@ -27,7 +26,8 @@ export default class Submit extends SeqCommand<'submit'> {
       'file again within the de-duplication window adds nothing. To add it again on purpose, use a new ' +
       '--key-prefix. Piped input gets new keys on every run, unless you set --key-prefix.',
     'After a failover, items without a receipt are retried automatically under the same keys. If the command is ' +
-      'interrupted, --resume continues after the last receipt, even if the file has grown.',
+      'interrupted, --resume continues after the last receipt, even if the file has grown. If a line without a ' +
+      'receipt may be committed and its key may have been forgotten, the command adds nothing and exits with 80.',
     'If the application rejects a line, the other lines are still submitted. The command reports the rejected ' +
       'lines at the end, and exits with 65.',
   ].join('\n');
@@ -114,11 +114,17 @@ export default class Submit extends SeqCommand<'submit'> {
         wantsResults: flags.results,
         onSettled: (items, settled) => outcomes.add(items, settled),
         between: () => outcomes.flushed(),
-        onSending: () => this.changing(),
+        onSending: (lastItem) => {
+          job.recordSending(lastItem);
+          this.changing();
+        },
+        onUnconfirmed: (attempts) => job.recordUnconfirmed(attempts),
         ...access,
         readProofs: access.renew,
       }).catch((error: unknown) => {
-        throw job.withKeyAdvice(error);
+        throw job.withKeyAdvice(
+          error instanceof SeqError ? amended(error, { next: aimTraceSteps(error.steps, flags) }) : error,
+        );
       });
       const http = cluster || summary.url === undefined ? [] : [summary.url];
       warnings.push(...outcomes.warnings());
@@ -135,26 +141,4 @@ export default class Submit extends SeqCommand<'submit'> {
       meter.stop();
     }
   }
-}
-
-/** A token file may have comments, and a token may have scopes behind it. */
-const FIRST_TOKEN = `awk '$1 ~ /^[^#]/ {print $1; exit}'`;
-
-/** A sequencer that was named by its address need not belong to any cluster that this machine knows. */
-function readFrom(
-  from: number,
-  to: number,
-  flags: Partial<Record<'http-token-file' | 'http-ca' | 'http-cert' | 'http-key', string>> & { http?: string[] },
-): NextStep {
-  const url = flags.http?.[0];
-  if (url === undefined) return seq('stream tail', { items: true, from });
-  const token = flags['http-token-file'];
-  const tls = [
-    ['--cacert', flags['http-ca']] as const,
-    ['--cert', flags['http-cert']] as const,
-    ['--key', flags['http-key']] as const,
-  ].flatMap(([option, file]) => (file === undefined ? [] : [`${option} ${shellWord(file)}`]));
-  const header = token === undefined ? [] : [`-H "Authorization: Bearer $(${FIRST_TOKEN} ${shellWord(token)})"`];
-  const blocks = `${withoutSecrets(url).replace(/\/+$/, '')}/v1/blocks?from=${from}&to=${to}`;
-  return shellLine(['curl -fsS', ...header, ...tls, shellWord(blocks)].join(' '));
 }

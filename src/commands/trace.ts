@@ -1,4 +1,4 @@
-import { Args } from '@oclif/core';
+import { Args, Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { countFlag, heightFlag } from '../cli/support/flags.js';
 import { CALLER_FLAGS, HTTP_FLAG } from '../cli/compose/caller.js';
@@ -7,6 +7,7 @@ import { askOptions } from '../cli/compose/target.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { traceResult } from '../cli/present/trace.js';
 import { announcedAddresses, checkAddresses } from '../cli/submit/addresses.js';
+import { aimTraceSteps, readFrom } from '../cli/submit/http-steps.js';
 import { wantedItem } from '../cli/submit/wanted-item.js';
 import { laneAddresses } from '../core/nodes/sequencer-client.js';
 import { traceItem } from '../core/inspect/report/trace.js';
@@ -22,11 +23,14 @@ export default class Trace extends SeqCommand<'trace'> {
     'Asks every sequencer when it received, forwarded and committed the item, and which block holds it. The ' +
       "item's position is available while its key is within the de-duplication window. Each sequencer keeps the " +
       'timestamps of its last few thousand items, until it restarts.',
-    'Exits with 0 if the item is in the chain, 1 if every sequencer responded and it is not, and 3 if that is ' +
+    'An older key is found only with --search, which reads the blocks that the sequencers still have, the newest ' +
+      'first. A search has no --timeout unless you give one.',
+    'Exits with 0 if the item is in the chain, 1 if every sequencer responded and none found it, and 3 if that is ' +
       'unknown.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> trace -c lab order-17',
+    '<%= config.bin %> trace order-17 --search',
     '<%= config.bin %> trace --height 1042 --index 3',
     '<%= config.bin %> trace --http http://10.0.0.5:7070 --http-token-file token order-17',
   ];
@@ -36,6 +40,10 @@ export default class Trace extends SeqCommand<'trace'> {
   static override flags = {
     height: heightFlag({ description: 'find the item by the height of its block instead of by key' }),
     index: countFlag({ dependsOn: ['height'], description: 'position of the item in that block, counted from 0 (0)' }),
+    search: Flags.boolean({
+      exclusive: ['height'],
+      description: 'also search the blocks that are older than the de-duplication window',
+    }),
     ...HTTP_FLAG,
     ...CALLER_FLAGS,
   };
@@ -59,13 +67,21 @@ export default class Trace extends SeqCommand<'trace'> {
       urls: await laneAddresses(announced?.urls ?? flags.http ?? [], { ...access, lane }, LIMIT_MS),
       access,
       wanted,
+      search: flags.search,
       lane: lane ?? null,
       limitMs: LIMIT_MS,
       wall: Date.now,
       signal: this.signal,
     });
+    const { item } = trace;
+    const http = trace.sources.map(({ url }) => url);
+    const result = traceResult(trace, wanted);
     return {
-      ...traceResult(trace, wanted),
+      ...result,
+      next:
+        item && !cluster
+          ? [readFrom(item.height, item.height, { ...flags, http })]
+          : aimTraceSteps(result.next ?? [], flags),
       ...(announced && cluster
         ? { meta: { nodesAsked: cluster.nodes.length, nodesAnswered: announced.nodesAnswered } }
         : {}),

@@ -284,6 +284,7 @@ export function storeIn(life: OneLife, store: MemoryStore): ChainStore {
     head: () => store.head(),
     first: () => store.first(),
     keysFrom: () => store.keysFrom(),
+    lastEviction: () => store.lastEviction(),
     trim: (first) => (life.touch() ? store.trim(first) : never()),
     begin: (block) => (life.touch() ? store.begin(block) : never()),
     get: (height) => store.get(height),

@@ -3,7 +3,7 @@
 import { blockHash, genesisHash } from '../../src/core/format/block.js';
 import { keysOf } from '../../src/core/format/items.js';
 import { invariant } from '../../src/core/base/errors.js';
-import type { ChainStore, Clock, CommittedBlock, Receipt } from '../../src/core/base/ports.js';
+import type { ChainStore, Clock, CommittedBlock, KeyEviction, Receipt } from '../../src/core/base/ports.js';
 import type { Height, LogName } from '../../src/core/protocol/types.js';
 import { RetainedFloor } from '../../src/core/adapters/store/retained-floor.js';
 import { memoryHistory } from './memory-history.js';
@@ -25,10 +25,13 @@ export class MemoryStore implements ChainStore {
   private blocks: CommittedBlock[] = [];
   private firstHeight = 1;
   private keyed: number[] = [];
-  private receipts = new Map<string, Receipt & { digest: string }>();
+  private receipts = new Map<string, (Receipt & { digest: string })[]>();
   private windowFrom = 1;
   private syncedWindowFrom = 1;
   private windowKeyed = 0;
+  private evicted: KeyEviction | undefined;
+  /** The newest eviction below the first block, which the remaining blocks cannot tell. */
+  private evictedBelow: KeyEviction | undefined;
   private synced = 0;
   private syncing = false;
   private waiting: { height: Height; done: () => void }[] = [];
@@ -65,10 +68,16 @@ export class MemoryStore implements ChainStore {
     return Math.min(this.windowFrom, Math.max(this.firstHeight, this.syncedWindowFrom));
   }
 
+  lastEviction(): KeyEviction | undefined {
+    return this.evicted;
+  }
+
   async trim(first: Height): Promise<void> {
     const count = Math.min(first, this.keysFrom(), this.synced) - this.firstHeight;
     if (count <= 0) return;
-    this.blocks.splice(0, count);
+    const gone = this.blocks.splice(0, count).findLast((_, at) => this.keyed[at]! > 0);
+    if (gone)
+      this.evictedBelow = { height: gone.height, timestamp: gone.timestamp, cause: this.evicted?.cause ?? 'unknown' };
     this.keyed.splice(0, count);
     this.firstHeight += count;
   }
@@ -77,6 +86,7 @@ export class MemoryStore implements ChainStore {
     const { height } = this.head();
     invariant(block.height > height + 1, `I5: a store whose head is ${height} begins at ${block.height}`);
     this.firstHeight = this.synced = block.height;
+    this.evictedBelow = { height: block.height - 1, timestamp: block.timestamp, cause: 'unknown' };
     this.refill([block]);
   }
 
@@ -104,8 +114,7 @@ export class MemoryStore implements ChainStore {
   }
 
   receipt(key: string): (Receipt & { digest: string }) | undefined {
-    const found = this.receipts.get(key);
-    return found !== undefined && found.height >= this.windowFrom ? found : undefined;
+    return this.receipts.get(key)?.find(({ height }) => height >= this.windowFrom);
   }
 
   retainedFloor(limits: { blocks: number; bytes: number }): Height {
@@ -143,6 +152,7 @@ export class MemoryStore implements ChainStore {
     this.receipts = new Map();
     this.windowFrom = this.firstHeight;
     this.windowKeyed = 0;
+    this.evicted = this.evictedBelow;
     this.floors = this.freshFloors();
     for (const block of kept) this.add(block);
   }
@@ -165,8 +175,8 @@ export class MemoryStore implements ChainStore {
     invariant(blockHash(block) === block.hash, `I6: block ${block.height} does not match its hash ${block.hash}`);
     const keyed = keysOf(block.data);
     for (const { key, digest, index } of keyed) {
-      if (this.receipt(key) === undefined)
-        this.receipts.set(key, { height: block.height, index, epoch: block.epoch, digest });
+      const receipt = { height: block.height, index, epoch: block.epoch, digest };
+      this.receipts.set(key, [...(this.receipts.get(key) ?? []), receipt]);
     }
     this.blocks.push(block);
     this.keyed.push(keyed.length);
@@ -181,6 +191,9 @@ export class MemoryStore implements ChainStore {
       )
         break;
       this.windowKeyed -= leaving;
+      const { height, timestamp } = this.get(this.windowFrom)!;
+      if (leaving > 0)
+        this.evicted = { height, timestamp, cause: timestamp < block.timestamp - keepMs ? 'age' : 'count' };
     }
   }
 

@@ -74,3 +74,29 @@ test.each([
   );
   expect([tried, outcome]).toEqual([sent, expected]);
 });
+
+test.each([
+  [undefined, [undefined, undefined, 10, 10]],
+  [-500, [-500, -500, -500, -500]],
+])('relay: first sent at %s → attempts state %j, until the key may be forgotten', async (firstSentAt, expected) => {
+  const error = { code: 'OUTCOME_UNKNOWN', message: '', why: '', retryable: false, dedupWindowMs: 5 };
+  const body = Buffer.from(`${JSON.stringify({ error })}\n`.repeat(2));
+  const replies = ['not-sent', 'unknown', 'unknown'].map((word) => toAnswer(word, ''));
+  const stated: (number | undefined)[] = [];
+  const { answer } = await relayRequest(
+    {
+      selfId: 'relay',
+      lane: 'm-1',
+      submission: { items: 2, isKeyed: true, firstSentAt },
+      holdMs: 0,
+      targets: () => [...'abcde'].map((id) => ({ id, url: id })),
+      isAbandoned: () => false,
+      async send(_target, _isPooled, sentAt) {
+        stated.push(sentAt);
+        return replies.shift() ?? { outcome: 'answered', status: 504, headers: {}, body };
+      },
+    },
+    { ...systemClock, now: () => 10 * stated.length },
+  );
+  expect([stated, answer.body]).toEqual([expected, body]);
+});

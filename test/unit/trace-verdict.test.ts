@@ -1,6 +1,7 @@
 // What `seq trace` says of an item that was not found: "no" only when somebody answered who must have it.
 import { expect, test } from 'vitest';
 import { traceResult } from '../../src/cli/present/trace.js';
+import { stepFields } from '../../src/core/base/step-lines.js';
 import type { ItemTrace } from '../../src/core/inspect/report/trace.js';
 
 const witness = { id: 'seq-a', url: '', clockAheadMs: 0, clockErrorMs: 1, rememberedSinceMs: null };
@@ -11,6 +12,7 @@ const none: ItemTrace = {
   leads: true,
   damaged: [],
   steps: [],
+  uncheckedTo: 0,
   sources: [witness],
   silent: [],
 };
@@ -32,3 +34,16 @@ test('not seen → it speaks for those that were asked alone', () => {
     'k is not in the chain of any sequencer that was queried (seq-a), and none has a record of receiving it',
   );
 });
+
+test.each([
+  ['no key is forgotten', 0, false],
+  ['older keys are forgotten', 50, true],
+  ['an older release does not say', undefined, true],
+])(
+  'not seen, and %s → absent, and a search is offered only if it could find the key',
+  (_what, uncheckedTo, mayBeForgotten) => {
+    const { data, exit, next = [] } = traceResult({ ...none, uncheckedTo }, { key: '-k' });
+    expect({ exit, ...data }).toMatchObject({ exit: 1, state: 'absent', mayBeForgotten });
+    expect(stepFields(next).next).toEqual(mayBeForgotten ? ['seq trace --search -- -k'] : []);
+  },
+);

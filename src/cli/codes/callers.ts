@@ -195,9 +195,11 @@ export const CALLERS = {
     causes: [
       'the leader lost its lease before it could confirm the commit',
       'the nodes neither confirmed nor rejected a change in time',
+      'a retry came so late that its idempotency key may have left the de-duplication window',
     ],
     todo: [
-      'send the item again under the same idempotency key; it is committed only once, so this is safe',
+      'send the item again under the same idempotency key; within the de-duplication window, this is safe',
+      'if the key may have been forgotten, first look for the item with `seq trace KEY --search`',
       'for a file, run `seq submit --resume`',
       'if the item had no key, or came from a pipe without --key-prefix, look for it in the chain before you ' +
         'resend it',

@@ -2,7 +2,8 @@
 import type { ResultCode } from '../../core/base/state-machine.js';
 import type { Code } from './code.js';
 
-const ASK_AGAIN = 'submit the item again under the same key to get its result; it is not committed twice';
+const ASK_AGAIN =
+  'submit the item again under the same key to get its result, but only within the de-duplication window';
 const QUERY = 'read the current state with `seq query`';
 
 export const RESULTS = {

@@ -118,7 +118,7 @@ export const VERDICTS = {
     todo: ['run `seq status`'],
   },
   ITEM_NOT_SEEN: {
-    meaning: 'All sequencers responded, including the leader, and none has the item in its chain.',
+    meaning: 'All sequencers responded, including the leader, and none has found the item.',
     causes: [
       'the item was never submitted',
       'it was refused',
@@ -127,9 +127,8 @@ export const VERDICTS = {
       'the key is mistyped',
     ],
     todo: [
-      'submit the item again under the same key',
-      'if the item may be older than the de-duplication window, search for it first with `seq stream ' +
-        'tail --items`',
+      'if the item may be older than the de-duplication window, search for it with `seq trace KEY --search`',
+      'if it is not in the chain, submit it again under the same key',
     ],
   },
   ITEM_UNKNOWN: {

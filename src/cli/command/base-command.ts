@@ -456,7 +456,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
     if (this.own.ownTimeoutMs !== undefined) return null;
     const flag = this.given['timeout'] as number | undefined;
     if (flag !== undefined) return flag;
-    if (!this.own.deadline || this.watches || this.given['follow']) return null;
+    if (!this.own.deadline || this.watches || this.given['follow'] || this.given['search']) return null;
     return (await this.setting('timeout')).value;
   }
 

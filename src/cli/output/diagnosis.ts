@@ -277,6 +277,10 @@ export const DIAGNOSIS_OUTPUTS = {
         state: oneOf('committed', 'queued', 'absent', 'unknown').describe(
           'queued: a sequencer holds the item, and may still commit it',
         ),
+        mayBeForgotten: boolean.describe(
+          'The key was not found, but may be in a block that is older than the de-duplication window.',
+        ),
+        dedupWindowMs: count.describe('How far back keys are remembered. Absent if none is known to be forgotten.'),
       },
     ),
   },

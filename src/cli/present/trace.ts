@@ -1,5 +1,7 @@
 // What `seq trace` shows: where the item is, and what happened to it, in the order of time.
-import { advice, seq, type NextStep } from '../../core/base/steps.js';
+import { advice, blank, seq, type NextStep } from '../../core/base/steps.js';
+import { duration } from '../../core/base/duration.js';
+import { searchForKey } from '../../core/base/remedies.js';
 import { EXIT } from '../../core/base/errors.js';
 import type { ItemTrace, TraceStep, TraceSource } from '../../core/inspect/report/trace.js';
 import type { Display, ResultOf } from './result.js';
@@ -19,6 +21,8 @@ export function traceResult(trace: ItemTrace, wanted: WantedItem): ResultOf<'tra
       key,
       item,
       state: STATES[verdict.reasonCode],
+      mayBeForgotten: mayBeForgotten(trace, wanted),
+      dedupWindowMs: trace.dedupWindow?.lengthMs,
       steps: steps.map((step) => ({ ...step, at: isoTime(step.atMs) })),
       sequencers: sources,
       silent,
@@ -49,7 +53,7 @@ export function traceResult(trace: ItemTrace, wanted: WantedItem): ResultOf<'tra
             },
           ],
     warnings: [...silent.map(({ url, why }) => `could not query ${url}: ${why}`), ...sources.flatMap(clockWarning)],
-    next: nextOf(item, verdict.reasonCode, 'key' in wanted),
+    next: nextOf(trace, verdict.reasonCode, wanted),
     exit,
   };
 }
@@ -63,7 +67,8 @@ const STATES = {
 
 type Judged = NonNullable<Display['verdict']> & { reasonCode: keyof typeof STATES; exit: NonNullable<Display['exit']> };
 
-function judge({ item, waits, leads, damaged, steps, sources, silent }: ItemTrace, wanted: WantedItem): Judged {
+function judge(trace: ItemTrace, wanted: WantedItem): Judged {
+  const { item, waits, leads, damaged, steps, sources, silent } = trace;
   const name = 'key' in wanted ? wanted.key : `item ${wanted.index} of block ${wanted.height}`;
   if (item !== null)
     return {
@@ -101,14 +106,47 @@ function judge({ item, waits, leads, damaged, steps, sources, silent }: ItemTrac
   return {
     verdict: 'WARN',
     reasonCode: 'ITEM_NOT_SEEN',
-    reason: `${name} is not in the chain of any sequencer that was queried (${asked})${came}`,
+    reason: mayBeForgotten(trace, wanted)
+      ? `${name} ${describeUnchecked(trace)}`
+      : `${name} is not in the chain of any sequencer that was queried (${asked})${came}`,
     exit: EXIT.no,
   };
 }
 
-function nextOf(item: ItemTrace['item'], code: string, keyed: boolean): NextStep[] {
+function mayBeForgotten({ item, uncheckedTo }: ItemTrace, wanted: WantedItem): boolean {
+  return item === null && 'key' in wanted && uncheckedTo !== 0;
+}
+
+function describeUnchecked({ dedupWindow, uncheckedTo, wasSearched }: ItemTrace): string {
+  if (wasSearched)
+    return `is in no block after ${uncheckedTo}, but may be in an older one, which the sequencers no longer have`;
+  if (!dedupWindow) return 'is not in the de-duplication window, but may be in an older block';
+  return (
+    `is not in the de-duplication window (the last ${duration(dedupWindow.lengthMs)}), but may be in ` +
+    `block ${uncheckedTo} or an older one`
+  );
+}
+
+function resendSteps({ uncheckedTo, wasSearched }: ItemTrace, key: string): NextStep[] {
+  if (uncheckedTo === 0) return [advice('submit the item again with the same key; the key prevents a duplicate')];
+  const readBackup = seq('stream tail', {
+    items: true,
+    backup: blank('TARGET'),
+    from: 1,
+    to: uncheckedTo,
+    o: 'ndjson',
+  });
+  return [
+    wasSearched ? advice('look for the key in a backup', readBackup) : searchForKey(key),
+    advice('if the item is older than the de-duplication window, submitting it again adds it a second time'),
+  ];
+}
+
+function nextOf(trace: ItemTrace, code: string, wanted: WantedItem): NextStep[] {
+  const { item } = trace;
+  const keyed = 'key' in wanted;
   if (item !== null) return [seq('stream inspect', { height: item.height, data: true })];
-  const again = keyed ? [advice('submit the item again with the same key; the key prevents a duplicate')] : [];
+  const again = keyed ? resendSteps(trace, wanted.key) : [];
   return code === 'ITEM_NOT_SEEN' && keyed ? again : [seq('status'), ...(code === 'ITEM_UNKNOWN' ? again : [])];
 }
 

@@ -1,9 +1,11 @@
 // What does `seq submit` read, under which keys, and from which position? Decided once the cluster is known, because a
 // run on one cluster says nothing about another. Keeps the state file that --resume continues from.
 import { advice, blank, seq } from '../../core/base/steps.js';
+import { duration } from '../../core/base/duration.js';
 import { amended, SeqError } from '../../core/base/errors.js';
 import { keyProblem } from '../../core/format/items.js';
 import { stateHome } from '../../core/base/home.js';
+import { withAttempt, type Attempt } from '../../core/submit/call.js';
 import { NOTHING_DONE, inputChanged, type Checkpoint } from '../../core/submit/checkpoint.js';
 import type { FoundChain, SubmitPlan } from '../../core/submit/submit.js';
 import { identifySource, keyPrefixOf, readSource, type SourceIdentity } from '../../core/submit/source.js';
@@ -11,6 +13,7 @@ import { prepareState, readState, statePath, writeState, type ResumeState } from
 import { asLines, cautionOf, reportingForms } from '../../core/submit/text-form.js';
 import { usageError } from '../support/failure.js';
 import { earlierRun } from './earlier-run.js';
+import { windowWarning } from './window-warning.js';
 
 export interface SubmitInput {
   /** undefined or `-`: stdin. */
@@ -32,6 +35,10 @@ export interface SubmitJob {
   keyPrefix: string;
   plan(chain: FoundChain): Promise<SubmitPlan>;
   checkpoint(checkpoint: Checkpoint): void;
+  /** Call it before items are sent, because the process may be killed before their receipts arrive. */
+  recordSending(lastItem: number): void;
+  /** Replaces what `recordSending` has recorded, once it is known which attempts may have had an effect. */
+  recordUnconfirmed(attempts: readonly Attempt[]): void;
   /** Adds what a repeated run needs to the error that has ended this one. */
   withKeyAdvice(error: unknown): unknown;
 }
@@ -63,10 +70,13 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
   const randomPrefix = isUnnamedPipe ? await ownPrefix(source, input) : undefined;
   let state: Omit<ResumeState, keyof Checkpoint> | undefined;
   let path = '';
+  let saved = NOTHING_DONE;
+  let inherited: readonly Attempt[] = [];
+  let unconfirmed = inherited;
   const job: SubmitJob = {
     source,
     keyPrefix: '',
-    async plan({ cluster, lane, remembers }) {
+    async plan({ cluster, lane, remembers, dedupWindow }) {
       const home = stateHome(input.env);
       const run = { cluster, lane, path: source.path, keyPrefix, binary: input.binary, text: input.text };
       path = statePath(home, run);
@@ -78,10 +88,16 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
             'already sequenced are ' +
             (keyPrefix === undefined
               ? 'detected as duplicates only if the file has not changed or grown since the earlier run'
-              : 'detected as duplicates by their keys, within the de-duplication window'),
+              : 'detected as duplicates by their keys, within the de-duplication window') +
+            (dedupWindow ? `. Keys older than ${duration(dedupWindow.lengthMs)} are forgotten` : ''),
         );
       if (found && found.items === 0 && keyPrefix === undefined) await checkBegun(source, found, input);
       job.keyPrefix = found?.keyPrefix ?? keyPrefix ?? randomPrefix ?? (await ownPrefix(source, input));
+      const earlier = found ?? (own.state?.keyPrefix === job.keyPrefix ? own.state : undefined);
+      const warning = earlier && windowWarning(earlier, dedupWindow, { isResumed: input.resume, nowMs: Date.now() });
+      if (warning) input.caution(warning);
+      saved = earlier ?? NOTHING_DONE;
+      unconfirmed = inherited = earlier?.unconfirmed ?? [];
       state = {
         version: 1,
         cluster,
@@ -103,18 +119,30 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
         });
       // Saved before anything is sent. The keys of a first batch whose answer is never received must outlive this
       // process, and the file may grow meanwhile.
-      if (own.state?.keyPrefix !== job.keyPrefix) job.checkpoint(found ?? NOTHING_DONE);
+      if (own.state?.keyPrefix !== job.keyPrefix) job.checkpoint(saved);
       return {
         input: await chunksOf(source, input),
         binary: input.binary,
         keyPrefix: job.keyPrefix,
-        ...(found ? { from: found } : {}),
+        ...(found ? { from: found, earlierAttempts: inherited } : {}),
       };
     },
+    recordSending(lastItem) {
+      unconfirmed = withAttempt(unconfirmed, { lastItem, sentAtWallMs: Date.now() });
+      job.checkpoint(saved);
+    },
+    recordUnconfirmed(attempts) {
+      unconfirmed = inherited;
+      for (const { lastItem, sentAtWallMs } of attempts)
+        unconfirmed = withAttempt(unconfirmed, { lastItem, sentAtWallMs });
+      job.checkpoint(saved);
+    },
     checkpoint(checkpoint) {
+      saved = checkpoint;
+      unconfirmed = unconfirmed.filter(({ lastItem }) => lastItem > checkpoint.items);
       if (!state) return;
       try {
-        writeState(path, { ...checkpoint, ...state });
+        writeState(path, { ...checkpoint, ...state, unconfirmed });
       } catch (error) {
         state = undefined;
         input.warning(`progress is no longer saved for --resume: ${(error as Error).message}`);
@@ -123,6 +151,8 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
     withKeyAdvice(error) {
       if (randomPrefix === undefined || !(error instanceof SeqError)) return error;
       if (job.keyPrefix === '' && !error.retryable) return error;
+      // The keys may be forgotten, so they no longer prevent duplicates.
+      if (error.code === 'OUTCOME_UNKNOWN' && !error.retryable) return error;
       const keys = advice(
         'piped input gets new keys on every run; to send the same input again without duplicates, also add ' +
           `--key-prefix ${randomPrefix}`,

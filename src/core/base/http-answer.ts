@@ -47,6 +47,11 @@ export function sequencerErrorOf(value: Record<string, unknown> | undefined): Se
     : undefined;
 }
 
+/** The item's first attempt is older than the de-duplication window, so no further retry can learn its outcome. */
+export function isBeyondWindow(error: SequencerError | undefined): boolean {
+  return error?.code === 'OUTCOME_UNKNOWN' && typeof error.facts['dedupWindowMs'] === 'number';
+}
+
 /**
  * True when a proxy's answer proves that the request did not reach a sequencer. A proxy refuses with 3xx and 4xx before
  * it passes a request on. With any other status it may have passed it on first.

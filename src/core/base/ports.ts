@@ -194,6 +194,12 @@ export interface KeyEviction {
   cause: 'count' | 'age' | 'unknown';
 }
 
+/** How far back a sequencer recognises keys, once it has evicted one. */
+export interface DedupWindow extends KeyEviction {
+  /** The age of the block at `height`, by the clock of the block timestamps. */
+  lengthMs: number;
+}
+
 /** This sequencer's own copy of the committed chain (LMDB in production). It has one writer and many readers. */
 export interface ChainStore {
   /** Highest block appended (it may not be synced yet). When the store is empty: height 0 and the genesis hash. */
@@ -269,8 +275,6 @@ export interface ChainStore {
   receiptSoon?(key: string): ReturnType<ChainStore['receipt']> | Promise<ReturnType<ChainStore['receipt']>>;
   /** Looks at some more of what is on disk. False: it has looked at all of it. A store in memory has none. */
   scrub?(): Promise<boolean>;
-  /** The listener is called when it could not prove a key that it was asked for. The next scrub settles it. */
-  onKeyInDoubt?(listener: () => void): void;
   /** True while the key index is rebuilt: a missing key may then still be a duplicate. */
   readonly keysInDoubt?: boolean;
   /** The listener is called once damaged keys are repaired, with what was wrong and the first block affected. */
@@ -362,6 +366,8 @@ export interface BatchOrder {
   isForwarded?: boolean;
   /** The items are refused unless this term has taken all items of that batch. */
   after?: string | undefined;
+  /** An attempt that began this long ago may have committed the items. */
+  retryAgeMs?: number;
 }
 
 /**
@@ -378,7 +384,8 @@ export type SubmitOutcome =
       why: string;
       retryAfterMs?: number;
     }
-  | { outcome: 'unknown'; why: string };
+  /** With `dedupWindowMs`, an earlier attempt is older than that window, so asking again cannot help. */
+  | { outcome: 'unknown'; why: string; dedupWindowMs?: number };
 
 /** A sequencer as the HTTP server and the tests see it. */
 /** When one process saw a block: ms since 1970 by its own clock. null: it has not happened here. */
@@ -424,6 +431,8 @@ export interface SequencerApi {
   block(height: Height): CommittedBlock | undefined;
   /** Where the item of this key is, from the local store. See ChainStore. */
   receipt(key: string): ReturnType<ChainStore['receipt']>;
+  /** Undefined while no key has been evicted. */
+  dedupWindow?(): DedupWindow | undefined;
   /** An item with this key waits for its commit here, whether or not its caller still does. */
   isQueued(key: string): boolean;
   /** When this process saw the block at this height. undefined: not in this process' life, or too long ago. */

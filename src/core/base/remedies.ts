@@ -1,5 +1,5 @@
 // Remedies that errors, the client and `seq explain` share, because a shorter wording would do harm.
-import { advice, type NextStep } from './steps.js';
+import { advice, seq, type NextStep, type SeqStep, type StepFlags } from './steps.js';
 
 /** The limit is an agreed setting: a sequencer that is started with another value ends with SETTINGS_DIFFER. */
 export const RAISE_BLOCK_LIMIT =
@@ -10,6 +10,13 @@ export const RAISE_BLOCK_LIMIT =
 export const SUBMIT_MISSING_LINES =
   'submit only the lines that are missing from the chain, with a new --key-prefix (resubmitting the whole ' +
   'input with new keys would duplicate the other lines)';
+
+/** Looks for a key that may have left the de-duplication window. */
+export function searchForKey(key: string, flags: StepFlags = {}): SeqStep {
+  const step = seq('trace', { search: true, ...flags });
+  // A key that looks like a flag must stand after `--`.
+  return key.startsWith('-') ? { ...step, child: [key] } : { ...step, args: [key] };
+}
 
 /** Comes before a recovery with `--store`, where dumps name members of which too few answer. */
 export const IF_MEMBERS_CHANGED =

@@ -4,6 +4,7 @@ import type { SeqError } from '../base/errors.js';
 import type { StopCode } from '../base/events.js';
 import type {
   BatchOrder,
+  DedupWindow,
   CommittedBlock,
   Item,
   SequencerApi,
@@ -17,6 +18,7 @@ import type { UncopiedTail } from './copies/uncopied-tail.js';
 import type { DiskWatch } from './disk-watch.js';
 import { handOver, type HandOverOrder } from './hand-over.js';
 import type { SequencerOptions } from './options.js';
+import { checkRetryAge } from './lead/retry-age.js';
 import { Parts } from './parts.js';
 import { giveNotice, stop } from './stop.js';
 import { storedTerms } from './stored-terms.js';
@@ -112,7 +114,16 @@ export class Sequencer implements SequencerApi {
   }
 
   submitInOrder(items: Item[], order: BatchOrder): Promise<SubmitOutcome[]> {
-    return this.options.inbox.offer(items, order);
+    const { retryAgeMs } = order;
+    const ifNotFound = retryAgeMs === undefined ? undefined : checkRetryAge(retryAgeMs, this.dedupWindow());
+    return this.options.inbox.offer(items, order, ifNotFound);
+  }
+
+  dedupWindow(): DedupWindow | undefined {
+    const { store, clock } = this.options;
+    const evicted = store.lastEviction?.();
+    if (evicted === undefined) return undefined;
+    return { ...evicted, lengthMs: this.parts.chainTime.ageOf(evicted.timestamp, store.head().timestamp, clock.now()) };
   }
 
   onLeadership(listener: (status: SequencerStatus) => void): () => void {

@@ -32,8 +32,9 @@ export class HttpError extends Error {
 /** `moved` is for the last line of a block feed. */
 export function envelope(failure: HttpFailure, moved?: Body<'Error'>['moved']): Body<'Error'> {
   const { code, message, why, next, retryable } = failure;
-  const { line, changed, limit, head, floor, firstHeight, firstTimestamp, leader, url, exists } = failure.facts ?? {};
-  const facts = { line, changed, limit, firstHeight, firstTimestamp, head, floor, leader, url, exists };
+  const { line, changed, limit, head, floor, firstHeight, firstTimestamp, leader, url, exists, dedupWindowMs } =
+    failure.facts ?? {};
+  const facts = { line, changed, limit, firstHeight, firstTimestamp, head, floor, leader, url, exists, dedupWindowMs };
   return presentBody('Error', { moved, error: { code, message, why, next, retryable, ...facts } });
 }
 
@@ -71,12 +72,17 @@ export function outcomeUnknown(why: string, keyed: boolean): HttpFailure {
     why,
     retryable: keyed,
     next: keyed
-      ? ['send the item again with the same key; it is sequenced at most once and its receipt is returned']
+      ? ['send the item again with the same key; within the de-duplication window, it is sequenced at most once']
       : [
           'look for the item in the block feed before sending it again, because a duplicate cannot be ' +
             'detected without a key',
         ],
   };
+}
+
+function keyMayBeForgotten(why: string, dedupWindowMs: number): HttpFailure {
+  const next = ['send the item again only if seq trace KEY --search does not find it'];
+  return { ...outcomeUnknown(why, false), next, facts: { dedupWindowMs } };
 }
 
 const REFUSED: Record<
@@ -143,7 +149,10 @@ const REFUSED: Record<
 
 /** The answer for an item that was not committed. */
 export function failureOf(outcome: Exclude<SubmitOutcome, { outcome: 'committed' }>, keyed: boolean): HttpFailure {
-  if (outcome.outcome === 'unknown') return outcomeUnknown(outcome.why, keyed);
+  if (outcome.outcome === 'unknown')
+    return outcome.dedupWindowMs === undefined
+      ? outcomeUnknown(outcome.why, keyed)
+      : keyMayBeForgotten(outcome.why, outcome.dedupWindowMs);
   const { next, ...fixed } = REFUSED[outcome.reason];
   return { ...fixed, why: outcome.why, next: [next], retryAfterMs: outcome.retryAfterMs };
 }

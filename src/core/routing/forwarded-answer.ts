@@ -8,6 +8,7 @@ import {
   parseObject,
   refusedOnTheWay,
   type Answered,
+  type SequencerError,
 } from '../base/http-answer.js';
 import { HttpError, unavailable } from './envelope.js';
 import { ID_HEADER } from './leader-port.js';
@@ -44,6 +45,12 @@ export function readForwarded(answer: Answered, leader: { id: string; url: strin
   return error && code
     ? { outcome: 'refused', refusal: unavailable(code, error.message, error.why, 500) }
     : { outcome: 'final' };
+}
+
+/** The error in the first line, which has given a failed submission its status. */
+export function firstErrorOf({ body }: Answered): SequencerError | undefined {
+  const end = body.indexOf(0x0a);
+  return sequencerErrorOf(parseObject(end < 0 ? body : body.subarray(0, end)));
 }
 
 /** One error for all, or a receipt or an error for each. A line of an answer is never empty. */

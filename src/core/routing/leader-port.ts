@@ -17,6 +17,11 @@ export function formatTimeLeft(dueAt: number, now: number): string {
   return String(Math.max(0, Math.floor(dueAt - now)));
 }
 
+/** The value of `RETRY_AGE_HEADER`. */
+export function formatAge(sentAt: number, now: number): string {
+  return String(Math.ceil(now - sentAt));
+}
+
 interface LeaderRequest {
   url: string;
   /** `CLUSTER/LANE`. A sequencer of another lane may have taken the leader's address, and must refuse the request. */

@@ -4,6 +4,7 @@
 import type { ErrorCode } from '../base/error-codes.js';
 import {
   describeForeignAnswer,
+  isBeyondWindow,
   parseObject,
   sequencerErrorOf,
   type Answered,
@@ -11,7 +12,7 @@ import {
 } from '../base/http-answer.js';
 import type { Clock } from '../base/ports.js';
 import { HttpError, outcomeUnknown, unavailable } from './envelope.js';
-import { forwardDenied, readForwarded } from './forwarded-answer.js';
+import { firstErrorOf, forwardDenied, readForwarded } from './forwarded-answer.js';
 import { ID_HEADER } from './leader-port.js';
 
 export interface RelayTarget {
@@ -24,14 +25,15 @@ export interface RelayRequest {
   selfId: string;
   lane: string;
   /** Undefined for a read, which is always safe to repeat. */
-  submission?: { items: number; isKeyed: boolean } | undefined;
+  submission?: { items: number; isKeyed: boolean; firstSentAt?: number | undefined } | undefined;
   /** Each process is asked for its copy of a removed lane. */
   isRemoved?: boolean | undefined;
   /** How long new rounds begin while the lane is between two processes. With 0, each target is tried once. */
   holdMs: number;
   /** The best target comes first. Called for each round. */
   targets(): readonly RelayTarget[];
-  send(target: RelayTarget, isPooled: boolean): Promise<HttpAnswer>;
+  /** `firstSentAt`: the start of the first attempt that may have been accepted, the caller's or the relay's. */
+  send(target: RelayTarget, isPooled: boolean, firstSentAt: number | undefined): Promise<HttpAnswer>;
   /** The caller has disconnected, or its time is over. */
   isAbandoned(): boolean;
 }
@@ -75,10 +77,15 @@ export async function relayRequest(request: RelayRequest, clock: Clock): Promise
   const isRepeatable = request.submission?.isKeyed ?? true;
   const holdUntil = clock.now() + request.holdMs;
   let doubt: string | undefined;
+  let firstSentAt = request.submission?.firstSentAt;
   const attempt = async (target: RelayTarget, isPooled: boolean): Promise<Verdict> => {
-    const answer = await request.send(target, isPooled);
+    const sentAt = clock.now();
+    const answer = await request.send(target, isPooled, firstSentAt);
     const verdict = classify(answer, target, request);
-    if (verdict.outcome === 'unknown') doubt = verdict.why;
+    if (verdict.outcome === 'unknown') {
+      doubt = verdict.why;
+      firstSentAt ??= sentAt;
+    }
     // A keep-alive connection may have died while its process is well.
     const mayBeStale = isPooled && answer.outcome === 'unknown' && !request.isAbandoned();
     return mayBeStale && request.targets()[0]?.id === target.id ? attempt(target, false) : verdict;
@@ -111,9 +118,9 @@ export async function relayRequest(request: RelayRequest, clock: Clock): Promise
   }
 }
 
-/** Only the leader gives these statuses, after it has looked the keys up. */
-function concernsItems({ status }: Answered): boolean {
-  return [200, 207, 409, 422].includes(status);
+/** Only the leader gives these answers, after it has looked the keys up. */
+function concernsItems(answer: Answered): boolean {
+  return [200, 207, 409, 422].includes(answer.status) || isBeyondWindow(firstErrorOf(answer));
 }
 
 function classify(answer: HttpAnswer, target: RelayTarget, request: RelayRequest): Verdict {
@@ -124,6 +131,7 @@ function classify(answer: HttpAnswer, target: RelayTarget, request: RelayRequest
   });
   if (answer.outcome !== 'answered')
     return answer.outcome === 'unknown' && submission ? { outcome: 'unknown', why: answer.why } : missed(answer.why);
+  if (answer.status === 504 && isBeyondWindow(firstErrorOf(answer))) return { outcome: 'final', answer };
   const error = answer.status < 300 ? undefined : sequencerErrorOf(parseObject(answer.body));
   if (error) {
     if (answer.status === 401 || answer.status === 403)

@@ -2,12 +2,20 @@
 // submission waits for the next leader, as long as a lease and a takeover last. A submission that certainly was not
 // accepted is offered again. A submission that may have been accepted is offered again only when all its items have
 // keys, because the next leader recognises keys. Otherwise its outcome is unknown (I10).
+// Such an offer states the age of the first one, because the keys may have left the de-duplication window since.
 import { Cancellation } from '../base/cancellation.js';
-import type { Answered, HttpAnswer } from '../base/http-answer.js';
+import { isBeyondWindow, type Answered, type HttpAnswer } from '../base/http-answer.js';
 import type { BatchOrder, Clock, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../base/ports.js';
+import { RETRY_AGE_HEADER } from '../format/http/routes.js';
 import { failureOf, HttpError, outcomeUnknown, unavailable } from './envelope.js';
-import { readForwarded } from './forwarded-answer.js';
-import { formatTimeLeft, RESULT_TIMEOUT_HEADER, type ForwardRequest, type LeaderPort } from './leader-port.js';
+import { firstErrorOf, readForwarded } from './forwarded-answer.js';
+import {
+  formatAge,
+  formatTimeLeft,
+  RESULT_TIMEOUT_HEADER,
+  type ForwardRequest,
+  type LeaderPort,
+} from './leader-port.js';
 
 export interface RoutingOptions {
   api: SequencerApi;
@@ -30,6 +38,8 @@ export interface Submission {
   headers: Record<string, string>;
   /** By `clock.now()`, when the wait for results ends. */
   resultsDueAt?: number | undefined;
+  /** By `clock.now()`, the start of the first attempt that may have been accepted. Routing sets it for its own. */
+  firstSentAt: number | undefined;
   /**
    * The submission comes from a sequencer that took this one for the leader. Unless this one is about to lead, that
    * sequencer gets a refusal at once, and keeps the submission itself.
@@ -115,7 +125,7 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
   const { items, hopped } = submission;
   if (submission.order?.after !== undefined) {
     // Neither kept nor forwarded: only the term that has the batch before it can take it.
-    const outcomes = await settle(clock, submitHere(api, submission), items.length, submitMs);
+    const outcomes = await settle(clock, submitHere(options, submission), items.length, submitMs);
     return { by: 'self', outcomes };
   }
   const keyed = items.every(hasKey) && !submission.keysInHeader;
@@ -127,10 +137,11 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
   let submitted: Promise<SubmitOutcome[]> | undefined;
   for (;;) {
     const status = api.status();
+    const offeredAt = clock.now();
     const taker = takerOf(status);
     if (submitted === undefined) {
       if (hopped) refuseInVain(status, hopped);
-      if (taker?.leader === null && !skips(passed, taker, clock.now())) submitted = submitHere(api, submission);
+      if (taker?.leader === null && !skips(passed, taker, offeredAt)) submitted = submitHere(options, submission);
     }
     if (submitted) {
       const outcomes = await settle(clock, submitted, items.length, endAt - clock.now());
@@ -142,6 +153,7 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
       if (unknown !== undefined && keyed && api.status().role !== 'leader' && clock.now() < endAt) {
         if (hopped) throw new HttpError(outcomeUnknown(unknown, keyed));
         mayBeIn = unknown;
+        submission.firstSentAt ??= offeredAt;
         continue;
       }
       const first = outcomes[0];
@@ -165,6 +177,10 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
         if (why !== '') {
           if (!keyed || submission.caller.isDisconnected) throw new HttpError(outcomeUnknown(why, keyed));
           mayBeIn = why;
+          submission.firstSentAt ??= offeredAt;
+        } else if (mayBeIn !== '' && firstErrorOf(answer)?.code === 'BUSY') {
+          // A busy leader may not have looked the keys up, and after BUSY the caller would retry without an age.
+          throw new HttpError(outcomeUnknown(mayBeIn, keyed));
         } else if (read.outcome === 'final')
           return { by: 'leader', id: taker.leader.id, answer, repeated: mayBeIn !== '' };
         else if (read.outcome === 'refused') {
@@ -174,6 +190,7 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
       } else if (answer.outcome === 'unknown') {
         if (!keyed || submission.caller.isDisconnected) throw new HttpError(outcomeUnknown(answer.why, keyed));
         mayBeIn = answer.why;
+        submission.firstSentAt ??= offeredAt;
         // A keep-alive connection may have died while the leader is well, so a new one is tried at once.
         if (isPooled && clock.now() < endAt) continue;
       } else {
@@ -201,7 +218,11 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
   }
 }
 
-function submitHere(api: SequencerApi, { items, order }: Submission): Promise<SubmitOutcome[]> {
+function submitHere(
+  { api, clock }: RoutingOptions,
+  { items, order, firstSentAt }: Submission,
+): Promise<SubmitOutcome[]> {
+  if (firstSentAt !== undefined) order = { ...order, retryAgeMs: clock.now() - firstSentAt };
   return order && api.submitInOrder ? api.submitInOrder(items, order) : api.submit(items);
 }
 
@@ -219,11 +240,12 @@ function skips(passed: { name: string; until: number }, taker: Taker, now: numbe
  * are in its first block.
  */
 function nextTaker(
-  { api, clock }: RoutingOptions,
+  options: RoutingOptions,
   submission: Submission,
   passed: { name: string },
   ms: number,
 ): Promise<{ submitted?: Promise<SubmitOutcome[]> }> {
+  const { api, clock } = options;
   const { hopped, caller } = submission;
   return new Promise((resolve) => {
     const finish = (found: { submitted?: Promise<SubmitOutcome[]> }): void => {
@@ -236,7 +258,7 @@ function nextTaker(
     const stop = api.onLeadership((status) => {
       const taker = takerOf(status);
       if (taker && taker.name !== passed.name)
-        finish(taker.leader === null ? { submitted: submitHere(api, submission) } : {});
+        finish(taker.leader === null ? { submitted: submitHere(options, submission) } : {});
       else if (!worthKeeping(status) || (hopped && status.role !== 'promoting')) finish({});
     });
     const cancelTimer = clock.after(Math.max(0, ms), none);
@@ -265,6 +287,7 @@ function settle(
 function unknownOnly(outcomes: readonly SubmitOutcome[]): string | undefined {
   let why: string | undefined;
   for (const one of outcomes) {
+    if (one.outcome === 'unknown' && one.dedupWindowMs !== undefined) return undefined;
     if (one.outcome === 'unknown') why ??= one.why;
     else if (one.outcome === 'refused' && one.reason !== 'not-leader' && one.reason !== 'stopping') return undefined;
   }
@@ -279,7 +302,11 @@ async function passOn(
   { timeoutMs, isPooled }: Pick<ForwardRequest, 'timeoutMs' | 'isPooled'>,
 ): Promise<HttpAnswer> {
   const { api, clock, leaders } = options;
-  const { body, headers, items, caller, resultsDueAt } = submission;
+  const { body, items, caller, resultsDueAt, firstSentAt } = submission;
+  let { headers } = submission;
+  if (resultsDueAt !== undefined)
+    headers = { ...headers, [RESULT_TIMEOUT_HEADER]: formatTimeLeft(resultsDueAt, clock.now()) };
+  if (firstSentAt !== undefined) headers = { ...headers, [RETRY_AGE_HEADER]: formatAge(firstSentAt, clock.now()) };
   const cancellation = new Cancellation();
   let cancelAbort: (() => void) | undefined;
   let isConnected = false;
@@ -302,10 +329,7 @@ async function passOn(
       url: leader.url,
       chain: `${cluster}/${lane}`,
       body,
-      headers:
-        resultsDueAt === undefined
-          ? headers
-          : { ...headers, [RESULT_TIMEOUT_HEADER]: formatTimeLeft(resultsDueAt, clock.now()) },
+      headers,
       timeoutMs,
       isPooled,
       cancellation,
@@ -320,5 +344,7 @@ async function passOn(
 
 /** A leader that cannot tell the outcome may have ceased to lead. Its successor knows the items by their keys. */
 function untold(answer: Extract<HttpAnswer, { outcome: 'answered' }>, leader: string): string {
-  return answer.status === 504 ? `the leader ${leader} could not determine the outcome` : '';
+  return answer.status === 504 && !isBeyondWindow(firstErrorOf(answer))
+    ? `the leader ${leader} could not determine the outcome`
+    : '';
 }

@@ -1,8 +1,10 @@
 // Picks and encodes the items of the next request. A batch takes the items of the waiting calls in their order, up to a
 // size that grows while requests succeed, and shrinks when one is too large or too slow, or the inbox is full.
+// Retried and fresh items never share a batch, because the age of a retry applies to its whole request.
 import { isUtf8 } from 'node:buffer';
 import { asBuffer, itemDigest } from '../format/items.js';
 import type { RemoteStatus } from '../nodes/sequencer-client.js';
+import type { SendTime } from './attempts.js';
 import type { Call, Outgoing } from './call.js';
 import { itemChangedFault, itemTooLargeFault, type Fault } from './faults.js';
 import type { MemoryShares } from './memory-shares.js';
@@ -26,6 +28,8 @@ export interface Batch extends BatchSize {
   parts: Part[];
   /** NDJSON. */
   body: Buffer;
+  /** The oldest attempt that may have committed any of its items. Undefined if they are fresh. */
+  firstAttempt: SendTime | undefined;
 }
 
 const FIRST: BatchSize = { items: 4000, bytes: 1024 * 1024 };
@@ -135,18 +139,22 @@ export class Batcher {
     let items = 0;
     let bytes = 0;
     let isFull = false;
+    let firstAttempt: SendTime | undefined;
     for (const call of calls) {
       const from = call.sent;
       for (; call.sent < call.items.length; call.sent += 1) {
         const item = call.items[call.sent]!;
         const size = sizeOf(item);
-        isFull = items > 0 && (items >= most.items || bytes + size > most.bytes);
+        const attempt = call.firstAttemptOf(call.sent);
+        const isOtherKind = (attempt === undefined) !== (firstAttempt === undefined);
+        isFull = items > 0 && (isOtherKind || items >= most.items || bytes + size > most.bytes);
         if (isFull) break;
         const fault = faultOf(call, item, limits);
         if (fault) {
           if (call.sent === call.done) refuse(call, fault);
           break;
         }
+        if (attempt && attempt.sentAt < (firstAttempt?.sentAt ?? Infinity)) firstAttempt = attempt;
         text += lineOf(item);
         items += 1;
         bytes += size;
@@ -154,7 +162,7 @@ export class Batcher {
       if (call.sent > from) parts.push({ call, from, to: call.sent });
       if (isFull) break;
     }
-    return items === 0 ? undefined : { parts, items, bytes, body: Buffer.from(text, 'utf8') };
+    return items === 0 ? undefined : { parts, items, bytes, firstAttempt, body: Buffer.from(text, 'utf8') };
   }
 }
 

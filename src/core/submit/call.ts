@@ -3,6 +3,7 @@
 import type { AsyncResource } from 'node:async_hooks';
 import { SeqError } from '../base/errors.js';
 import type { Receipt } from '../base/ports.js';
+import { withAttempt, withSendTime, type Attempt, type SendTime } from './attempts.js';
 import type { Fault } from './faults.js';
 
 /** An item on its way to a sequencer. */
@@ -57,6 +58,10 @@ export interface CallOptions {
   onReceipts?(progress: Progress): void;
   /** With it, the call continues after an item that the producer has refused. `at`: its index in the call. */
   onRefused?: ((at: number, reason: string) => void) | undefined;
+  /** Attempts before this call that may have committed its items. */
+  earlierAttempts?: readonly Attempt[] | undefined;
+  /** When the call fails with nothing in flight, hears which attempts may have committed items. */
+  onUnconfirmed?(attempts: readonly Attempt[]): void;
   /** Hears of every attempt that failed. */
   onSetback?(problem: string): void;
 }
@@ -81,13 +86,17 @@ export class Call {
   #doubtUpTo = 0;
   #doubt = '';
   #refused = 0;
+  /** Undefined until an attempt may have committed an item that has no receipt. */
+  #attempts: readonly (Attempt & SendTime)[] | undefined;
   readonly startedAt = performance.now();
 
   constructor(
     readonly items: readonly Outgoing[],
     readonly caller: Caller,
     private readonly interrupt: (call: Call, reason: unknown) => void,
-  ) {}
+  ) {
+    this.#attempts = caller.earlierAttempts?.map(withSendTime);
+  }
 
   onAbort(): void {
     this.interrupt(this, this.caller.signal?.reason);
@@ -109,6 +118,23 @@ export class Call {
 
   nameOf(number: number): string {
     return `${this.caller.noun ?? 'item'} ${number}`;
+  }
+
+  get attempts(): readonly Attempt[] {
+    return this.#attempts ?? [];
+  }
+
+  /** The first attempt that may have committed the item at this index. Undefined for a fresh item. */
+  firstAttemptOf(at: number): SendTime | undefined {
+    if (this.#attempts === undefined) return undefined;
+    for (const attempt of this.#attempts) if (attempt.lastItem >= this.items[at]!.number) return attempt;
+    return undefined;
+  }
+
+  /** A request may have committed the items before the index `upTo`. */
+  recordAttempt(upTo: number, { sentAt, sentAtWallMs }: SendTime): void {
+    const lastItem = this.items[upTo - 1]!.number;
+    this.#attempts = withAttempt(this.#attempts ?? [], { lastItem, sentAt, sentAtWallMs });
   }
 
   suspect(upTo: number, why: string): void {
@@ -147,3 +173,5 @@ export class Call {
     return new SeqError({ ...fault, changed: unknown ? 'unknown' : some ? 'some' : 'nothing' });
   }
 }
+
+export { withAttempt, type Attempt };

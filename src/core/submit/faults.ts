@@ -1,7 +1,7 @@
 // The failures of a submission, in words. A fault becomes a SeqError once it is known what the failed call has changed:
 // one fault may end many calls, and each has made different progress.
 import { advice, seq, type NextStep } from '../base/steps.js';
-import { RAISE_BLOCK_LIMIT, SUBMIT_MISSING_LINES } from '../base/remedies.js';
+import { RAISE_BLOCK_LIMIT, searchForKey, SUBMIT_MISSING_LINES } from '../base/remedies.js';
 import { isErrorCode, type ErrorCode } from '../base/error-codes.js';
 import { EXIT, type ExitCode, type Fault } from '../base/errors.js';
 
@@ -125,6 +125,16 @@ export function keyConflictFault(name: string, key: string, why: string): Fault 
       advice('other lines of this input may already be in the chain; seq stream tail --items shows them'),
       advice(SUBMIT_MISSING_LINES),
     ],
+  };
+}
+
+export function beyondWindowFault(name: string, key: string, lane: string, why: string): Fault {
+  return {
+    code: 'OUTCOME_UNKNOWN',
+    message: `it is unknown whether ${name} was sequenced, and a retry could sequence it twice`,
+    why,
+    next: [{ ...searchForKey(key), lane }, advice(`check the lines after it too, and ${SUBMIT_MISSING_LINES}`)],
+    retryable: false,
   };
 }
 

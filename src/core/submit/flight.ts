@@ -27,7 +27,7 @@ export class Flight extends WatchedPost {
     const { url, query, isConditional, timing } = options;
     const route = isConditional ? 'submitAfter' : 'submit';
     const contentType = 'application/x-ndjson';
-    super(sequencers, { url, route, query, body: batch.body, contentType, timing });
+    super(sequencers, { url, route, query, body: batch.body, contentType, timing, firstAttempt: batch.firstAttempt });
   }
 
   /** True when every call with items in it has ended. */

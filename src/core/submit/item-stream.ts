@@ -14,8 +14,8 @@ export interface StreamOptions<Item> extends Omit<CallOptions, 'onReceipts' | 'o
   limits: RemoteStatus['limits'];
   /** Awaited before each call, and at the end. */
   between?(): Promise<unknown>;
-  /** Called before each call. */
-  onSending?(): void;
+  /** Called before each call, with the number of its last item. */
+  onSending?(lastItem: number): void;
   /** `items` are those that have the receipts. */
   onReceipts(items: readonly Item[], progress: Progress): void;
   /** With it, the stream continues after an item that the producer has refused. */
@@ -46,7 +46,7 @@ export async function submitStream<Item extends Outgoing>(
         throw new SeqError({ ...interruptedFault(lastNumber, signal.reason), changed });
       }
       if (items.length === 0) return done;
-      onSending?.();
+      onSending?.(items.at(-1)!.number);
       let refused = 0;
       const { retries } = await session.submit(items, {
         ...options,

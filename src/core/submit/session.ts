@@ -2,13 +2,15 @@
 // Batches: calls that wait are sent together. A lone call waits for no timer.
 // Order: every request begins at the first item without a receipt, or names the batch before it. A leader takes a
 // batch of the second kind only behind that batch (docs/HTTP.md), so that calls need not wait for an earlier block.
-// Once: every item has a key, and an item that is not known to be committed is sent again under it.
+// Once: every item has a key, and an item that is not known to be committed is sent again under it. The retry
+// states its age, and its call fails if the sequencer may have forgotten the key by then.
 // A call fails alone: for an item that is refused, by its signal, or after `giveUpMs` without progress.
 import { AsyncResource } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { RouteQuery } from '../format/http/routes.js';
 import { backoffMs, jittered } from '../protocol/backoff.js';
+import { isBeyondWindow } from '../base/http-answer.js';
 import type { HttpAnswer } from '../base/http-call.js';
 import { parseRetryAfterMs } from '../base/http-dates.js';
 import { pause } from '../nodes/pause.js';
@@ -190,6 +192,8 @@ export class Session {
       else this.#clearOverlapTimer();
       return;
     }
+    // A leader accepts no batch behind one that it has not accepted.
+    if (miss.unknown) this.#recordFlights();
     this.#rewind();
     if (miss.innocent) return;
     if (flight.options.isConditional && !miss.unknown) {
@@ -299,7 +303,8 @@ export class Session {
   }
 
   /** Hands out receipts and final refusals. Returns why the other items are to be sent again, if there are any. */
-  #settle({ batch, options, credentials }: Flight, answer: HttpAnswer): Miss | undefined {
+  #settle(flight: Flight, answer: HttpAnswer): Miss | undefined {
+    const { batch, options, credentials } = flight;
     const verdicts = verdictsOf(answer, batch.items);
     const duplicates = answer.outcome === 'answered' ? Number(answer.headers['seq-duplicates']) || 0 : 0;
     const [first] = verdicts as [Verdict];
@@ -315,7 +320,7 @@ export class Session {
     for (const part of batch.parts) {
       const isBehindSetAside = setAsideAt >= 0 && setAsideAt < at;
       const own = verdicts.slice(at, (at += part.to - part.from));
-      const found = this.#settlePart(part, own, duplicates, options.url);
+      const found = this.#settlePart(part, own, duplicates, flight);
       if (found === undefined || (miss !== undefined && !miss.innocent)) continue;
       // The leader stopped at another call's item, so this attempt does not count against this call.
       miss = isBehindSetAside && found.code === 'NOT_LEADER' ? { ...found, innocent: true } : found;
@@ -323,12 +328,16 @@ export class Session {
     return miss;
   }
 
-  #settlePart({ call, from, to }: Part, verdicts: Verdict[], duplicates: number, url: string): Miss | undefined {
+  #settlePart({ call, from, to }: Part, verdicts: Verdict[], duplicates: number, flight: Flight): Miss | undefined {
     const settled = this.#handOut(call, verdicts, duplicates);
     if (settled === verdicts.length) return to === call.items.length ? this.#resolve(call) : undefined;
     verdicts.splice(0, settled);
     const miss = verdicts[0] as Miss;
     if (call.isOver) return miss.final ? undefined : miss;
+    // The batch stated the age of an older call. The window may still cover this one.
+    if (isBeyondWindow(miss.error) && call.firstAttemptOf(call.done)?.sentAt !== flight.batch.firstAttempt?.sentAt)
+      return { problem: miss.problem, innocent: true };
+    if (verdicts.some((one) => isReceipt(one) || one.unknown)) call.recordAttempt(to, flight);
     for (const verdict of verdicts) {
       if (isReceipt(verdict)) call.hasLaterReceipt = true;
       else if (verdict.unknown) call.suspect(to, verdict.problem);
@@ -338,7 +347,11 @@ export class Session {
     const finalAt = miss.innocent ? verdicts.findIndex(ends) : miss.final ? 0 : -1;
     if (finalAt < 0) return miss;
     if (call.sent === to) call.rewind();
-    this.#fail(call, faultOf(verdicts[finalAt] as Miss, call, call.items[from + settled + finalAt]!, url));
+    const item = call.items[from + settled + finalAt]!;
+    this.#fail(
+      call,
+      faultOf(verdicts[finalAt] as Miss, call, item, { url: flight.options.url, lane: this.#found!.status.lane }),
+    );
     return undefined;
   }
 
@@ -380,6 +393,10 @@ export class Session {
       },
       () => {}, // the next search that a call depends on meets the same error
     );
+  }
+
+  #recordFlights(): void {
+    for (const flight of this.#flights) for (const { call, to } of flight.batch.parts) call.recordAttempt(to, flight);
   }
 
   /** Gives up the batches in flight. Everything without a receipt is sent again, from the first item on. */
@@ -438,6 +455,7 @@ export class Session {
   }
 
   #fail(call: Call, fault: Fault): void {
+    if (call.sent === call.done) call.caller.onUnconfirmed?.(call.attempts);
     this.#reject(call, call.errorOf(fault));
   }
 

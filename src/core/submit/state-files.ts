@@ -6,6 +6,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { makeFolder } from '../base/home.js';
 import { parseObject } from '../base/http-answer.js';
+import type { Attempt } from './attempts.js';
 import type { Checkpoint } from './checkpoint.js';
 
 /** What tells one submission from another. `keyPrefix` is the one that was given. */
@@ -27,6 +28,8 @@ export interface ResumeState extends Checkpoint {
   binary: boolean;
   /** The key prefix was made from this many bytes: the file when the first run began. Older state files lack it. */
   size?: number | null;
+  /** The attempts that may have committed items after the checkpoint. Releases before 0.8.0 do not record them. */
+  unconfirmed?: readonly Attempt[];
 }
 
 /** With neither `state` nor `problem`, there is no such file. */
@@ -73,9 +76,11 @@ export async function readStates(folder: string): Promise<StateFile[]> {
   return files;
 }
 
-function isSound({ version, items, bytes, keyPrefix, sha256 }: Record<string, unknown>): boolean {
+function isSound({ version, items, bytes, keyPrefix, sha256, unconfirmed = [] }: Record<string, unknown>): boolean {
   const isCount = (value: unknown) => Number.isSafeInteger(value) && (value as number) >= 0;
   const isDigest = typeof sha256 === 'string' && /^[0-9a-f]{64}$/.test(sha256);
+  const isAttempt = (one: Partial<Attempt> | null): boolean => isCount(one?.lastItem) && isCount(one?.sentAtWallMs);
+  if (!Array.isArray(unconfirmed) || !unconfirmed.every(isAttempt)) return false;
   return version === 1 && isCount(items) && isCount(bytes) && typeof keyPrefix === 'string' && isDigest;
 }
 

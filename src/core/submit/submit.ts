@@ -3,6 +3,7 @@
 // its number. Only an item that the producer refuses is reported and passed over.
 import { askKey, type RemoteStatus } from '../nodes/sequencer-client.js';
 import type { Receipt } from '../base/ports.js';
+import type { Attempt } from './attempts.js';
 import { mostBytes } from './batch.js';
 import { withoutResult, type Outgoing, type Settled } from './call.js';
 import { Checkpoints, NOTHING_DONE, type Checkpoint } from './checkpoint.js';
@@ -29,11 +30,14 @@ export interface SubmitPlan {
   keyPrefix: string;
   /** The point that an earlier run reached. The input is checked against it. */
   from?: Checkpoint;
+  /** Attempts of earlier runs that may have committed items after `from`. */
+  earlierAttempts?: readonly Attempt[] | undefined;
 }
 
 export interface FoundChain {
   cluster: string;
   lane: string;
+  dedupWindow?: RemoteStatus['dedupWindow'];
   /** Whether the sequencer remembers an item with this key. Undefined when it does not say. */
   remembers(key: string): Promise<boolean | undefined>;
 }
@@ -57,8 +61,10 @@ export interface SubmitOptions extends SequencersOptions, SessionOptions {
   onSettled?(items: readonly Outgoing[], outcomes: readonly Settled[]): void;
   /** Awaited before more items go out, and at the end. */
   between?(): Promise<unknown>;
-  /** Called before items go out. */
-  onSending?(): void;
+  /** Called before the items up to this number go out. */
+  onSending?(lastItem: number): void;
+  /** Called when the run fails with nothing in flight. Only these attempts may have committed further items. */
+  onUnconfirmed?(attempts: readonly Attempt[]): void;
 }
 
 export interface SubmitSummary {
@@ -101,6 +107,7 @@ async function submitThrough(sequencers: Sequencers, options: SubmitOptions): Pr
   const plan = await options.plan({
     cluster: status.cluster,
     lane: status.lane,
+    dedupWindow: status.dedupWindow,
     remembers: (key) => askKey(session.url!, sequencers.access, key, signal),
   });
   const done = new Checkpoints(plan.binary);
@@ -113,7 +120,9 @@ async function submitThrough(sequencers: Sequencers, options: SubmitOptions): Pr
     noun: plan.binary ? 'frame' : 'line',
     onSetback: tell,
     hasChanged: () => hasNewItems,
-    onSending: () => options.onSending?.(),
+    onSending: (lastItem) => options.onSending?.(lastItem),
+    onUnconfirmed: (attempts) => options.onUnconfirmed?.(attempts),
+    earlierAttempts: plan.earlierAttempts,
     wantsResults: options.wantsResults,
     between: async () => options.between?.(),
     onRefused:

@@ -3,6 +3,7 @@
 import {
   sequencerErrorOf,
   describeForeignAnswer,
+  isBeyondWindow,
   parseObject,
   refusedOnTheWay,
   type Answered,
@@ -13,6 +14,7 @@ import { isResultCode, RESULT_CODES } from '../base/state-machine.js';
 import type { Call, Outgoing, Sequenced } from './call.js';
 import {
   accessFault,
+  beyondWindowFault,
   bodyTooLargeFault,
   itemRefusedFault,
   itemSetAsideFault,
@@ -78,8 +80,14 @@ export function verdictsOf(answer: HttpAnswer, count: number): Verdict[] {
 }
 
 /** The words for a final miss. */
-export function faultOf({ problem, code = '', error }: Miss, call: Call, item: Outgoing, url: string): Fault {
+export function faultOf(
+  { problem, code = '', error }: Miss,
+  call: Call,
+  item: Outgoing,
+  { url, lane }: { url: string; lane: string },
+): Fault {
   const name = call.nameOf(item.number);
+  if (isBeyondWindow(error)) return beyondWindowFault(name, item.key, lane, error!.why);
   if (code === 'KEY_CONFLICT') return keyConflictFault(name, item.key, problem);
   if (code === 'ITEM_TOO_LARGE') return itemTooLargeFault(name, item.bytes, problem);
   if (code === 'BODY_TOO_LARGE') return bodyTooLargeFault(name, item.bytes, problem);
@@ -112,13 +120,13 @@ function missOf(error: SequencerError | undefined): Miss | undefined {
   if (error === undefined) return undefined;
   const { code, message, why } = error;
   const unknown = code === 'OUTCOME_UNKNOWN' || code === 'BUG';
-  return { problem: `${message} (${why})`, code, error, unknown, final: FINAL.has(code) };
+  return { problem: `${message} (${why})`, code, error, unknown, final: FINAL.has(code) || isBeyondWindow(error) };
 }
 
 function refusalOfAll(miss: Miss, status: number, count: number): Miss {
   if (miss.code === 'BODY_TOO_LARGE') return { ...miss, final: count === 1 };
   const isFinal = status >= 400 && status < 500 && !PASSING_STATUSES.includes(status) && !PASSING.has(miss.code!);
-  return { ...miss, final: isFinal };
+  return { ...miss, final: isFinal || isBeyondWindow(miss.error) };
 }
 
 function proxyMiss(answer: Answered, count: number): Miss {

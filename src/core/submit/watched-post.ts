@@ -3,10 +3,11 @@
 // Silence proves nothing while the probes may be queued behind this caller's own uploads. Another sequencer that
 // answers in time rules that out.
 import { HttpExchange, transferMs, type CallStep, type HttpAnswer } from '../base/http-call.js';
-import { formatTarget, ROUTES, type RouteQuery } from '../format/http/routes.js';
+import { formatTarget, RETRY_AGE_HEADER, ROUTES, type RouteQuery } from '../format/http/routes.js';
 import type { Probed } from '../nodes/probes.js';
 import type { RemoteStatus } from '../nodes/sequencer-client.js';
 import { CLIENT_ROUTES } from '../nodes/sequencer-routes.js';
+import { ageMsOf, type SendTime } from './attempts.js';
 import { STATUS_MS, type Credentials, type Sequencers } from './sequencers.js';
 import { isLost } from './turns.js';
 
@@ -28,6 +29,8 @@ export interface Post {
   body: Buffer;
   contentType: string;
   timing: PostTiming;
+  /** Present if the request repeats items that may be committed. */
+  firstAttempt?: SendTime | undefined;
 }
 
 export interface Watch {
@@ -45,6 +48,7 @@ const EXPECTATION_FAILED = 417;
 
 export class WatchedPost {
   readonly sentAt = performance.now();
+  readonly sentAtWallMs = Date.now();
   /** Those with which the request was sent. */
   credentials!: Credentials;
   readonly #answer: Promise<HttpAnswer>;
@@ -100,11 +104,12 @@ export class WatchedPost {
 
   async #send(): Promise<HttpAnswer> {
     const { uplink, probes, access } = this.sequencers;
-    const { url, route, query, body, contentType, timing } = this.post;
+    const { url, route, query, body, contentType, timing, firstAttempt } = this.post;
     const { method } = ROUTES[route];
     const { maxReplyBytes } = CLIENT_ROUTES[route];
     const { confirmations, stretch } = uplink;
     const headers: Record<string, string> = { 'content-type': contentType };
+    if (firstAttempt) headers[RETRY_AGE_HEADER] = String(ageMsOf(firstAttempt));
     // The body does not wait for the confirmation.
     if (confirmations !== 'refused') headers['expect'] = '100-continue';
     const onStep = (step: CallStep): void => {

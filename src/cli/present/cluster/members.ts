@@ -41,11 +41,22 @@ export function membersChange(command: GivenStep, context: string | null) {
   };
 }
 
-function changeEffect({ change, before, after, leader }: ChangePlan): string[] {
+function shorterWindowWarnings({ change, configuration }: ChangePlan): string[] {
+  if (change.kind !== 'set') return [];
+  const { dedupMs = Infinity, dedupItems = Infinity } = change.settings;
+  if (dedupMs >= configuration.settings.dedupMs && dedupItems >= configuration.settings.dedupItems) return [];
+  return [
+    'keys beyond the smaller de-duplication window are forgotten permanently, so their items can be sequenced again',
+  ];
+}
+
+function changeEffect(plan: ChangePlan): string[] {
+  const { change, before, after, leader } = plan;
   if (change.kind === 'set')
     return [
       `  the leader ${leader} writes the change to the nodes between two blocks`,
       '  running sequencers apply a new de-duplication window immediately, and a new max block size after a restart',
+      ...shorterWindowWarnings(plan).map((text) => `  ${text}`),
       ...(change.settings.producer === undefined
         ? []
         : ['  sequencers that use a different --producer exit immediately']),
@@ -105,7 +116,7 @@ function membersResult({ plan, made, warnings }: ChangeDone, around: Around): Ho
       retired: made?.retired ?? null,
       dryRun: made === null,
     },
-    warnings,
+    warnings: [...warnings, ...shorterWindowWarnings(plan)],
     facts,
     next: made === null ? [withFlags(around.command, { yes: true })] : nextAfter(plan, made.retired, around),
   };

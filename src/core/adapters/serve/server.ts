@@ -119,6 +119,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const shown = { ...options.metrics, callers: callers.facts };
   const only = directory.only && {
     status: () => directory.only!.status(),
+    dedupWindow: () => directory.only!.dedupWindow?.(),
     loadSummary: () => directory.only!.load?.summary(),
     childVersion: () => directory.only!.machine?.replica?.version,
   };

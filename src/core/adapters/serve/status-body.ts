@@ -30,6 +30,7 @@ export function presentStatus(api: SequencerApi, limits: HttpLimits): Body<'Stat
     inbox: { items: inbox.items, bytes: inbox.bytes, limitBytes: inbox.limitBytes },
     startedAtMs: status.startedAtMs,
     loopAgeMs: status.loopAgeMs,
+    dedupWindow: presentDedupWindow(api),
     keysWholeAt: status.keysWholeAt,
     fence: status.fence,
     frozenUntilMs: status.frozenUntilMs,
@@ -46,6 +47,11 @@ export function presentStatus(api: SequencerApi, limits: HttpLimits): Body<'Stat
     features: api.submitInOrder ? ['chain', 'after'] : ['chain'],
     relayedFrom: undefined,
   });
+}
+
+export function presentDedupWindow(api: SequencerApi): Body<'Status'>['dedupWindow'] {
+  const window = api.dedupWindow?.();
+  return window ? { lengthMs: window.lengthMs, evictedHeight: window.height } : null;
 }
 
 export function presentLeader(leader: SequencerStatus['leader']): Body<'Status'>['leader'] {

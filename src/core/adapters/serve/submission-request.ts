@@ -1,11 +1,12 @@
 // Reads the items of a submission from its headers and its body.
 import type { FastifyRequest } from 'fastify';
 import { atOnce, type Interruptible } from '../../base/interruptible.js';
-import type { SequencerApi } from '../../base/ports.js';
-import { NDJSON } from '../../format/http/routes.js';
+import type { Clock, SequencerApi } from '../../base/ports.js';
+import { NDJSON, RETRY_AGE_HEADER } from '../../format/http/routes.js';
 import { HttpError } from '../../routing/envelope.js';
 import type { HttpLimits } from './limits.js';
 import type { Pace } from './pace.js';
+import { RequestParameters } from './request-parameters.js';
 import { countLines, parseBatch, type ParsedBatch } from './submission-batch.js';
 import { LINES_AT_ONCE, parseSingle } from './submission.js';
 
@@ -63,4 +64,11 @@ export function typeOf(request: FastifyRequest): string {
 
 export function isNdjson(type: string): boolean {
   return type === NDJSON || type === 'application/ndjson' || type === 'application/jsonl';
+}
+
+/** When the caller began its first attempt, if this is a retry. Call it before the body is read, which takes time. */
+export function firstSentAtOf(request: FastifyRequest, clock: Clock): number | undefined {
+  if (request.headers[RETRY_AGE_HEADER] === undefined) return undefined;
+  const ageMs = new RequestParameters(request, 'submit').get(RETRY_AGE_HEADER);
+  return ageMs === undefined ? undefined : clock.now() - ageMs;
 }

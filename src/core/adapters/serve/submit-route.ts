@@ -44,7 +44,7 @@ import {
   type RoutingOptions,
 } from '../../routing/submission-routing.js';
 import { countLines } from './submission-batch.js';
-import { isNdjson, parseBody, rejectEncodedBody, typeOf } from './submission-request.js';
+import { firstSentAtOf, isNdjson, parseBody, rejectEncodedBody, typeOf } from './submission-request.js';
 import { LINES_AT_ONCE, refuseUndeclaredBatch } from './submission.js';
 import { resultDeadlineOf, withResults } from './submit-results.js';
 
@@ -91,6 +91,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
     const api = apiOf(request);
     const parameters: SubmitParameters = new RequestParameters(request, isConditional ? 'submitAfter' : 'submit');
     const order = orderOf(parameters, api, isConditional);
+    const firstSentAt = firstSentAtOf(request, options.clock);
     const results = parameters.get('wait') === 'result';
     if (!routings.has(api)) routings.set(api, { ...options, api, lane: api.status().lane, limits: limitsOf(api) });
     const routing = routings.get(api)!;
@@ -137,7 +138,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         const startedAt = performance.now();
         const headers = passedHeaders(parameters);
         const routed = await routeSubmission(
-          { items, body, keysInHeader, order, headers, resultsDueAt, hopped, caller },
+          { items, body, keysInHeader, order, headers, resultsDueAt, firstSentAt, hopped, caller },
           routing,
         );
         recent.answered(record, routed.by === 'self' ? routed : { to: routed.id });
@@ -258,6 +259,7 @@ function shortenRetryAfter(reply: FastifyReply, waitedMs: number): void {
 }
 
 function isSameRefusal(one: Refusal, other: Refusal): boolean {
+  if (one.outcome === 'unknown' && one.dedupWindowMs !== undefined) return one === other;
   if (one.outcome !== 'refused' || other.outcome !== 'refused') return false;
   return one.reason === other.reason && one.why === other.why && one.retryAfterMs === other.retryAfterMs;
 }

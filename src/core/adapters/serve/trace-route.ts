@@ -12,6 +12,7 @@ import type { RecentSubmissions } from './recent-submissions.js';
 import type { ReadableLanes } from './lanes.js';
 import type { WantedItem } from '../../format/trace.js';
 import { RequestParameters } from './request-parameters.js';
+import { presentDedupWindow } from './status-body.js';
 
 interface TraceRouteOptions {
   apiOf(request: FastifyRequest): SequencerApi;
@@ -65,6 +66,7 @@ function trace(
     key,
     item: there === undefined || block === undefined ? null : { height: there.height, index: there.index },
     queued: 'key' in wanted && there === undefined && api.isQueued(wanted.key),
+    dedupWindow: presentDedupWindow(api),
     damaged: receipt === 'unproven',
     block: block
       ? {

@@ -38,6 +38,13 @@ const provenance = deprecated(
 const snapshot = { id: text, height: long, digest: text };
 const childVersion = text.describe('The version of the child process that wrote the snapshot.');
 
+const dedupWindow = fields({
+  lengthMs: long.describe('Every key that was committed less than this long ago is remembered.'),
+  evictedHeight: long.describe('The newest block whose keys may have been forgotten.'),
+})
+  .nullable()
+  .describe('The actual de-duplication window. Null if no idempotency key has been forgotten yet.');
+
 const errorFacts = {
   line: count.describe('The line number in the batch, counted from 1.'),
   changed: text.describe('What a refused change of a lane has changed: nothing, some or unknown.'),
@@ -49,6 +56,9 @@ const errorFacts = {
   leader: text.describe('LANE_MOVED: the new leader of the lane.'),
   url: text.describe('LANE_MOVED: the new address of the lane, or an empty string.'),
   exists: boolean.describe('LANE_NOT_FOUND: false if the registry has confirmed that there is no such lane.'),
+  dedupWindowMs: long.describe(
+    'OUTCOME_UNKNOWN: the length of the de-duplication window, if the retry is too old for it. Do not retry again.',
+  ),
 };
 
 const status = fields(
@@ -79,6 +89,7 @@ const status = fields(
   {
     firstHeight: long.describe("The lowest block in this sequencer's store."),
     keysFrom: long.describe('The lowest block that is needed for the remembered idempotency keys.'),
+    dedupWindow,
     keysWholeAt: long.describe(
       'Until the store has reached this height, it may lack idempotency keys that are still within the ' +
         'de-duplication window.',
@@ -124,7 +135,10 @@ const trace = fields(
       }),
     ),
   },
-  { queued: boolean.describe('The item waits for its commit on this sequencer, even if its caller has timed out.') },
+  {
+    queued: boolean.describe('The item waits for its commit on this sequencer, even if its caller has timed out.'),
+    dedupWindow,
+  },
 );
 
 const item = fields(

@@ -24,7 +24,7 @@ const ERRORS: Record<number, string> = {
     'except that a line of a batch with OUTCOME_UNKNOWN may have been sequenced.',
   504:
     'OUTCOME_UNKNOWN: the items may have been sequenced. Send them again with the same keys. An item ' +
-    'without a key would be sequenced twice.',
+    'without a key, or whose error has `dedupWindowMs`, could be sequenced twice.',
 };
 const ERROR_HEADERS: Record<number, RouteResponse['headers']> = {
   307: { Location: { type: 'string' } },

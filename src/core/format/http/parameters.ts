@@ -66,6 +66,11 @@ export const height = integer(
   'a height is written in decimal digits, from 1 to 2^53-1',
 );
 export const count = integer(/^[1-9]\d{0,8}$/, { minimum: 1 }, 'its value must be a positive integer');
+export const milliseconds = integer(
+  /^\d{1,15}$/,
+  { format: 'int64', minimum: 0 },
+  'its value must be a number of milliseconds, in decimal digits',
+);
 export const itemIndex = integer(/^\d{1,9}$/, { minimum: 0 }, 'the items of a block are counted from 0');
 
 export function batchName(description: string): Parameter<string> {

@@ -12,6 +12,7 @@ import {
   heightOrCursor,
   itemIndex,
   itemKey,
+  milliseconds,
   moment,
   oneOf,
   text,
@@ -21,6 +22,7 @@ import {
 } from './parameters.js';
 
 export const LANE_PREFIX = '/v1/lanes/:lane';
+export const RETRY_AGE_HEADER = 'seq-retry-age';
 export const NDJSON = 'application/x-ndjson';
 export const JSON_TYPE = 'application/json';
 export const EVENT_STREAM = 'text/event-stream';
@@ -92,6 +94,13 @@ const FEED_HEADERS = {
 const SUBMIT_PARAMETERS = {
   'Idempotency-Key': {
     ...text("The item's idempotency key. With NDJSON, lines without a key get keys derived from it."),
+    in: 'header',
+  },
+  [RETRY_AGE_HEADER]: {
+    ...milliseconds(
+      'On a retry: the ms since the start of the first attempt that may have committed the items. If the ' +
+        'de-duplication window is shorter, an unknown key gets OUTCOME_UNKNOWN and is not added.',
+    ),
     in: 'header',
   },
   wait: {
@@ -315,7 +324,10 @@ const TABLE = {
       height: height("The height of the item's block."),
       index: itemIndex("With `height`: the item's index in its block. The default is 0."),
     },
-    responses: ok("`item` is null if this sequencer's chain does not contain the item.", 'Trace'),
+    responses: ok(
+      "`item` is null if this sequencer's chain does not contain the item, or its key is forgotten.",
+      'Trace',
+    ),
   },
   listSnapshots: {
     method: 'GET',

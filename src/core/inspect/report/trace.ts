@@ -5,6 +5,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { callRoute } from '../../nodes/call-route.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import type { TraceAnswer, WantedItem } from '../../format/trace.js';
+import { searchKey } from './key-search.js';
 
 export interface TraceOptions {
   /** Addresses of sequencers. One sequencer may have several. */
@@ -14,6 +15,8 @@ export interface TraceOptions {
   /** The lane that is meant. A sequencer of another one is no source. null: whichever the addresses are of. */
   lane: string | null;
   limitMs: number;
+  /** Also reads the blocks whose keys are forgotten. */
+  search?: boolean;
   /** ms since 1970. */
   wall(): number;
   signal: AbortSignal;
@@ -45,6 +48,11 @@ export interface ItemTrace {
   leads: boolean;
   /** Sequencers whose record of the key is damaged. */
   damaged: string[];
+  /** The leader's window, if it has responded. Null: no key is forgotten. Undefined: the release does not say. */
+  dedupWindow?: TraceAnswer['dedupWindow'];
+  /** A key that was not found may be in a block up to this height. Undefined: that height is unknown. */
+  uncheckedTo?: number | undefined;
+  wasSearched?: boolean;
   steps: TraceStep[];
   sources: TraceSource[];
   silent: { url: string; why: string }[];
@@ -54,14 +62,36 @@ export interface ItemTrace {
 const ORDER: TraceStep['what'][] = ['received', 'forwarded', 'proposed', 'committed', 'synced', 'answered'];
 
 export async function traceItem(options: TraceOptions): Promise<ItemTrace> {
+  const { wanted, access, limitMs, signal } = options;
+  const trace = await askSequencers(options);
+  if (!options.search || !('key' in wanted) || trace.item !== null || trace.uncheckedTo === 0) return trace;
+  const urls = trace.sources.map(({ url }) => url);
+  const search = await searchKey({
+    urls,
+    access,
+    key: wanted.key,
+    to: trace.uncheckedTo,
+    statusTimeoutMs: limitMs,
+    signal,
+  });
+  if (search.position) return { ...(await askSequencers({ ...options, wanted: search.position })), key: wanted.key };
+  const silent = search.unreadTo === 0 ? trace.silent : [...trace.silent, ...search.failures];
+  const sources = trace.sources.filter(({ url }) => !silent.some((one) => one.url === url));
+  return { ...trace, sources, silent, uncheckedTo: search.unreadTo, wasSearched: true };
+}
+
+async function askSequencers(options: TraceOptions): Promise<ItemTrace> {
   const asked = await Promise.all(options.urls.map((url) => ask(url, options)));
   const silent = asked.flatMap((one) => ('why' in one ? [one] : []));
   const heard = new Map<string, Heard>();
   for (const one of asked) if ('told' in one && !heard.has(one.told.id)) heard.set(one.told.id, one);
   const all = [...heard.values()];
   const found = all.map(({ told }) => told).find(({ item, block }) => item !== null && block !== null);
+  const dedupWindow = (all.find(({ told }) => told.role === 'leader') ?? all[0])?.told.dedupWindow;
   const steps = all.flatMap(stepsOf);
   return {
+    dedupWindow,
+    uncheckedTo: dedupWindow === null ? 0 : dedupWindow?.evictedHeight,
     key: 'key' in options.wanted ? options.wanted.key : (all.find(({ told }) => told.key !== null)?.told.key ?? null),
     item: found ? { ...found.block!, ...found.item! } : null,
     waits: all.some(

@@ -79,6 +79,12 @@ export class ChainTime {
     return Math.max(parent, Math.min(shown, most));
   }
 
+  /** The age of a block. A recent leap ahead does not count, because no such time has passed. */
+  ageOf(timestamp: number, head: number, now: number): number {
+    const withoutLeap = this.leaptAt === Infinity ? Infinity : this.steadyTime(now)!;
+    return Math.max(0, Math.floor(Math.min(this.peek(head, now), withoutLeap) - timestamp));
+  }
+
   /** The median of the nodes' clocks, without a recent leap. Undefined until a quorum has been heard. */
   steadyTime(now: number): number | undefined {
     return this.steady === null ? undefined : this.steady.ms + now;

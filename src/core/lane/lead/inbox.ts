@@ -142,9 +142,9 @@ export class Inbox {
 
   /**
    * Resolves when the outcome of every item is known. The outcomes have the order of the items. Throws RangeError for a
-   * key that keyProblem refuses.
+   * key that keyProblem refuses. With `ifNotFound`, nothing is queued, and that is the outcome of every new item.
    */
-  offer(items: readonly Item[], order?: BatchOrder): Promise<SubmitOutcome[]> {
+  offer(items: readonly Item[], order?: BatchOrder, ifNotFound?: SubmitOutcome): Promise<SubmitOutcome[]> {
     for (const { key } of items) {
       const problem = key === undefined ? null : keyProblem(key);
       if (problem !== null) throw new RangeError(problem);
@@ -163,7 +163,7 @@ export class Inbox {
       // Once one item found no room, no later item is accepted, so that a submitter's order survives its retry.
       let full = false;
       // Decided once for the request, so that either all or none of its new items are refused.
-      let refusalOfNew = this.frozenRefusal?.() ?? this.options.queueTime?.check(before, this.queueBytes);
+      let refusalOfNew = ifNotFound ?? this.frozenRefusal?.() ?? this.options.queueTime?.check(before, this.queueBytes);
       let isWhole = this.term.closed === null;
       items.forEach((item, at) => {
         const answer: Answer = (outcome) => {
@@ -175,7 +175,8 @@ export class Inbox {
         full = taken === 'full';
         if (typeof taken === 'string' || taken === refusalOfNew || taken.outcome === 'unknown') isWhole = false;
         if (order?.stopsAtSetAside && typeof taken !== 'string' && isSetAside(taken)) {
-          refusalOfNew = notLeader('an earlier item of this request is set aside, and the request has stop=set-aside');
+          refusalOfNew =
+            ifNotFound ?? notLeader('an earlier item of this request is set aside, and the request has stop=set-aside');
           isWhole = false;
         }
         if (taken !== 'waits-for-earlier-term') answer(taken === 'full' ? this.busy() : taken);

@@ -85,6 +85,7 @@ export class FleetMetrics extends ProcessMetrics {
     this.#showUnhealthy();
     this.#showLoads();
     this.#showGroups();
+    this.showDedupWindow(this.directory.list().map(({ api }) => api));
     this.#showBusiest(performance.now());
     return { items: counts.inboxItems, bytes: counts.inboxBytes };
   }

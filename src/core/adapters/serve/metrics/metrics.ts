@@ -19,7 +19,7 @@ export class Metrics extends ProcessMetrics {
   };
 
   constructor(
-    private readonly api: Pick<SequencerApi, 'status'> & {
+    private readonly api: Pick<SequencerApi, 'status' | 'dedupWindow'> & {
       childVersion?(): string | undefined;
       loadSummary?(): LoadSummary | undefined;
     },
@@ -51,6 +51,7 @@ export class Metrics extends ProcessMetrics {
     for (const node of status.nodes) show.node.set({ node: node.id, state: node.state }, 1);
     const load = this.api.loadSummary?.();
     this.showLoad(load ? [load] : []);
+    this.showDedupWindow([this.api]);
     return status.inbox;
   }
 }

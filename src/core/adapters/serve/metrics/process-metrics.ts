@@ -4,6 +4,7 @@ import { Counter, Gauge, Registry } from 'prom-client';
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { printableLines } from '../../../base/printable.js';
 import type { SeqEvent } from '../../../base/events.js';
+import type { SequencerApi } from '../../../base/ports.js';
 import { withOldMetrics } from '../../../format/old-names.js';
 import type { HostStatus } from '../../../host/directory.js';
 import { warningTimeMs, type CertificateInUse } from '../../../base/certificates.js';
@@ -69,6 +70,10 @@ export abstract class ProcessMetrics {
     child: this.gauge('child_info', 'Constant 1, with the version that the child process reports', ['version']),
     inboxItems: this.gauge('inbox_items', 'Items waiting for a block'),
     inboxBytes: this.gauge('inbox_bytes', 'Bytes waiting for a block'),
+    dedupWindow: this.gauge(
+      'dedup_window_seconds',
+      'How far back idempotency keys are remembered (the minimum of all lanes); absent until a key is evicted',
+    ),
     loopAge: this.gauge('loop_age_seconds', 'Time since the last iteration of the main loop'),
     memory: this.gauge('resident_memory_bytes', 'Resident memory of the process'),
     started: this.gauge('start_time_seconds', 'Start time of the process, Unix time'),
@@ -131,6 +136,12 @@ export abstract class ProcessMetrics {
 
   protected gauge(name: string, help: string, labelNames: string[] = []): Gauge {
     return new Gauge({ name: `seq_${name}`, help, labelNames, registers: [this.#registry] });
+  }
+
+  protected showDedupWindow(lanes: readonly Pick<SequencerApi, 'dedupWindow'>[]): void {
+    const shortestMs = lanes.reduce((min, lane) => Math.min(min, lane.dedupWindow?.()?.lengthMs ?? min), Infinity);
+    if (shortestMs === Infinity) this.#gauges.dedupWindow.remove();
+    else this.#gauges.dedupWindow.set(shortestMs / 1000);
   }
 
   private histogram(name: string, help: string, label?: string): DurationHistogram {

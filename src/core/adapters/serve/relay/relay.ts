@@ -7,12 +7,12 @@ import { MAX_BLOCK_BYTES } from '../../../base/config.js';
 import { parseObject } from '../../../base/http-answer.js';
 import { HttpStream } from '../../../base/http-stream.js';
 import { clusterIdOf } from '../../../format/generation.js';
-import { ROUTES, type Route } from '../../../format/http/routes.js';
+import { RETRY_AGE_HEADER, ROUTES, type Route } from '../../../format/http/routes.js';
 import type { GroupDirectory, LaneDirectory } from '../../../host/directory.js';
 import { CLIENT_ROUTES, type RouteName } from '../../../nodes/sequencer-routes.js';
 import { systemClock } from '../../../nodes/system-clock.js';
 import { HttpError, stopping, unavailable } from '../../../routing/envelope.js';
-import { formatTimeLeft, RELAY_HEADER, RESULT_TIMEOUT_HEADER } from '../../../routing/leader-port.js';
+import { formatAge, formatTimeLeft, RELAY_HEADER, RESULT_TIMEOUT_HEADER } from '../../../routing/leader-port.js';
 import {
   relayRequest,
   type RelayedAnswer,
@@ -30,7 +30,7 @@ import type { Pace } from '../pace.js';
 import { QUERY_BODY_LIMITS } from '../query-routes.js';
 import type { RequestParameters } from '../request-parameters.js';
 import type { Shares } from '../shares.js';
-import { describeSubmission } from '../submission-request.js';
+import { describeSubmission, firstSentAtOf } from '../submission-request.js';
 import { resultDeadlineOf } from '../submit-results.js';
 import { GroupReach } from './group-reach.js';
 import { Liveness } from './liveness.js';
@@ -136,11 +136,13 @@ export class Relay {
   async #submit(call: RelayCall): Promise<unknown> {
     const { submissions, callers } = this.options;
     const { request, lane } = call;
+    const firstSentAt = firstSentAtOf(request, systemClock);
     let hasBody = false;
     try {
       return await this.#bodies.hold(request.raw, { lane, limits: this.#limits }, async (body) => {
         hasBody = true;
-        const submission = await this.#describe(call, body);
+        const { items, isKeyed } = await this.#describe(call, body);
+        const submission = { items, isKeyed, firstSentAt };
         callers.countItems(request, lane, submission.items);
         const answer = await withinQuota(submissions, lane, () => this.#exchange(call, body, submission));
         submissions.answeredAt = performance.now();
@@ -199,7 +201,8 @@ export class Relay {
     const { maxReplyBytes } = CLIENT_ROUTES[route];
     const timeoutMs = TIMEOUT_FACTOR * bounds.submitMs;
     const resultsDueAt = submission && resultDeadlineOf(request);
-    return this.#route(call, submission, async (target, isPooled) => {
+    return this.#route(call, submission, async (target, isPooled, firstSentAt) => {
+      if (firstSentAt !== undefined) headers[RETRY_AGE_HEADER] = formatAge(firstSentAt, performance.now());
       if (resultsDueAt !== undefined) headers[RESULT_TIMEOUT_HEADER] = formatTimeLeft(resultsDueAt, performance.now());
       const attempt = new Cancellation();
       const onClose = (): void => attempt.abort('the client disconnected');

@@ -1,0 +1,214 @@
+// @module-tag slow
+// Everything that sends an item again states the age of its first attempt, and stops when the key may be forgotten.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { windowWarning } from '../../src/cli/submit/window-warning.js';
+import type { BatchOrder, DedupWindow, Item, SubmitOutcome } from '../../src/core/base/ports.js';
+import { encodeItems } from '../../src/core/format/items.js';
+import { checkRetryAge } from '../../src/core/lane/lead/retry-age.js';
+import { SequencerClient } from '../../src/index.js';
+import { keyed } from '../support/blocks.js';
+import { FakeSequencer } from '../support/fake-sequencer.js';
+import { startHttpProxy } from '../support/http-proxy.js';
+import { startHttpServer } from '../support/http-server.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
+
+const HOUR_MS = 3_600_000;
+const TOO_OLD = { code: 'OUTCOME_UNKNOWN', retryable: false };
+
+class ForgetfulSequencer extends FakeSequencer {
+  readonly offers: { keys: string; ageMs: number | undefined }[] = [];
+  #window: DedupWindow | undefined;
+
+  forget(lengthMs: number): void {
+    this.keys.clear();
+    this.#window = { height: this.height, timestamp: 0, cause: 'count', lengthMs };
+  }
+
+  dedupWindow(): DedupWindow | undefined {
+    return this.#window;
+  }
+
+  async submitInOrder(items: Item[], { retryAgeMs: ageMs, after }: BatchOrder): Promise<SubmitOutcome[]> {
+    if (after !== undefined)
+      return items.map(() => ({ outcome: 'refused', reason: 'not-leader', why: 'one at a time' }));
+    this.offers.push({ keys: items.map(({ key }) => key).join(' '), ageMs });
+    const tooOld = ageMs === undefined ? undefined : checkRetryAge(ageMs, this.#window);
+    return tooOld ? items.map(() => tooOld) : this.submit(items);
+  }
+}
+
+async function serve(api: FakeSequencer): Promise<string> {
+  const listen = { host: '127.0.0.1', port: 0 };
+  const server = await startHttpServer({ api, listen, maxBlockBytes: 1 << 20, bounds: { closeMs: 100 } });
+  onTestFinished(() => server.close());
+  return server.url;
+}
+
+/** A leader behind a proxy, and a follower that forwards through that proxy. */
+async function startLane() {
+  const leader = new ForgetfulSequencer();
+  const proxy = await startHttpProxy(await serve(leader));
+  onTestFinished(() => proxy.close());
+  const follower = new FakeSequencer('seq-b');
+  follower.state = { role: 'follower', leader: { id: leader.id, epoch: 7, url: proxy.url } };
+  const loseNextResponse = (meanwhile?: () => void): void => {
+    proxy.spoil = ({ method }) => {
+      if (method !== 'POST') return;
+      proxy.spoil = () => undefined;
+      meanwhile?.();
+      throw new Error('the link is cut');
+    };
+  };
+  return { leader, proxy, loseNextResponse, urls: { leader: proxy.url, follower: await serve(follower) } };
+}
+
+function connect(url: string): SequencerClient {
+  const client = new SequencerClient({ urls: [url] });
+  onTestFinished(() => client.close());
+  return client;
+}
+
+async function post(url: string, headers: Record<string, string> = {}): Promise<unknown[]> {
+  const response = await fetch(`${url}/v1/submit`, {
+    method: 'POST',
+    body: 'x',
+    headers: { 'idempotency-key': 'k', ...headers },
+  });
+  return [response.status, await response.json()];
+}
+
+test.each(['leader', 'follower'] as const)(
+  'client at the %s: receipt lost, key forgotten → only that call fails',
+  async (role) => {
+    const { leader, urls, loseNextResponse } = await startLane();
+    const client = connect(urls[role]);
+    loseNextResponse(() => leader.forget(0));
+    await expect(client.submit(['a', 'b'].map((key) => ({ key, data: 'x' })))).rejects.toMatchObject({
+      ...TOO_OLD,
+      changed: 'unknown',
+      next: expect.arrayContaining(['seq trace a --search']),
+    });
+    await client.submit({ key: 'c', data: 'x' });
+    expect(leader.offers.map(({ keys, ageMs }) => [keys, ageMs !== undefined])).toEqual([
+      ['a b', false],
+      ['a b', true],
+      ['c', false],
+    ]);
+    expect(leader.items.map(({ key }) => key)).toEqual(['a', 'b', 'c']);
+  },
+);
+
+test('client: an old retry, a recent one and a fresh call wait together → only the old one fails', async () => {
+  const { leader, urls } = await startLane();
+  leader.forget(HOUR_MS);
+  const client = connect(urls.leader);
+  const outcomes = await Promise.allSettled([
+    client.submit({ key: 'recent', data: 'x' }, { firstSentAt: new Date() }),
+    client.submit({ key: 'old', data: 'x' }, { firstSentAt: Date.now() - 2 * HOUR_MS }),
+    client.submit({ key: 'fresh', data: 'x' }),
+    client.submit({ key: 'invalid', data: 'x' }, { firstSentAt: NaN }),
+  ]);
+  expect(outcomes).toMatchObject([
+    { status: 'fulfilled' },
+    { reason: TOO_OLD },
+    { status: 'fulfilled' },
+    { reason: { code: 'USAGE' } },
+  ]);
+  expect(leader.offers.map(({ keys }) => keys)).toEqual(['recent old', 'recent', 'fresh']);
+});
+
+test('client: an attempt that was certainly refused → its retry is fresh', async () => {
+  const { leader, urls, proxy } = await startLane();
+  leader.forget(0);
+  let posts = 0;
+  proxy.instead = ({ method }) => (method === 'POST' && ++posts === 1 ? { status: 404 } : undefined);
+  await connect(urls.leader).submit({ key: 'a', data: 'x' });
+  expect([posts, leader.offers]).toEqual([2, [{ keys: 'a', ageMs: undefined }]]);
+});
+
+test('follower: a retry → it adds its own wait, and hands back the refusal without another attempt', async () => {
+  const { leader, urls, proxy } = await startLane();
+  leader.forget(1000);
+  expect(await post(urls.follower, { 'seq-retry-age': '5000' })).toMatchObject([
+    504,
+    { error: { ...TOO_OLD, dedupWindowMs: 1000 } },
+  ]);
+  expect(proxy.passed.map(({ headers }) => Number(headers['seq-retry-age']) > 5000)).toEqual([true]);
+  for (const age of ['-1', '1.5', '5s', '9'.repeat(16)])
+    expect(await post(urls.follower, { 'seq-retry-age': age })).toMatchObject([400, { error: { code: 'MALFORMED' } }]);
+});
+
+test('follower: a lost response, then BUSY → the outcome stays unknown', async () => {
+  const { leader, urls, loseNextResponse } = await startLane();
+  loseNextResponse(() => (leader.intercept = () => [{ outcome: 'refused', reason: 'busy', why: 'full' }]));
+  expect(await post(urls.follower)).toMatchObject([504, { error: { code: 'OUTCOME_UNKNOWN', retryable: true } }]);
+});
+
+test.each([
+  [undefined, undefined],
+  [1500, '1.5'],
+])('metrics: a window of %s ms → %s', async (lengthMs, expected) => {
+  const leader = new ForgetfulSequencer();
+  if (lengthMs !== undefined) leader.forget(lengthMs);
+  const text = await (await fetch(`${await serve(leader)}/metrics`)).text();
+  expect(/^seq_dedup_window_seconds\S* (.*)/m.exec(text)?.[1]).toBe(expected);
+});
+
+test.each([
+  ['lost', 80, 80],
+  ['refused', 75, 0],
+])('submit: a request is %s, the keys are forgotten → exit %i, and %i with --resume', async (fate, first, resumed) => {
+  const { leader, urls, proxy, loseNextResponse } = await startLane();
+  const home = newHome();
+  writeFileSync(join(home, 'lines'), 'a\nb\n');
+  const submit = ['submit', join(home, 'lines'), '--http', urls.leader, '--key-prefix', 'p', '-o', 'json'];
+  const refuse = (): void => void (proxy.instead = ({ method }) => (method === 'POST' ? { status: 404 } : undefined));
+  if (fate === 'lost') loseNextResponse(refuse);
+  else refuse();
+  expect(await runSeq(home, [...submit, '--give-up', '100ms'])).toMatchObject({ code: first });
+  proxy.instead = () => undefined;
+  leader.forget(0);
+  const { code, stdout, stderr } = await runSeq(home, [...submit, '--resume']);
+  expect([code, leader.items.length]).toEqual([resumed, 2]);
+  expect((stdout + stderr).includes(`seq trace p:1 --search --http ${urls.leader}`)).toBe(fate === 'lost');
+});
+
+test.each([
+  // Block 10 was evicted 1 s ago.
+  ['a rerun inside the window', false, [11, 12], [], false],
+  ['a rerun whose first lines are forgotten', false, [10, 12], [], true],
+  ['a rerun after an old attempt without receipts', false, [], [{ lastItem: 1, sentAtWallMs: 0 }], true],
+  ['a rerun after a run that sent nothing', false, [], [], false],
+  ['a resume with recorded attempts', true, [1, 2], [], false],
+  ['a resume of an older release, beyond the window', true, [1, 10], undefined, true],
+  ['a resume of an older release, inside the window', true, [1, 11], undefined, false],
+])('submit: the warning before %s', (_name, isResumed, heights, unconfirmed, warns) => {
+  const [first = null, last = null] = heights.map((height) => ({ height, index: 0, epoch: 1 }));
+  const earlier = { items: heights.length, first, last, unconfirmed };
+  const warning = windowWarning(earlier, { evictedHeight: 10, lengthMs: 1000 }, { isResumed, nowMs: 5000 });
+  expect(warning !== undefined).toBe(warns);
+});
+
+test('trace: a forgotten key → not called missing, and --search finds it unless its block is trimmed', async () => {
+  const leader = new ForgetfulSequencer();
+  for (let height = 1; height <= 200; height++)
+    leader.push(encodeItems([{ data: Buffer.from('x') }, ...keyed(`k${height}`)]));
+  leader.forget(5000);
+  const url = await serve(leader);
+  const trace = async (...args: string[]) => {
+    const { code, stdout } = await runSeq(newHome(), ['trace', ...args, '--http', url, '-o', 'json']);
+    return { code, ...(JSON.parse(stdout) as { data: object }).data };
+  };
+  const absent = { code: 1, state: 'absent', dedupWindowMs: 5000 };
+  expect(await trace('k8')).toMatchObject({
+    ...absent,
+    mayBeForgotten: true,
+    next: [`seq trace k8 --search --http ${url}`],
+  });
+  expect(await trace('k8', '--search')).toMatchObject({ code: 0, item: { height: '8', index: 1 } });
+  expect(await trace('other', '--search')).toMatchObject({ ...absent, mayBeForgotten: false });
+  leader.floor = leader.blocks.splice(0, 8).length;
+  expect(await trace('k8', '--search')).toMatchObject({ ...absent, mayBeForgotten: true });
+});
