@@ -5,10 +5,12 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import type { Redis } from 'ioredis';
-import { expect, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { blockHash } from '../../src/core/format/block.js';
 import {
+  afterTest,
   client,
+  endAll,
   endAllAfterEach,
   flagsOf,
   initialise,
@@ -21,7 +23,11 @@ import { until } from '../support/patience.js';
 import type { RedisServer } from '../support/redis-server.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
-endAllAfterEach();
+/** A row that leaves the cluster healthy passes it on to the next one. */
+let shared: { a: LiveSequencer; nodes: Three } | undefined;
+let row = 0;
+endAllAfterEach(() => shared !== undefined);
+afterAll(endAll);
 
 const RECORD = 'seq:node:admission';
 const STREAM = 'seq:block:stream';
@@ -32,15 +38,34 @@ type Three = Record<'r1' | 'r2' | 'r3', RedisServer>;
 
 /** Returns when nothing is under way any more that would write over an edit, or make it that of an older state. */
 async function led(more: string[] = []): Promise<{ a: LiveSequencer; nodes: Three }> {
+  await endAll();
   const nodes = { r1: await redis(), r2: await redis(), r3: await redis() };
   await initialise(nodes);
   const a = await start('a', nodes, more);
   // The first leader closes the open settings with a new configuration, and renews its term for that.
   await until('the settings to be closed', async () => !(await view(nodes.r1)).config.includes(' open=') || undefined);
-  await until('a key to be sequenced', () => a.submit('first'));
+  await settle(a, nodes);
+  return { a, nodes };
+}
+
+async function settle(a: LiveSequencer, nodes: Three): Promise<void> {
+  await until('a key to be sequenced', () => a.submit(`first-${row}`));
   await until('r2 to be in step', () => inStep({ ...nodes, r3: nodes.r2 }));
   await until('r3 to be in step', () => inStep(nodes));
-  return { a, nodes };
+}
+
+async function sharedCluster(): ReturnType<typeof led> {
+  row += 1;
+  if (shared === undefined) shared = await led();
+  else await settle(shared.a, shared.nodes);
+  afterTest(() => (shared = undefined));
+  return shared;
+}
+
+/** Kills the sequencer of the shared cluster, and starts another one with an empty store. */
+async function replaceLeader(): Promise<LiveSequencer> {
+  shared!.a.child.kill('SIGKILL');
+  return (shared!.a = await start(`b${row}`, shared!.nodes));
 }
 
 /** r3 counts, has what the others have, and knows the same configuration. */
@@ -62,13 +87,13 @@ const REPAIRED: [string, (r3: Redis) => Promise<unknown>][] = [
 test.each(REPAIRED)(
   '%s → damage: the leader takes the node back by itself',
   async (_, write) => {
-    const { a, nodes } = await led();
+    const { a, nodes } = await sharedCluster();
     const { incarnation } = await view(nodes.r3);
     await write(client(nodes.r3));
     await until('r3 to have a new incarnation', async () =>
       (await inStep(nodes)) && (await view(nodes.r3)).incarnation !== incarnation ? true : undefined,
     );
-    await until('a key to be sequenced all the same', () => a.submit('second'));
+    await until('a key to be sequenced all the same', () => a.submit(`second-${row}`));
   },
   180_000,
 );
@@ -76,11 +101,11 @@ test.each(REPAIRED)(
 test.each([`${END}.0`, `${CEILING}.999999`, '1.9999999'])(
   'the version of the configuration: %s → nobody follows it; the command that is named ends it',
   async (version) => {
-    const { a, nodes } = await led();
+    const { a, nodes } = await sharedCluster();
     const r3 = client(nodes.r3);
     const text = (await r3.hget(RECORD, 'config')) ?? '';
     await r3.hset(RECORD, 'config', text.replace(/^\S+/, version));
-    await until('a key to be sequenced all the same', () => a.submit('second'));
+    await until('a key to be sequenced all the same', () => a.submit(`second-${row}`));
     const way = `redis-cli -u ${nodes.r3.url} hdel seq:node:admission config`;
     for (const words of [['status'], ['doctor'], ['repair', 'plan']]) {
       const ran = await runSeq(newHome(), [...words, ...flagsOf(nodes), '--node-timeout', '2s', '--json']);
@@ -89,10 +114,9 @@ test.each([`${END}.0`, `${CEILING}.999999`, '1.9999999'])(
       expect(ran.stdout, 'what a leader cannot do').not.toContain('repair apply');
     }
     // Another term is not stopped by it, and does not take it over.
-    a.child.kill('SIGKILL');
-    const b = await start('b', nodes);
+    const b = await replaceLeader();
     await until('b to lead', b.leads);
-    await until('a key to be sequenced by b', () => b.submit('third'));
+    await until('a key to be sequenced by b', () => b.submit(`third-${row}`));
     expect((await view(nodes.r1)).config).not.toContain(version);
     const [command = '', ...args] = way.split(' ');
     expect(spawnSync(command, args, { encoding: 'utf8' })).toMatchObject({ status: 0 });
@@ -102,24 +126,23 @@ test.each([`${END}.0`, `${CEILING}.999999`, '1.9999999'])(
 );
 
 test('another configuration of the same version → nobody follows it; the command that is named ends it', async () => {
-  const { a, nodes } = await led();
+  const { a, nodes } = await sharedCluster();
   const r1 = client(nodes.r1);
   const r3 = client(nodes.r3);
   const text = (await r3.hget(RECORD, 'config')) ?? '';
   // Whoever counted by it would count two of these two, and one of them may be a stranger.
   const rival = text.replace(/ r2=\S+/, '');
   await r3.hset(RECORD, 'config', rival);
-  await until('a key to be sequenced all the same', () => a.submit('second'));
+  await until('a key to be sequenced all the same', () => a.submit(`second-${row}`));
   const way = `redis-cli -u ${nodes.r3.url} hdel seq:node:admission config`;
   for (const words of [['status'], ['doctor'], ['repair', 'plan']]) {
     const ran = await runSeq(newHome(), [...words, ...flagsOf(nodes), '--node-timeout', '2s', '--json']);
     expect(ran.stdout, words.join(' ')).toContain(way);
     expect(ran.stdout, words.join(' ')).toContain('has the same version as on the other nodes, but different content');
   }
-  a.child.kill('SIGKILL');
-  const b = await start('b', nodes);
+  const b = await replaceLeader();
   await until('b to lead', b.leads);
-  await until('a key to be sequenced by b', () => b.submit('third'));
+  await until('a key to be sequenced by b', () => b.submit(`third-${row}`));
   expect([await r1.hget(RECORD, 'config'), await r3.hget(RECORD, 'config')]).toEqual([text, rival]);
   const [command = '', ...args] = way.split(' ');
   expect(spawnSync(command, args, { encoding: 'utf8' })).toMatchObject({ status: 0 });
@@ -164,13 +187,12 @@ async function obeyStatus(nodes: Three): Promise<string[]> {
 test.each([['a generation of 7', 'cluster', generation('.7')] as const, ...IN_RECORDS])(
   '%s on one node → the others go on, also under a new leader; what status names ends it',
   async (_, field, edit) => {
-    const { a, nodes } = await led();
+    const { a, nodes } = await sharedCluster();
     const r3 = client(nodes.r3);
     await r3.hset(RECORD, field, edit((await r3.hget(RECORD, field)) ?? ''));
-    await until('a key to be sequenced all the same', () => a.submit('second'));
-    a.child.kill('SIGKILL');
-    const b = await start('b', nodes);
-    await until('a key to be sequenced by b', () => b.submit('third'));
+    await until('a key to be sequenced all the same', () => a.submit(`second-${row}`));
+    const b = await replaceLeader();
+    await until('a key to be sequenced by b', () => b.submit(`third-${row}`));
     expect(await obeyStatus(nodes)).not.toEqual([]);
     await until('r3 to be in step', () => inStep(nodes));
   },
@@ -180,16 +202,17 @@ test.each([['a generation of 7', 'cluster', generation('.7')] as const, ...IN_RE
 test.each(IN_RECORDS)(
   '%s on two nodes → nobody leads; what status names undoes it, and nothing is lost',
   async (_, field, edit) => {
-    const { a, nodes } = await led();
-    const receipt = await until('a receipt', () => a.submit('second'));
+    const { a, nodes } = await sharedCluster();
+    const receipt = await until('a receipt', () => a.submit(`second-${row}`));
     for (const node of [nodes.r2, nodes.r3]) {
       const one = client(node);
       await one.hset(RECORD, field, edit((await one.hget(RECORD, field)) ?? ''));
     }
-    a.child.kill('SIGKILL');
-    const b = await start('b', nodes);
+    const b = await replaceLeader();
     expect(await obeyStatus(nodes)).not.toEqual([]);
-    expect(await until('the key to be known', () => b.submit('second'))).toMatchObject({ height: receipt.height });
+    expect(await until('the key to be known', () => b.submit(`second-${row}`))).toMatchObject({
+      height: receipt.height,
+    });
     await until('r3 to be in step', () => inStep(nodes));
   },
   180_000,

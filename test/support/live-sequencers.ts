@@ -18,14 +18,21 @@ const closers: (() => unknown)[] = [];
 const running: LiveSequencer[] = [];
 process.on('exit', () => running.forEach(({ child }) => child.kill('SIGKILL')));
 
-/** Called once at the top of a test file. If a test fails, it shows the last lines of each sequencer. */
-export function endAllAfterEach(): void {
+/**
+ * Called once at the top of a test file. If a test fails, it shows the last lines of each sequencer. The processes stay
+ * for the next test if this one has passed and `isShared` returns true.
+ */
+export function endAllAfterEach(isShared: () => boolean = () => false): void {
   afterEach(async ({ task }) => {
-    if (task.result?.state === 'fail')
-      for (const { id, log } of running) process.stderr.write(`--- ${id}\n${log.slice(-25).join('\n')}\n`);
-    for (const { child } of running.splice(0)) child.kill('SIGKILL');
-    for (const close of closers.splice(0).reverse()) await close();
+    const hasFailed = task.result?.state === 'fail';
+    if (hasFailed) for (const { id, log } of running) process.stderr.write(`--- ${id}\n${log.slice(-25).join('\n')}\n`);
+    if (hasFailed || !isShared()) await endAll();
   });
+}
+
+export async function endAll(): Promise<void> {
+  for (const { child } of running.splice(0)) child.kill('SIGKILL');
+  for (const close of closers.splice(0).reverse()) await close();
 }
 
 /** Registers what must be closed after the test. What was opened last is closed first. */
