@@ -1,5 +1,5 @@
-// vitest's pool of forked workers, with a watchdog and a temporary folder for each worker. Labs detach their servers and
-// sequencers, so those can outlive a test. They are found by that folder, and killed when the worker ends.
+// vitest's pool of forked workers, with a watchdog and a temporary folder for each worker. Labs detach their servers
+// and sequencers, so those can outlive a test. They are found by that folder, and killed when the worker ends.
 import { existsSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

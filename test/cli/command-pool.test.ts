@@ -15,7 +15,8 @@ const STEPS: [line: string, options?: RunOptions][] = [
 ];
 
 test('commands in a row → no variable, exit code or output reaches the next one', async () => {
-  const [reused, own] = [newHome(), newHome()];
+  const reused = newHome();
+  const own = newHome();
   for (const [line, options] of STEPS) {
     const run = async (home: string, ownProcess: boolean): Promise<string> => {
       const { code, stdout, stderr } = await runUnchecked(home, line.split(' '), { ...options, ownProcess });

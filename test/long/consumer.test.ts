@@ -8,6 +8,7 @@ import { SequencerClient } from '../../src/index.js';
 import { freePort } from '../../src/lab/free-port.js';
 import { endAllAfterEach, flagsOf, initialise, redis, type Nodes } from '../support/live-sequencers.js';
 import { until } from '../support/patience.js';
+import { scaled } from '../support/scale.js';
 import { startSequencer } from '../support/sequencer-process.js';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';
 
@@ -17,7 +18,6 @@ const ROUNDS = scaled(100, 4);
 /** One write holds the item and its cursor, as one transaction would. */
 const CONSUMER = `
 import { appendFileSync, readFileSync } from 'node:fs';
-import { scaled } from '../support/scale.js';
 import { SequencerClient } from ${JSON.stringify(join(root, 'dist/index.js'))};
 const [file, ...urls] = process.argv.slice(1);
 const after = readFileSync(file, 'utf8').split('\\n').at(-2)?.split(' ')[1];
