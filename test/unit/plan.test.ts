@@ -152,14 +152,15 @@ test.each([
 });
 
 test.each([
-  [0, false, true],
-  [5, true, true],
-  [5, false, false],
-])('a dead group, blocks up to %i trimmed, a backup %s → it can be emptied: %s', (floor, mayHaveBackup, isOffered) => {
+  [0, false, ['lossless']],
+  [5, true, ['lossless', 'with loss']],
+  [5, false, ['with loss']],
+])('a dead group, blocks up to %i trimmed, a backup %s → it can be emptied: %j', (floor, mayHaveBackup, offered) => {
   const facts = { ...HEALTHY, nodes: HEALTHY.nodes.map((node) => ({ ...node, floor })) };
   const group = { name: 'one', runners: [], hasOthers: true, mayHaveBackup };
   const next = plannedSteps([], facts, { group });
-  expect(stepTexts(next).join().includes('--empty one')).toBe(isOffered);
+  const moves = stepTexts(next).filter((text) => text.includes('--empty one'));
+  expect(moves.map((text) => (text.includes('with loss') ? 'with loss' : 'lossless'))).toEqual(offered);
 });
 
 test.each<[NextStep, Aim, string]>([

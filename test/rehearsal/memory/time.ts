@@ -98,9 +98,11 @@ export function useVirtualTime(clock: Clock, random: Random): void {
   // A backup hashes and compresses on other threads, whose answers would wait for such a turn too.
   const digest = async (_: string, bytes: Uint8Array) => createHash('sha256').update(bytes).digest();
   Object.defineProperty(subtle, 'digest', { value: digest, configurable: true });
-  const gzip = (bytes: Uint8Array, options: zlib.ZlibOptions, done: (error: null, packed: Buffer) => void) =>
-    done(null, zlib.gzipSync(bytes, options));
-  Object.defineProperty(zlib, 'gzip', { value: gzip });
+  for (const name of ['gzip', 'gunzip'] as const) {
+    const value = (bytes: Uint8Array, options: zlib.ZlibOptions, done: (error: null, result: Buffer) => void) =>
+      done(null, zlib[`${name}Sync`](bytes, options));
+    Object.defineProperty(zlib, name, { value });
+  }
   syncBuiltinESMExports();
   Date.now = () => clock.wall();
   performance.now = () => clock.now();

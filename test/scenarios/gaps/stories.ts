@@ -32,8 +32,15 @@ async function headsOnNodes(site: CopiesSite): Promise<string[]> {
   return (await site.views(site.lane)).map(({ cluster, head }) => `${cluster} ${head}`);
 }
 
+async function expectOnScreen(site: CopiesSite, steps: RegExp): Promise<void> {
+  const { text } = await site.ask(['status', ...site.scope, '-o', 'table']);
+  site.note(text);
+  assert.match(text, steps);
+}
+
 async function abandonAndReturn(site: CopiesSite): Promise<void> {
   const { lost, standby } = await openGap(site);
+  await expectOnScreen(site, /--backup <TARGET>.*advice: only if .*seq cluster recover --dry-run/s);
   const before = await headsOnNodes(site);
   const released = await site.succeed('cluster', 'recover', ...site.scope, '--accept-possible-loss', '--yes');
   assert.equal(released.data!['result'], 'not-needed');
@@ -55,7 +62,9 @@ async function loseGroup(site: CopiesSite): Promise<void> {
   for (const service of site.services) if (site.groupOf(service) === group) await site.lose(service);
   await site.settle();
   assert.equal((await site.plan()).dataLoss!.gaps, undefined, 'a group that is down is no gap yet');
+  await expectOnScreen(site, /advice: only if .*seq lane balance --across-groups --empty/);
   await site.type(['lane', 'balance', '--across-groups', '--empty', group, '--timeout', '10s']);
+  await expectOnScreen(site, /advice: only if .*seq cluster recover --dry-run/);
 }
 
 const STORIES: ScriptedStory<CopiesSite>[] = [
@@ -95,11 +104,8 @@ const STORIES: ScriptedStory<CopiesSite>[] = [
     async (site) => {
       const { lost } = await openGap(site);
       await site.succeed('store', 'forget', lost.id, '--yes');
-      const { steps } = await site.plan();
-      assert.deepEqual(
-        steps.filter(({ text }) => text.includes(lost.dir)),
-        [],
-      );
+      const printed = [await site.plan(), await site.type(['status'])];
+      for (const { text } of printed.flatMap(({ steps }) => steps)) assert(!text.includes(lost.dir), text);
       assert.equal((await site.plan('--abandon-gap', 'other')).data!['result'], 'not-needed');
       assert.equal((await site.type(await site.confirmed(...ABANDON))).code, 'CONFIRMATION_NEEDED');
       assert.equal((await site.type([...ABANDON, '--accept-possible-loss', '--yes'])).code, 'CONFIRMATION_NEEDED');

@@ -72,6 +72,10 @@ export function findGroupFault(
   const condition = `if the group is lost${isTrimmed ? ', and the backup of the other groups has its blocks' : ''}`;
   const empty = seq('lane balance', { 'across-groups': true, empty: name });
   const move = essential(advice(`${condition}, move its lanes to the other groups`, empty));
-  const next = hasOthers && (mayHaveBackup || !isTrimmed) ? [move] : [];
+  const withLoss =
+    "only if the group's stores are lost and no backup has all their blocks, prepare a recovery with loss";
+  const moveWithGap = essential(advice(`${withLoss} by moving its lanes`, empty));
+  const moves = [...(mayHaveBackup || !isTrimmed ? [move] : []), ...(isTrimmed ? [moveWithGap] : [])];
+  const next = hasOthers ? moves : [];
   return { subject, statements: [`no process of group ${name} is sending heartbeats`], next };
 }

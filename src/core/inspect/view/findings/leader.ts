@@ -1,6 +1,6 @@
 // Findings about leadership: who leads, whether the leader makes progress, and who could take over. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, blank, manual, seq, type NextStep } from '../../../base/steps.js';
+import { advice, blank, seq, type NextStep } from '../../../base/steps.js';
 import { generationOf } from '../../../format/generation.js';
 import { isLate, leaseTiming } from '../lease.js';
 import type { LeaderRow, Statement, SummarizeOptions } from '../cluster-view.js';
@@ -8,6 +8,7 @@ import type { AbsentSequencer, SequencerRow } from '../presence.js';
 import { beforeStart, canLead, helpUnready, holdsOtherChain, isLockedOut, lastSeen, whyUnable } from '../why-unable.js';
 import { isHeld } from '../standstill.js';
 import { firstHttpAddress, idsOf, isSilent, list, members, restoreNodes, type Facts } from './facts.js';
+import { closeGap, findMissingBlock } from './gap.js';
 import { restartWith } from './host-settings.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { describeUnmatched } from './unmatched-lane.js';
@@ -16,6 +17,8 @@ import { addSequencer, NEW_SEQUENCER, restart, type Intent, type Restart } from 
 import { forgetLostStores, joinRoster } from './roster.js';
 import { fact, joinStatements, time } from '../statements.js';
 import { verb } from '../words.js';
+
+const NONE_READY = 'no sequencer is ready to lead';
 
 const FINDINGS = {
   LEADER_UNKNOWN: {
@@ -204,19 +207,22 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
   const able = idsOf(sequencers.filter(canLead));
   if (able.length > 0)
     return found([fact`${list(able)} ${verb(able, 'is', 'are')} ready and should take over soon${details}`], [WATCH]);
-  const trimmed = isAnyRunning ? fetchTrimmed(facts) : [];
-  // An empty store in the place of an abandoned one would lack the same blocks.
-  const absent = facts.absent.filter((one) => trimmed.length === 0 || !holdsOtherChain(one));
+  // The wait is short, because the obstacle may be the last word of a sequencer that a recovery has ended.
+  const briefWait = seq('wait', { for: 'leader', timeout: '10s' });
+  const missingBlock = isAnyRunning ? findMissingBlock(facts) : undefined;
+  if (missingBlock !== undefined) {
+    const expected = withoutRetired(facts, options);
+    // An empty store in the place of an abandoned one would lack the same blocks.
+    const absent = expected.absent.filter((one) => !holdsOtherChain(one));
+    const steps = closeGap(facts, missingBlock, makeAble({ ...expected, absent }, '', options));
+    return found([NONE_READY, ...unable, ...describeRetired(retiredIds(facts, options))], [...steps, briefWait]);
+  }
   const stopped = stoppedIds(facts);
   const retired = retiredIds(facts, options).filter((id) => stopped.includes(id));
   const lastResorts = retired.length < stopped.length ? retired : [];
   const remarks = describeRetired(lastResorts);
-  const steps = makeAble({ ...facts, absent }, '', options, { lastResorts });
-  if (isAnyRunning) {
-    // The wait is short, because the obstacle may be the last word of a sequencer that a recovery has ended.
-    const wait = seq('wait', { for: 'leader', timeout: '10s' });
-    return found(['no sequencer is ready to lead', ...unable, ...remarks], [...trimmed, ...steps, wait]);
-  }
+  const steps = makeAble(facts, '', options, { lastResorts });
+  if (isAnyRunning) return found([NONE_READY, ...unable, ...remarks], [...steps, briefWait]);
   const start = steps.length > 0 ? steps : startUnknown(facts, options);
   const unmatched = describeUnmatched(facts, options, start);
   if (unmatched !== undefined) return found([unmatched.why], unmatched.next);
@@ -239,48 +245,6 @@ function whyNoSequencer({ sequencers, absent }: Facts, details: Statement): Stat
     return fact`no sequencer is sending heartbeats${details}`;
   const silentMs = Math.min(...absent.map(({ seenMs }) => seenMs));
   return fact`no heartbeat from ${idsOf(absent).sort().join(' or ')} for ${time(silentMs)}`;
-}
-
-/** The last block that the nodes have trimmed, if no running sequencer has it. */
-function findMissingBlock(facts: Facts): number | undefined {
-  const floor = Math.min(...members(facts).flatMap((node) => (node.admitted ? (node.floor ?? 0) : [])));
-  return floor === Infinity || facts.sequencers.some(({ alive, height }) => alive && height >= floor)
-    ? undefined
-    : floor;
-}
-
-/** The nodes may not know the sequencer that has the blocks, as after a recovery from its store. */
-function fetchTrimmed(facts: Facts): NextStep[] {
-  const floor = findMissingBlock(facts);
-  if (floor === undefined) return [];
-  return [
-    manual(
-      { type: 'start-sequencers' },
-      `start a sequencer whose store has block ${floor}; the nodes have trimmed that block, and no ` +
-        'running sequencer has it',
-    ),
-    manual(
-      { type: 'use-backup' },
-      'if every store that has the trimmed blocks is lost, only a backup has them: start a sequencer ' +
-        'with --backup TARGET',
-    ),
-    ...fromAbandonedStore(facts, floor),
-  ];
-}
-
-/** Its chain is the cluster's up to the block at which they part. If that is lower, the new store is refused too. */
-function fromAbandonedStore({ absent, lane }: Facts, floor: number): NextStep[] {
-  const abandoned = absent.find(holdsOtherChain);
-  if (abandoned === undefined) return [];
-  const which = lane === DEFAULT_LANE ? ' --lanes default' : ` --lane ${lane}`;
-  return [
-    manual(
-      { type: 'use-backup', from: abandoned.id },
-      `the store DIR of ${abandoned.id} may still have these blocks: seq backup create TARGET --store ` +
-        `DIR, then seq backup restore TARGET${which} --to-height ${floor} --store NEW, and start another ` +
-        'sequencer on NEW',
-    ),
-  ];
 }
 
 /** The nodes know of no sequencer. If the lane has blocks, there was one, and its store has the chain. */
