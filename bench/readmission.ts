@@ -1,16 +1,14 @@
 // What does filling a node anew cost the blocks that are committed meanwhile, and how fast is it? 80 MB are retained.
 // One node of three loses its data again and again while one client submits, one block each (eager), on real processes.
 // Rounds with and without the filling take turns, and are compared in pairs (docs/PROTOCOL.md section 8).
-import { Redis } from 'ioredis';
 import { PrivateCluster } from '../src/lab/private-cluster.js';
 import { quantile, ratioOfRounds, ratioOfTails, rowOf, spread } from './harness/statistics.js';
 import { atLeast, atMost, type Bench } from './harness/words.js';
 import { itemsBody, submitClient } from './support/load.js';
+import { REFILLED_NODE, startEmpty, watchFilling } from './support/refill.js';
 
-const NODE = 'r3';
 const BLOCKS = 1000;
 const BLOCK_BYTES = 80_000;
-const LIMIT_MS = 60_000;
 /** Watching has a cost too. So, while a client submits, the rounds without filling ask the node just as often. */
 const SELDOM_MS = 25;
 const OFTEN_MS = 3;
@@ -41,7 +39,7 @@ export const bench: Bench = {
       for (let at = 0; at < on.pick(8, 3); at += 1) {
         const killedAt = performance.now();
         await startEmpty(cluster);
-        const filled = watchFilling(cluster.port(NODE), OFTEN_MS);
+        const filled = watchFilling(cluster.port(REFILLED_NODE), OFTEN_MS);
         idleMs.push(await filled.ended);
         filled.stop();
         const backMs = Math.round(performance.now() - killedAt);
@@ -72,7 +70,7 @@ export const bench: Bench = {
       const loadedMs: number[] = [];
       for (let at = 0; at < on.pick(4, 2); at += 1) {
         await startEmpty(cluster);
-        const filled = watchFilling(cluster.port(NODE), SELDOM_MS);
+        const filled = watchFilling(cluster.port(REFILLED_NODE), SELDOM_MS);
         await filled.begun;
         let over = false;
         const ended = filled.ended.then((ms) => {
@@ -91,7 +89,7 @@ export const bench: Bench = {
       }
       const seconds = (rounds: number[][]): number => rounds.flat().reduce((sum, ms) => sum + ms, 0) / 1000;
       on.table({
-        title: `A submission until it is committed, while ${NODE} is filled`,
+        title: `A submission until it is committed, while ${REFILLED_NODE} is filled`,
         unit: 'ms',
         rows: [rowOf('not filling', well, seconds(well)), rowOf('filling', filling, seconds(filling))],
       });
@@ -125,58 +123,3 @@ export const bench: Bench = {
     }
   },
 };
-
-/** A client that kept connecting to the dead port may occupy it for a moment (a connection to itself). */
-async function startEmpty(cluster: PrivateCluster): Promise<void> {
-  await cluster.kill(NODE);
-  cluster.removeData(NODE);
-  for (let tries = 0; ; tries += 1) {
-    try {
-      return await cluster.startProcess(NODE);
-    } catch (error) {
-      if (tries >= 50 || !String(error).includes('Address already in use')) throw error;
-      await new Promise((done) => setTimeout(done, 100));
-    }
-  }
-}
-
-/**
- * Reads one small key directly from the server until told to stop. Reports when the re-admission began, and how many ms
- * later the node counted.
- */
-function watchFilling(
-  port: number,
-  everyMs: number,
-): { begun: Promise<number>; ended: Promise<number>; stop: () => void } {
-  const redis = new Redis(port, '127.0.0.1', { protocol: 2 });
-  redis.on('error', () => undefined);
-  let stopped = false;
-  let seen: { pending: string | null; incarnation: string | null } | null = null;
-  const probing = (async () => {
-    while (!stopped) {
-      const [pending, incarnation] = await redis.hmget('seq:node:admission', 'pending', 'incarnation');
-      seen = { pending: pending ?? null, incarnation: incarnation ?? null };
-      await new Promise((done) => setTimeout(done, everyMs));
-    }
-  })();
-  probing.catch(() => undefined);
-  const until = async (reached: (pending: string | null, incarnation: string | null) => boolean): Promise<number> => {
-    for (const limit = performance.now() + LIMIT_MS; performance.now() < limit;) {
-      if (seen !== null && reached(seen.pending, seen.incarnation)) return performance.now();
-      await Promise.race([probing, new Promise((done) => setTimeout(done, everyMs))]);
-    }
-    throw new Error(`${NODE} was not admitted within ${LIMIT_MS} ms`);
-  };
-  const begun = until((pending, incarnation) => pending !== null || incarnation !== null);
-  const ended = begun.then(
-    async (at) => (await until((pending, incarnation) => pending === null && incarnation !== null)) - at,
-  );
-  return {
-    begun,
-    ended,
-    stop: () => {
-      stopped = true;
-      redis.disconnect();
-    },
-  };
-}

@@ -44,6 +44,7 @@ const ORDER = [
   'backup',
   'half-alive',
   'readmission',
+  'copies',
   'resize',
   'data',
   'repair',
