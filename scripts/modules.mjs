@@ -116,7 +116,7 @@ export const PUBLIC_FILES = {
     stream/chunks stream/matrix stream/matrix-diff stream/strays
     stream/stream-findings stream/verify survey/fleet survey/overview survey/reader survey/scope survey/survey
     survey/hanging view/findings/cordon survey/fleet-report
-    view/delays view/fleet-facts view/lane-load view/leader-view view/pending-text view/write-refusal
+    view/copies view/delays view/fleet-facts view/lane-load view/leader-view view/pending-text view/write-refusal
     survey/whole view/check-answer view/cluster-view view/epochs view/findings/quorum view/findings/facts
     view/planner/stages view/planner/starts view/statements view/verdict view/unfinished
     view/findings/remedies view/forks view/inspect view/lease view/model view/no-answer view/power-cut view/presence

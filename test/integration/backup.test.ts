@@ -433,6 +433,37 @@ test.each([
   expect(facts.backupFailure).toEqual(failure);
 });
 
+test('run --backup: an early round, and then an emptied target → the loss outlasts restarts until it is accepted', async () => {
+  const start = (settings = {}) => {
+    const host = { dir: at('a'), facts: {}, log: { line: vi.fn() }, openTarget };
+    const running = new RunningBackup({ target: at('backup'), everyMs: 3_600_000, ...settings }, host);
+    onTestFinished(() => running.stop());
+    return { ...running.blocksOf({ cluster: 'c1.2', lane: 't' }), stop: () => running.stop() };
+  };
+  const marked = () => new BackupMark(at('a'), at('backup')).read()?.lanes?.get('t');
+  await grow('a', { t: 10 });
+  const first = start();
+  await expect.poll(first.savedTo).toBe(10);
+  await grow('a', { t: 20 });
+  await expect.poll(() => (first.saveSoon!(), marked()?.held)).toEqual([{ from: 1, to: 20 }]);
+  first.stop();
+
+  const stores = await LaneStores.open(at('a'));
+  const chain = await stores.lane({ cluster: 'c1', lane: 't', generation: 2 });
+  const maker = new ChainMaker('c1', 't');
+  const blocks = Array.from({ length: 30 }, (_, index) => maker.block(keyed(`k${index + 1}`), { epoch: 4 }));
+  await chain.begin(blocks.at(-1)!, 0);
+  await stores.close();
+  await rm(at('backup'), { recursive: true, maxRetries: 5 });
+  const second = start();
+  await expect.poll(() => marked()?.lost).toEqual([{ from: 1, to: 20 }]);
+  second.stop();
+
+  const restarts = [{}, { acceptsLoss: true }, { target: at('other') }].map(start);
+  expect(restarts.map((one) => one.report!().lost)).toEqual([{ from: 1, to: 20 }, undefined, undefined]);
+  for (const one of restarts) one.stop();
+});
+
 test('backup: one lane is asked for → no file of another is listed, and a list that is in use is kept', async () => {
   await grow('a', { t: 5, 't-1': 5 });
   await save('a');

@@ -195,6 +195,31 @@ export const broken = [
     args: ['--lanes', '--seeds', '50'],
     by: 'liveness',
   },
+  {
+    // The rule of the releases up to 0.7.0.
+    name: 'trimmed-without-second-copy',
+    file: 'lane/local-chain.ts',
+    from: 'copies?.trimTo(ordinary, next.size) ?? ordinary',
+    to: 'ordinary',
+    args: ['--copies', '--seeds', '12'],
+    by: 'second-copy',
+  },
+  {
+    name: 'refilled-without-uncopied-blocks',
+    file: 'lane/local-chain.ts',
+    from: 'copies?.refillFloor(ordinary) ?? ordinary',
+    to: 'ordinary',
+    args: ['--copies', '--seeds', '40'],
+    by: 'second-copy',
+  },
+  {
+    name: 'unknown-height-counts-as-copied',
+    file: 'lane/copies/other-stores.ts',
+    from: 'height = 0, backupId',
+    to: 'height = Infinity, backupId',
+    args: ['--copies', '--seeds', '40'],
+    by: 'second-copy',
+  },
   // Second lines of defence: without one of these rules, another rule still prevents harm (docs/PROOF.md names it).
   {
     name: 'unadmitted-nodes-counted',

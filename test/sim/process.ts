@@ -3,7 +3,7 @@
 // which it died. A paused life gets everything at once when it wakes.
 import type { SeqError } from '../../src/core/base/errors.js';
 import { Host } from '../../src/core/host/host.js';
-import type { HostCluster } from '../../src/core/host/ports.js';
+import type { HostCluster, HostPorts, HostSettings } from '../../src/core/host/ports.js';
 import type { Sequencer } from '../../src/core/lane/sequencer.js';
 import type { CatchUpOptions } from '../../src/core/lane/follow/catch-up.js';
 import type { Limits, Timing } from '../../src/core/base/config.js';
@@ -116,6 +116,9 @@ export class SimProcess {
   list: EditedList | null = null;
   /** The nodes on its list when it starts. null: all. It finds the others through the configuration. */
   listed: readonly string[] | null = null;
+  /** What its next lives get in addition to the plan. */
+  settings: Partial<HostSettings> = {};
+  ports: Partial<HostPorts> = {};
   private startingAgain = false;
 
   constructor(
@@ -203,12 +206,13 @@ export class SimProcess {
     const clock = clockIn(life, wire.clock, () => this.wallOffsetMs);
     const disk = (this.disk = new FailingDisk(clock));
     const store = disk.wrap(storeIn(life, this.store));
-    const host = new Host(hostSettings({ id, timing, retention: limits, eager, rests, priority }), {
+    const host = new Host(hostSettings({ id, timing, retention: limits, eager, rests, priority, ...this.settings }), {
       ...lanePorts({
         clock,
         random: new Prng(this.seed, `${id}/${this.lives++}`),
         catchUp: (options) => (life.alive ? this.hooks.catchUp(this, options) : never()),
       }),
+      ...this.ports,
       cluster,
       openStore: async () => store,
       serve: serverAt(`http://${id}`),
@@ -242,6 +246,10 @@ export class SimProcess {
   /** The process dies at its `calls`-th outside call from now on. 1 = the next one. */
   dieAfter(calls: number): void {
     this.life?.dieAfter(calls);
+  }
+
+  terminate(): void {
+    this.host?.stop('SIGTERM');
   }
 
   kill(): void {

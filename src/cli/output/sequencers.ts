@@ -18,6 +18,8 @@ import {
 } from './declare.js';
 import { caller, consumer, load } from './load.js';
 
+const heights = { heightFrom: uint64, heightTo: uint64 };
+
 export const absentSequencer = fields(
   { id: text, seenMs: integer.describe("How long ago it was last seen, by the nodes' clocks.") },
   {
@@ -166,6 +168,20 @@ export const sequencerRow = fields(
     storeDamaged: text.describe(
       'The heights at which its own store is damaged and not repaired yet. Empty when there are none.',
     ),
+    backup: fields({
+      ageMs: integer,
+      saved: fields(heights).nullable().describe('The newest blocks that it holds without a gap. null if unknown.'),
+      lost: fields(heights).nullable().describe('From the first to the last block that it has lost.'),
+    }).describe('This lane in its `--backup`.'),
+    uncopied: fields({
+      blocks: integer,
+      bytes: integer,
+      lastsMs: number.nullable().describe('The time until a limit is reached, at the pace of the newest blocks.'),
+    }).describe('What this leader keeps on the nodes beyond the ordinary retention, until it has a second copy.'),
+    singleCopy: fields({
+      ...heights,
+      limit: text.describe('cap, off, retain-blocks, retain-bytes, maxmemory or keep'),
+    }).describe('The blocks that the nodes have trimmed without their expected second copy.'),
     backupBehind: text.describe(
       'Since when its backup has not been written, and why. Absent while the backup keeps up, or where there is none.',
     ),

@@ -117,6 +117,8 @@ const HOST = {
   storeLimitBytes: number,
   overBound: text,
   backupLagMs: number,
+  /** The time from which that lag counts. */
+  backupAsOfMs: number,
   /** Since when the backup has not been written, and why. Absent while it keeps up. */
   backupBehind: text,
   /** The leaders to which it cannot forward. */

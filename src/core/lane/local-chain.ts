@@ -23,7 +23,7 @@ export function localChain(
   limits: () => Pick<Limits, 'retainBlocks' | 'retainBytes'>,
   synced: () => number,
   seen?: (height: number, hash: string) => Block | undefined,
-  extra?: ExtraRetention,
+  copies?: ExtraRetention,
 ): LocalChain {
   // The block below the first one of a trimmed store is known as a parent.
   const hashAt = (height: number) =>
@@ -41,20 +41,20 @@ export function localChain(
       const due = Math.min(floor, next.height - 2); // never past last committed − 1
       const ordinary = Math.min(due, synced());
       waits = ordinary < due;
-      const to = extra?.trimTo(ordinary, next.size) ?? ordinary;
+      const to = copies?.trimTo(ordinary, next.size) ?? ordinary;
       if (trim?.to === to) return trim;
       const hash = to > 0 ? hashAt(to) : undefined;
       trim = hash === undefined ? undefined : { to, hash };
       return trim;
     },
-    trimWaits: () => waits || extra?.canShrink() === true,
+    trimWaits: () => waits || copies?.canShrink() === true,
     retainedFloor() {
       const { retainBlocks, retainBytes } = limits();
       const ordinary = Math.max(
         0,
         Math.min(store.retainedFloor({ blocks: retainBlocks, bytes: retainBytes }), store.head().height - 1),
       );
-      const height = extra?.refillFloor(ordinary) ?? ordinary;
+      const height = copies?.refillFloor(ordinary) ?? ordinary;
       return { height, hash: hashAt(height) ?? genesis };
     },
   };

@@ -2,6 +2,7 @@
 import { Box } from 'ink';
 import type { ComponentType, ReactNode } from 'react';
 import { countsText } from '../../core/inspect/survey/whole.js';
+import { copiesText, laneCopies } from '../../core/inspect/view/copies.js';
 import { Focusable, FocusGroup } from '../components/focus.js';
 import { Label, Line } from '../components/label.js';
 import { useBorderSize } from '../components/panel.js';
@@ -31,6 +32,7 @@ export function Overview(): ReactNode {
       {!fleet && <LeaseLine />}
       {!fleet && isRoomy && <ChainLine />}
       {isRoomy && <LoadSummary />}
+      {isRoomy && <CopiesLine />}
       <Panels key={String(!fleet)} Layout={fleet ? FleetPanels : LanePanels} isRoomy={isRoomy} />
     </>
   );
@@ -152,6 +154,18 @@ function FleetPanels({ height, isRoomy }: LayoutProps): ReactNode {
         </Box>
       )}
     </FocusGroup>
+  );
+}
+
+/** During an outage, the findings need the row. */
+function CopiesLine(): ReactNode {
+  const { fleet, cluster, verdict } = useReading();
+  const lanes = fleet ? (fleet.copies ?? []) : [laneCopies(cluster)];
+  if (lanes.length === 0 || verdict === 'CRIT' || verdict === 'UNKNOWN') return null;
+  return (
+    <Line>
+      <Label tone="dim">copies</Label> <Label>{copiesText(lanes)}</Label>
+    </Line>
   );
 }
 

@@ -7,6 +7,7 @@ import type { Status } from '../../../core/inspect/report/status.js';
 import { statesText, type Overview } from '../../../core/inspect/survey/overview.js';
 import { countsText } from '../../../core/inspect/survey/whole.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
+import { copiesText, laneCopies } from '../../../core/inspect/view/copies.js';
 import { delaysText, findDelays } from '../../../core/inspect/view/delays.js';
 import { fleetLoadText, laneLoad, loadText } from '../../../core/inspect/view/lane-load.js';
 import { isUsedByLeaderOnly } from '../../../core/inspect/view/leader-view.js';
@@ -29,8 +30,10 @@ export function statusLines(status: Status, isBrief: boolean): Fact[] {
   const { view } = own;
   const survey = others?.survey;
   const cluster: Fact = ['cluster', view.cluster];
+  // During an outage the outage comes first.
+  const copies = isBrief && ['OK', 'WARN'].includes(report.headline.verdict) ? copiesLines(status) : [];
   if (survey && isPattern)
-    return [...fleetLines(survey, isBrief), ...loadLines(status, true), ...powerCutLines(status, isBrief)];
+    return [...fleetLines(survey, isBrief), ...copies, ...loadLines(status, true), ...powerCutLines(status, isBrief)];
   if (survey && fleet && isBrief) {
     const hasLeader = survey.lanes.some(({ leader }) => leader !== null);
     const lanes = report.findings.length > 0 ? otherLaneLines(status) : [];
@@ -38,17 +41,27 @@ export function statusLines(status: Status, isBrief: boolean): Fact[] {
       cluster,
       ...lanes,
       ...fleetLines(survey, true),
+      ...copies,
       ...loadLines(status, hasLeader),
       ...riskLines(status, true),
     ];
   }
   const { pending, hold, configured } = view;
   const lines: Fact[] = [cluster, ['leader', leaderText(view)], committedLine(view), ['margin', laneMarginText(view)]];
-  lines.push(...riskLines(status, isBrief));
+  lines.push(...copies, ...riskLines(status, isBrief));
   // The finding about the block says the same.
   if (pending && !isBrief) lines.push(['pending', `${pending.height} on ${pending.nodes.length}/${configured}`]);
   if (hold) lines.push(['hold', `by ${hold.by} for ${seconds(hold.ttlMs)} (${hold.reason})`]);
   return [...lines, ...loadLines(status, !isBrief || view.leader !== null), ...otherLaneLines(status)];
+}
+
+/** Only a terminal and `-o wide` have this line. */
+export function copiesLines({ own: { view }, others, isPattern, fleet }: Status): Fact[] {
+  const lanes = [
+    ...(isPattern || fleet || view.locksOnly ? [] : [laneCopies(view)]),
+    ...(others?.survey?.copies ?? []),
+  ];
+  return lanes.length === 0 ? [] : [['copies', copiesText(lanes)]];
 }
 
 /** Covers all the lanes that were read. */

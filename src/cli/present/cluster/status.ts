@@ -10,7 +10,7 @@ import { isShownInDetails, laneDetails, type ClusterData } from './cluster-view.
 import { locksData, withLocks } from './locks.js';
 import { fleetDetails, groupTable } from './overview.js';
 import { findingFacts, listFindings, listUnfinished, reportData, withAge } from './report.js';
-import { powerCutOf, restartOf, statusLines, UNREAD_LANES } from './status-lines.js';
+import { copiesLines, powerCutOf, restartOf, statusLines, UNREAD_LANES } from './status-lines.js';
 
 interface StatusDisplay {
   /** For a terminal, which shows only what needs attention. */
@@ -81,7 +81,7 @@ function withReport<Details, Row>(
       ...statusLines(status, isBrief),
       ...listed.filter(({ verdict }) => verdict === 'NOTICE').map(({ text }): Fact => ['notice', text, null]),
     ],
-    wideFacts: [...(details.wideFacts ?? []), ...findingFacts(report), ...callerFacts(callers)],
+    wideFacts: [...(details.wideFacts ?? []), ...copiesLines(status), ...findingFacts(report), ...callerFacts(callers)],
     tables,
   };
   return withLocks(isBrief ? asSummary(result) : result, status.locks);

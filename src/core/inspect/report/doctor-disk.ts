@@ -3,6 +3,7 @@ import { duration } from '../../base/duration.js';
 import { advice } from '../../base/steps.js';
 import { factOf } from '../../format/presence.js';
 import type { Presence } from '../../protocol/types.js';
+import { groupsWithoutBackup } from './doctor-backup.js';
 import { heartbeatsOf, type CheckedNode, type DoctorObservation, type DoctorTopic } from './doctor-finding.js';
 import { mib } from './doctor-memory.js';
 import type { Declarations } from '../view/findings/topic.js';
@@ -35,11 +36,12 @@ const FAR_MS = 100 * 365 * DAY_MS;
 function ofDisks(nodes: readonly CheckedNode[]): Found[] {
   const sequencers = heartbeatsOf(nodes);
   const leader = sequencers.find(({ role }) => role === 'leader');
-  return sequencers.flatMap((one) => ofDisk(one, leader));
+  const withoutBackup = groupsWithoutBackup(nodes).flat();
+  return sequencers.flatMap((one) => ofDisk(one, leader, withoutBackup.includes(one)));
 }
 
 /** `leader`: its newest blocks give the growth until the sequencer has measured its own. */
-function ofDisk(one: Presence, leader: Presence | undefined): Found[] {
+function ofDisk(one: Presence, leader: Presence | undefined, lacksBackup: boolean): Found[] {
   const free = factOf(one, 'storeFreeBytes');
   if (free === undefined) return [];
   const size = factOf(one, 'storeBytes');
@@ -62,17 +64,29 @@ function ofDisk(one: Presence, leader: Presence | undefined): Found[] {
     ...(stops ? [`--keep ${keep} limits the store to about ${mib(Math.max(limit, size ?? 0))}`] : []),
   ];
   const fix = advice(
-    severity !== 'INFO'
-      ? 'free up space on that disk, move the store (--store) while the sequencer is stopped, or limit ' +
-          'the store with --keep'
-      : stops
-        ? 'nothing to do; the disk has enough space'
-        : keep !== undefined
-          ? `--keep ${keep} may not trim the store before the disk is full; a size such as --keep 10GiB ` +
-            'limits the whole store'
-          : 'to limit the store, start the sequencer with --keep (docs/DISK.md)',
+    diskAdvice({ isShort: severity !== 'INFO', stops, keep, isLimitKnown: limit !== undefined, lacksBackup }),
   );
   return [{ code: 'STORE_DISK_FORECAST', severity, what: parts.join('; '), fix }];
+}
+
+interface DiskState {
+  isShort: boolean;
+  /** `--keep` stops the store's growth before the disk is full. */
+  stops: boolean;
+  keep: string | undefined;
+  isLimitKnown: boolean;
+  lacksBackup: boolean;
+}
+
+function diskAdvice({ isShort, stops, keep, isLimitKnown, lacksBackup }: DiskState): string {
+  const makeSpace = 'free up space on that disk, or move the store (--store) while the sequencer is stopped';
+  if (stops) return isShort ? makeSpace : 'nothing to do; the disk has enough space';
+  const caution = lacksBackup ? '; set up --backup first, or the deleted blocks are gone for good' : '';
+  if (keep === undefined)
+    return `${isShort ? `${makeSpace}; ` : ''}to limit the store, start the sequencer with --keep (docs/DISK.md)${caution}`;
+  if (!isShort && !isLimitKnown)
+    return `nothing to do yet; the store is too new to tell the size that --keep ${keep} needs`;
+  return `--keep ${keep} may not trim the store before the disk is full, so lower it, or ${makeSpace}${caution}`;
 }
 
 /** Bytes a day. Each block needs at least a page and an index entry. */

@@ -2,6 +2,7 @@
 // `seq status` does not load them.
 import { FINDINGS } from '../view/findings/registry.js';
 import { isFault, type Declaration, type Declarations } from '../view/findings/topic.js';
+import { BACKUPS } from './doctor-backup.js';
 import { EXPIRING_CERTIFICATES } from './doctor-certificates.js';
 import { STORE_DISKS } from './doctor-disk.js';
 import type { DoctorFinding, DoctorObservation } from './doctor-finding.js';
@@ -11,7 +12,16 @@ import { OUTLIERS } from './doctor-outliers.js';
 import { RECOVERY } from './doctor-recovery.js';
 import { SEQUENCERS } from './doctor-sequencers.js';
 
-export const DOCTOR_TOPICS = [SERVERS, OUTLIERS, SEQUENCERS, EXPIRING_CERTIFICATES, STORE_DISKS, MEMORY, RECOVERY];
+export const DOCTOR_TOPICS = [
+  SERVERS,
+  OUTLIERS,
+  SEQUENCERS,
+  EXPIRING_CERTIFICATES,
+  STORE_DISKS,
+  MEMORY,
+  RECOVERY,
+  BACKUPS,
+];
 
 export const ALL_FINDINGS: Declarations = {
   ...FINDINGS,

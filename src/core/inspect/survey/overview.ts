@@ -10,6 +10,7 @@ import type { NodePort } from '../../base/ports.js';
 import type { NodeView } from '../../protocol/types.js';
 import type { ClusterView, NodeState } from '../view/cluster-view.js';
 import type { LoadSummary } from '../../base/load.js';
+import { laneCopies, type LaneCopies } from '../view/copies.js';
 import { findDelays, longestDelays, type Delay } from '../view/delays.js';
 import { isMinCommitted } from '../view/write-refusal.js';
 import { laneLoad } from '../view/lane-load.js';
@@ -82,6 +83,8 @@ export interface Overview {
   whole: Whole;
   /** The longest of all open lanes. */
   delays?: Delay[];
+  /** Of each open lane. */
+  copies?: LaneCopies[];
   /** By name. */
   lanes: LaneRow[];
   sequencers: Share[];
@@ -259,6 +262,7 @@ class Tally {
   hasFleet = false;
   private readonly sequencers = new Map<string, Share>();
   private readonly nodes = new Map<string, NodeShare>();
+  private readonly copies: LaneCopies[] = [];
   private delays: Delay[] = [];
   private margin: number | null = null;
   private restartUnsafe = '';
@@ -266,6 +270,7 @@ class Tally {
   add(name: string, view: ClusterView): void {
     this.margin = Math.min(this.margin ?? Infinity, view.margin);
     this.hasFleet ||= [...view.sequencers, ...view.absent].some(({ lanes }) => lanes === 'many');
+    this.copies.push(laneCopies(view));
     const risk = restartRisk(view);
     if (risk !== '') this.restartUnsafe ||= `lane ${name}: ${risk}`;
     this.delays = longestDelays([...this.delays, ...findDelays(view)]);
@@ -286,11 +291,12 @@ class Tally {
     }
   }
 
-  result(): Pick<Overview, 'delays' | 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
+  result(): Pick<Overview, 'copies' | 'delays' | 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
     const byId = (a: { id: string }, b: { id: string }): number => (a.id < b.id ? -1 : 1);
     return {
       sequencers: [...this.sequencers.values()].sort(byId),
       nodes: [...this.nodes.values()].sort(byId),
+      copies: this.copies,
       delays: this.delays,
       margin: this.margin,
       restartUnsafe: this.restartUnsafe,

@@ -16,8 +16,9 @@ import { saysUnconfigured } from '../../format/unready-words.js';
 import { expiresAsRecordsDo, recordTtl } from '../../nodes/announced.js';
 import type { Dispute } from '../../protocol/divergence.js';
 import type { Height, NodeView, Presence } from '../../protocol/types.js';
+import { copyFacts, type CopyFacts } from './copy-facts.js';
 
-export interface SequencerRow {
+export interface SequencerRow extends CopyFacts {
   id: string;
   role: Presence['role'];
   height: Height;
@@ -207,6 +208,7 @@ export function mergePresence(
         ...(backupBehind ? { backupBehind } : {}),
         ...(overBound ? { overBound } : {}),
         ...storeFacts(presence),
+        ...copyFacts(presence),
         ...(dispute ? { dispute } : {}),
         ...(child ? { child } : {}),
         ...(load ? { load: currentLoad(load, saidAt) } : {}),

@@ -2,6 +2,7 @@
 import { CERTIFICATES } from './certificates.js';
 import { CHILDREN } from './children.js';
 import { CLUSTER } from './cluster.js';
+import { COPIES } from './copies.js';
 import { CORDON } from './cordon.js';
 import { CREDENTIALS } from './credentials.js';
 import { ERRORS } from './errors.js';
@@ -45,6 +46,7 @@ export const TOPICS = [
   CREDENTIALS,
   HALF_APPLIED,
   HOST_SETTINGS,
+  COPIES,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 

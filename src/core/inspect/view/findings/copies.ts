@@ -1,0 +1,109 @@
+// Blocks that lack a copy which the operator expects them to have (I20, docs/GUARANTEES.md). Pure.
+import { advice, blank, seq } from '../../../base/steps.js';
+import { formatSize } from '../../../base/units.js';
+import type { UncopiedLimit } from '../../../format/copy-reports.js';
+import { blocksText } from '../copy-facts.js';
+import { activeLeader } from '../leader-view.js';
+import type { SequencerRow } from '../presence.js';
+import type { Facts } from './facts.js';
+import { restart, type Intent } from './intents.js';
+import { withoutRetired } from './known-stores.js';
+import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+
+const COPY_THEM = 'start the standby or fix the backup, and keep the leader running until one of them has the blocks';
+
+const FINDINGS = {
+  SINGLE_COPY: {
+    kind: 'service',
+    severity: 'WARN',
+    check: 'leader',
+    alert: { runbook: 'Blocks have only one copy' },
+    explanation: {
+      meaning:
+        "The nodes have trimmed blocks that no standby or backup is known to have. If the leader's store is lost " +
+        'now, their acknowledged items are lost too.',
+      causes: ['the standby was stopped, or the backup failed, for longer than --retain-uncopied lasts'],
+      todo: [COPY_THEM, 'to cover a longer outage, raise --retain-uncopied of every sequencer'],
+    },
+  },
+  SINGLE_COPY_BY_LIMIT: {
+    kind: 'notice',
+    explanation: {
+      meaning: 'A limit that you have set made the nodes trim blocks that no standby or backup is known to have.',
+      causes: [
+        '--retain-blocks or --retain-bytes is set, or --retain-uncopied is 0',
+        'a node has reached half of its maxmemory',
+        "the leader's store has reached the size of its --keep",
+      ],
+      todo: [COPY_THEM, 'to prevent it, raise or remove the limit in the message'],
+    },
+  },
+  BACKUP_LOST: {
+    kind: 'service',
+    severity: 'WARN',
+    check: 'leader',
+    alert: { runbook: 'The backup has lost blocks' },
+    explanation: {
+      meaning: 'The backup no longer has blocks that it once had, and the sequencer has deleted them from its store.',
+      causes: ['the target was emptied, or its disk is not mounted', 'a lifecycle rule of the bucket deletes files'],
+      todo: [
+        'put the files back, or run `seq backup create` on a store that still has the blocks',
+        'or accept the loss by restarting each sequencer that reports it once with `--intended backup-loss`',
+      ],
+    },
+  },
+} satisfies Declarations;
+
+export const COPIES: Topic<typeof FINDINGS> = {
+  findings: FINDINGS,
+  rule({ facts, options }) {
+    const leader = activeLeader(facts);
+    const trimmed = leader?.singleCopy ? [singleCopy(leader, withoutRetired(facts, options))] : [];
+    return [...trimmed, ...facts.sequencers.flatMap(lostBackup)];
+  },
+};
+
+function singleCopy(leader: SequencerRow, facts: Facts): Observation {
+  const { limit, isChosen, capBytes, ...heights } = leader.singleCopy!;
+  const limits: Record<UncopiedLimit, string> = {
+    cap: `--retain-uncopied ${formatSize(capBytes)}`,
+    off: '--retain-uncopied 0',
+    'retain-blocks': '--retain-blocks',
+    'retain-bytes': '--retain-bytes',
+    maxmemory: 'half of their maxmemory',
+    keep: "the size of the leader's --keep",
+  };
+  const reason = [
+    `only the store of ${leader.id} is known to have ${blocksText(heights)}`,
+    `the nodes were trimmed to stay within ${limits[limit]}`,
+  ];
+  if (isChosen) return observed('SINGLE_COPY_BY_LIMIT', reason, [], []);
+  return observed('SINGLE_COPY', reason, [], [...makeCopy(leader, facts), seq('explain', 'SINGLE_COPY')]);
+}
+
+function makeCopy(leader: SequencerRow, { sequencers, absent }: Facts): Intent[] {
+  const others = sequencers.filter((one) => one !== leader);
+  const running = others.find(({ alive, role }) => alive && role !== 'stopping');
+  if (running) return [advice(`keep ${leader.id} running until ${running.id} has fetched the blocks from it`)];
+  const stopped = [...others, ...absent].map(({ id }) => id);
+  return [
+    ...(stopped.length > 0 ? [restart(stopped)] : []),
+    ...(leader.backup ? [advice(`check the --backup target of ${leader.id}; the sequencer retries by itself`)] : []),
+  ];
+}
+
+function lostBackup({ id, alive, backup, launch }: SequencerRow): Observation[] {
+  if (!alive || !backup?.lost) return [];
+  const reason = `the backup of ${id} has lost ${blocksText(backup.lost)}, which its store no longer has`;
+  const again =
+    launch?.by === 'command' ? seq('run', { again: true, store: launch.store, intended: 'backup-loss' }) : undefined;
+  const next = [
+    advice(`remount the --backup target of ${id}, or put its files back`),
+    advice(
+      'or back up a store that still has the blocks',
+      seq('backup create', blank('TARGET'), { store: blank('DIR') }),
+    ),
+    advice(`if the blocks are gone for good, stop ${id} and start it once with --intended backup-loss`, again),
+  ];
+  return [{ subject: { kind: 'backup', id }, ...observed('BACKUP_LOST', reason, [], next) }];
+}
