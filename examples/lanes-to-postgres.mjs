@@ -16,24 +16,25 @@ psql.on('exit', (code) => code === 0 || process.exit(1));
 // The lock waits for the psql of a copy that was killed, which may still be committing.
 psql.stdin.write(`SET client_min_messages = error; DO 'BEGIN PERFORM pg_advisory_lock(hashtext(''lane_items'')); END';
   CREATE TABLE IF NOT EXISTS lane_items (id bigserial, lane text, height bigint, index int, key text, data bytea);
+  CREATE TABLE IF NOT EXISTS lane_items_lost (LIKE lane_items);
   CREATE TABLE IF NOT EXISTS lane_cursors (lane text PRIMARY KEY, cursor text NOT NULL);
   SELECT coalesce(jsonb_object_agg(lane, cursor), '{}') FROM lane_cursors; COMMIT;\n`);
 const cursors = JSON.parse((await once(createInterface({ input: psql.stdout }), 'line'))[0]);
 const client = new SequencerClient({ urls: process.env.SEQ_URLS.split(','), token: process.env.SEQ_TOKEN });
 
+const save = (lane, cursor) => `INSERT INTO lane_cursors VALUES (${text(lane)}, ${text(cursor)})
+  ON CONFLICT (lane) DO UPDATE SET cursor = excluded.cursor;\n`;
+const setAside = (lane, height) => `WITH lost AS (DELETE FROM lane_items WHERE lane = ${text(lane)}
+  AND height > ${height} RETURNING *) INSERT INTO lane_items_lost TABLE lost;\n`;
+const insert = ({ lane, height, index, key, data }) =>
+  `INSERT INTO lane_items VALUES (DEFAULT, ${text(lane)}, ${height}, ${index}, ${text(key)}, ${bytea(data)});\n`;
 async function* statements(events, count = 0) {
-  for await (const { type, lane, height, index, key, data, cursor, forget = [], more, code, message } of events) {
-    // A lane that cannot be delivered is reported at every start. The others continue.
+  for await (const { type, lane, cursor, forget = [], more, code, message, resume, ...item } of events) {
     if (type === 'problem') console.error(`${lane}: ${code}: ${message}`);
-    else
-      yield `INSERT INTO lane_cursors VALUES (${text(lane)}, ${text(cursor)})
-             ON CONFLICT (lane) DO UPDATE SET cursor = excluded.cursor;\n`;
-    if (type === 'item')
-      yield `INSERT INTO lane_items VALUES (DEFAULT, ${text(lane)}, ${height}, ${index},
-             ${text(key)}, ${bytea(data)});\n`;
+    else yield save(lane, cursor) + (type === 'item' ? insert({ lane, ...item }) : '');
+    if (resume) yield setAside(lane, resume.height) + save(lane, resume.accept()); // A restore has lost those items.
     for (const finished of forget) yield `DELETE FROM lane_cursors WHERE lane = ${text(finished)};\n`;
     if (!more || ++count % 1000 === 0) yield 'COMMIT;\n';
   }
 }
-
-await pipeline(statements(client.followLanes(process.argv[2] ?? '*', { cursors })), psql.stdin);
+await pipeline(statements(client.followLanes(process.argv[2] ?? '*', { cursors, onNotice: console.warn })), psql.stdin);

@@ -8,6 +8,7 @@ export type {
   LaneComplete,
   LaneEvent,
   LaneItem,
+  LaneNotice,
   LaneProblem,
 } from './client/lane-events.js';
 export type {

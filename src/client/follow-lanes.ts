@@ -22,6 +22,9 @@ export async function* followLanes(
   const { sinceMs, idleMs, signal: given } = itemRangeOf(options);
   const follow = options?.follow ?? true;
   if (typeof follow !== 'boolean') throw usage('follow is not a boolean', '{ follow: false }');
+  const onNotice = options?.onNotice ?? undefined;
+  if (onNotice !== undefined && typeof onNotice !== 'function')
+    throw usage('onNotice is not a function', '{ onNotice: ({ message }) => console.warn(message) }');
   if (options && ['after', 'from', 'to'].some((name) => name in options))
     throw usage('after, from and to apply to one lane', CURSORS_EXAMPLE);
   if (options?.cursors && typeof options.since === 'string' && tryParseAge(options.since) !== undefined)
@@ -38,6 +41,7 @@ export async function* followLanes(
     follow,
     idleMs: options?.idleMs ? idleMs : IDLE_MS,
     signal,
+    onNotice,
   });
   try {
     for await (const entries of reader.read()) {

@@ -11,6 +11,17 @@ export interface FollowLanesOptions extends CallOptions {
   follow?: boolean;
   /** A process that sends nothing for this long is left for another one, ms. It sends every second. Default 10,000. */
   idleMs?: number;
+  /** Gets each notice once. Sequencers before release 0.8.0 send none. */
+  onNotice?: (notice: LaneNotice) => void;
+}
+
+/** The feed omits lanes that match the pattern. It is not a problem, and there is nothing to save. */
+export interface LaneNotice {
+  /** `scope`: the token narrows the pattern. `skipped`: the consumer has given up open lanes. More may be added. */
+  reason: string;
+  message: string;
+  /** Empty for `scope`, because the token may not know those lanes. */
+  lanes: string[];
 }
 
 interface EventBase {
@@ -51,6 +62,17 @@ export interface LaneProblem extends EventBase {
    * lane continues at its first remaining block, and any other lane is skipped from now on.
    */
   acknowledge(): string;
+  /** With CURSOR_LOST after a recovery or a restore: the way to continue the lane, instead of `acknowledge`. */
+  resume?: {
+    /** The consumer's items up to this height are still in the chain. Undo those above it. */
+    height: number;
+    /** Continues after `height`, and returns the cursor to save for `lane`. Call it before you take the next event. */
+    accept(): string;
+  };
+  /** With CURSOR_LOST for `*`: the removed lanes that `acknowledge` gives up, whether or not they were read. */
+  skips?: string[];
+  /** With CURSOR_LOST for `*`: the lanes that are held back, and that `acknowledge` starts over. */
+  restarts?: string[];
 }
 
 export type LaneEvent = LaneItem | LaneComplete | LaneCheckpoint | LaneProblem;

@@ -6,13 +6,19 @@ import { sequencerErrorOf, type SequencerError } from '../core/base/http-answer.
 import type { CommittedBlock } from '../core/base/ports.js';
 import { blockHash, genesisHash } from '../core/format/block.js';
 import { clusterIdOf, familyOf } from '../core/format/generation.js';
-import { DONE, nextHeightOf, parsePosition, type LanePosition } from '../core/format/lane-position.js';
+import {
+  DONE,
+  nextHeightOf,
+  parsePosition,
+  parseResumePoint,
+  type LanePosition,
+} from '../core/format/lane-position.js';
 import { LaneFeedError, readLaneFeed, type FeedLine } from '../core/nodes/lane-feed-stream.js';
 import { decodeBlock } from '../core/nodes/peer-feed.js';
 import { hostOf } from '../core/nodes/probes.js';
 import { LANE_ADDRESS } from '../core/nodes/sequencer-client.js';
 import type { Sequencers } from '../core/submit/sequencers.js';
-import type { LaneCheckpoint, LaneComplete, LaneProblem } from './lane-events.js';
+import type { LaneCheckpoint, LaneComplete, LaneNotice, LaneProblem } from './lane-events.js';
 import { Patience, noSequencer } from './retry.js';
 
 export interface LaneFeedSources {
@@ -33,6 +39,7 @@ export interface LaneFeedRange {
   follow: boolean;
   idleMs: number;
   signal: AbortSignal;
+  onNotice?: ((notice: LaneNotice) => void) | undefined;
 }
 
 interface LaneBlock {
@@ -63,8 +70,10 @@ export class LaneFeedReader {
   #clusterId: string | undefined;
   /** The last verified block of each lane in the current feed. */
   readonly #tips = new Map<string, LanePosition>();
-  /** The code that the caller last got for each lane, so that a new feed does not repeat it. */
+  /** The problem that the caller last got for each lane, so that a new feed does not repeat it. */
   readonly #reported = new Map<string, string>();
+  /** The same for the message of each kind of notice. */
+  readonly #notices = new Map<string, string>();
   #isAcknowledged = false;
 
   constructor(
@@ -148,9 +157,10 @@ export class LaneFeedReader {
     throw new LaneFeedError(message, { code: 'WRONG_CLUSTER', message, why: 'a feed reads one cluster', facts: {} });
   }
 
-  /** Undefined for a repeated problem, and for a line of a later release. */
+  /** Undefined for a notice, a repeated problem, and a line of a later release. */
   #decode({ fields }: FeedLine, url: string): LaneFeedEntry | undefined {
     const { type, lane, cursor, forget } = fields;
+    if (type === 'notice') this.#notify(fields);
     if (typeof lane !== 'string') return undefined;
     if (type === 'block') return this.#verify(lane, fields, url);
     if (type === 'problem') return this.#decodeProblem(lane, fields);
@@ -164,22 +174,42 @@ export class LaneFeedReader {
     return { type, lane, cursor, forget: forget.map(String), more: false };
   }
 
+  #notify({ reason, message, lanes }: FeedLine['fields']): void {
+    if (typeof reason !== 'string' || typeof message !== 'string' || this.#notices.get(reason) === message) return;
+    this.#notices.set(reason, message);
+    this.range.onNotice?.({ reason, message, lanes: Array.isArray(lanes) ? lanes.map(String) : [] });
+  }
+
   #decodeProblem(lane: string, fields: FeedLine['fields']): LaneProblem | undefined {
     const error = sequencerErrorOf(fields);
-    const { acknowledge: cursor } = fields;
+    const { acknowledge: cursor, skips, restarts } = fields;
     if (error === undefined || typeof cursor !== 'string') throw new LaneFeedError('a problem is malformed');
     const { code, message, why, facts } = error;
-    if (this.#reported.get(lane) === code) return undefined;
-    this.#reported.set(lane, code);
-    const acknowledge = (): string => {
-      this.range.cursors.set(lane, cursor);
+    const resume = parseResumePoint(fields['resume']);
+    const report = JSON.stringify([code, resume, skips, restarts]);
+    if (this.#reported.get(lane) === report) return undefined;
+    this.#reported.set(lane, report);
+    const continueAt = (next: string): string => {
+      this.range.cursors.set(lane, next);
       this.#reported.delete(lane);
       this.#isAcknowledged = true;
-      return cursor;
+      return next;
     };
     const known = isErrorCode(code) ? code : 'REFUSED';
     const retryable = facts['retryable'] === true;
-    return { type: 'problem', lane, code: known, message, why, retryable, acknowledge, more: false };
+    return {
+      type: 'problem',
+      lane,
+      code: known,
+      message,
+      why,
+      retryable,
+      acknowledge: () => continueAt(cursor),
+      ...(resume && { resume: { height: resume.height, accept: () => continueAt(resume.cursor) } }),
+      ...(Array.isArray(skips) && { skips: skips.map(String) }),
+      ...(Array.isArray(restarts) && { restarts: restarts.map(String) }),
+      more: false,
+    };
   }
 
   /** Throws CHAIN_MISMATCH unless the block has its hash, and continues the lane's chain from its cursor. */

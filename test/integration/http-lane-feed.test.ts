@@ -1,89 +1,20 @@
 // The feed of many lanes and its client, on two servers whose sequencers are in memory.
+import { createHash } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
-import type { HttpServerOptions } from '../../src/core/adapters/serve/server.js';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { PERIOD_MS } from '../../src/core/adapters/serve/callers/rejections.js';
 import type { HttpToken } from '../../src/core/adapters/serve/tokens.js';
 import { BlockTrimmed } from '../../src/core/base/trimmed.js';
-import type { LaneEntry } from '../../src/core/fleet/entries.js';
 import { lanePattern } from '../../src/core/fleet/pattern.js';
-import type { FleetMember } from '../../src/core/fleet/processes.js';
-import { genesisHash } from '../../src/core/format/block.js';
 import { cursorText } from '../../src/core/format/cursor.js';
 import { LIST_WAS_LOST } from '../../src/core/format/process-lane.js';
-import type { LaneDirectory } from '../../src/core/host/directory.js';
-import { HostRemovalLog } from '../../src/core/host/registry/removal-log.js';
+import { EMPTY_CHECKPOINT, formatCheckpoint, parseCheckpoint } from '../../src/core/format/removal-checkpoint.js';
 import { SequencerClient, type FollowLanesOptions, type LaneEvent } from '../../src/index.js';
-import type { FakeSequencer } from '../support/fake-sequencer.js';
-import { laneNamed, linesOf, pushItems, serveLanes } from '../support/http-callers.js';
-import { directoryOf } from '../support/http-server.js';
+import { startFleet, tokensFor } from '../support/fake-fleet.js';
+import { linesOf, pushItems } from '../support/http-callers.js';
 import { fetch } from '../support/openapi.js';
 import { until } from '../support/patience.js';
-
-type Group = 'one' | 'two';
-
-/** Each group is one process. Consumers ask `one`. */
-async function startFleet(options: Partial<HttpServerOptions> = {}) {
-  let entries = new Map<string, LaneEntry>();
-  const lanes = new Map<string, { api: FakeSequencer; at: Group }>();
-  const processes: FleetMember[] = [];
-  const list = (name: string, fields: Partial<LaneEntry>): void => {
-    const entry: LaneEntry = { name, version: 1, state: 'open', writer: 'a', by: 'x', atMs: 1, ...fields };
-    entries = new Map(entries).set(name, entry);
-  };
-  const start = async (id: Group) => {
-    const base = directoryOf([laneNamed('', id)]);
-    const held = (name: string): FakeSequencer | undefined =>
-      lanes.get(name)?.at === id ? lanes.get(name)!.api : undefined;
-    const stored = { usesTombstones: false, logId: id, reopened: new Set<string>() };
-    const directory: LaneDirectory = {
-      ...base,
-      get: held,
-      entries: () => entries,
-      isClosed: (name) => entries.get(name)?.state === 'removed',
-      async openStored(lane) {
-        const api = held(lane);
-        const read = (from: number) => api!.blocks.filter(({ height }) => height >= from);
-        return api && { ...api.status(), firstHeight: 1, entry: entries.get(lane), maxBlockBytes: 1024, read };
-      },
-      admin: {
-        fleet: {
-          removals: new HostRemovalLog({ instance: id, stored, tombstones: undefined, listed: () => entries }),
-          processes: () => processes,
-          registryAgeMs: () => 0,
-          syncRegistry: async () => true,
-        },
-      } as unknown as LaneDirectory['admin'],
-    };
-    const server = await serveLanes([laneNamed('', id)], {
-      ...options,
-      lanes: directory,
-      bounds: { heartbeatMs: 100 },
-    });
-    processes.push({ id, group: id, record: { url: server.url }, runs: () => true } as unknown as FleetMember);
-    return server;
-  };
-  const one = await start('one');
-  const two = await start('two');
-  return {
-    one,
-    two,
-    list,
-    /** Each text is the item of one block. */
-    add(name: string, at: Group, ...texts: string[]): FakeSequencer {
-      const api = laneNamed(name);
-      Object.defineProperty(api, 'hash', { get: () => api.blocks.at(-1)?.hash ?? genesisHash('test', name) });
-      for (const text of texts) pushItems(api, ...text.split('+'));
-      lanes.set(name, { api, at });
-      list(name, { group: at });
-      return api;
-    },
-    remove(name: string, fields: Partial<LaneEntry> = {}): void {
-      const { height, hash } = lanes.get(name)!.api.status();
-      list(name, { state: 'removed', finalBlock: { height, hashPrefix: hash.slice(0, 16) }, ...fields });
-    },
-  };
-}
 
 function describe(event: LaneEvent): string {
   if (event.type === 'item') return `${event.lane} ${Buffer.from(event.data!).toString()}`;
@@ -91,9 +22,12 @@ function describe(event: LaneEvent): string {
 }
 
 /** Reads to the heads as a consumer does, and returns the events of each lane in their order. */
-async function consume(url: string, cursors: Map<string, string>, acknowledges = false, token?: string) {
+async function consume(url: string, cursors: Map<string, string>, acknowledges = false, token?: string, pattern = '*') {
   const seen: LaneEvent[] = [];
-  for await (const event of new SequencerClient({ urls: [url], token }).followLanes('*', { cursors, follow: false })) {
+  for await (const event of new SequencerClient({ urls: [url], token }).followLanes(pattern, {
+    cursors,
+    follow: false,
+  })) {
     seen.push(event);
     if (event.type !== 'problem') cursors.set(event.lane, event.cursor);
     else if (acknowledges) cursors.set(event.lane, event.acknowledge());
@@ -297,4 +231,138 @@ test('feed: malformed requests → 400, or USAGE in the client', async () => {
     await expect(client.followLanes('*', options as FollowLanesOptions).next()).rejects.toMatchObject({
       code: 'USAGE',
     });
+});
+
+async function readLines(url: string, lanes: string, cursors: Map<string, string>, token = 'own') {
+  const body = { lanes, cursors: Object.fromEntries(cursors), follow: false };
+  return linesOf(await (await post(url, body, { authorization: `Bearer ${token}` })).text());
+}
+
+test.each(['one', 'two'] as const)('feed: two restores in group %s → each offers its own common height', async (at) => {
+  const { one, add, lane, backUp } = await startFleet();
+  add('a', at, 'old');
+  const cursors = new Map<string, string>();
+  for (const height of [1, 2]) {
+    const restore = backUp();
+    pushItems(lane('a'), 'lost');
+    await consume(one.url, cursors);
+    restore();
+    pushItems(lane('a'), 'new');
+    const [problem] = await readLines(one.url, '*', cursors);
+    expect(problem).toMatchObject({ error: { code: 'CURSOR_LOST' }, acknowledge: 'done', resume: { height } });
+    expect(await consume(one.url, cursors.set('a', problem.resume.cursor))).toEqual(['a new']);
+  }
+});
+
+test('feed: a restore reopens a lane whose cursor is done → a problem, and after its acknowledgement a notice', async () => {
+  const { one, add, remove, backUp } = await startFleet();
+  add('a', 'two', 'a1');
+  const restore = backUp();
+  remove('a', { atMs: Date.now() + 3_600_000 });
+  const cursors = new Map<string, string>();
+  expect(await consume(one.url, cursors)).toEqual(['a a1', 'a complete']);
+  restore();
+  expect((await readLines(one.url, '*', cursors))[0]).toMatchObject({ lane: 'a', resume: { height: 1 } });
+  expect(await consume(one.url, cursors, true)).toEqual(['a CURSOR_LOST']);
+  expect(await readLines(one.url, '*', cursors)).toMatchObject([{ reason: 'skipped', lanes: ['a'] }, { type: 'end' }]);
+});
+
+test('feed: purged lanes → complete only if the cursor proves that no item is unread', async () => {
+  const { one, add, purge, lane } = await startFleet();
+  for (const name of ['all', 'forked', 'half', 'none']) add(name, 'one', 'x+y', '', '');
+  add('empty', 'one', '');
+  for (const name of ['all', 'empty', 'forked', 'half', 'none']) await purge(name);
+  const cursors = new Map([
+    ['all', cursorText(lane('all').block(1)!, 1)],
+    ['forked', cursorText({ height: 2, hash: 'f'.repeat(64) }, 1)],
+    ['half', cursorText(lane('half').block(1)!, 0)],
+  ]);
+  expect(await consume(one.url, cursors)).toEqual([
+    'all complete',
+    'empty complete',
+    'forked LANE_REMOVED',
+    'half LANE_REMOVED',
+    'none LANE_REMOVED',
+  ]);
+});
+
+test.each([
+  ['eu-*', '*', true],
+  ['eu-*', 'us-1', true],
+  ['eu-*', 'eu-1,us-1', true],
+  ['eu-?', 'eu-*', true],
+  ['eu-*', 'eu-1,eu-a*', false],
+  ['own', '*', false],
+])('feed: the scope %s and the pattern %s → a notice: %s, whichever lanes exist', async (token, pattern, hasNotice) => {
+  const { one, add } = await startFleet({ tokens: tokensFor('eu-*', 'eu-?') });
+  const lines = await readLines(one.url, pattern, new Map(), token);
+  const notice = { type: 'notice', reason: 'scope', message: expect.stringContaining(token) };
+  expect(lines).toEqual([...(hasNotice ? [notice] : []), { type: 'end' }]);
+  add('us-1', 'one');
+  expect(await readLines(one.url, pattern, new Map(), token)).toEqual(lines);
+  const onNotice = vi.fn();
+  const events = new SequencerClient({ urls: [one.url], token }).followLanes(pattern, { follow: false, onNotice });
+  expect((await events.next()).done).toBe(true);
+  expect(onNotice).toHaveBeenCalledTimes(Number(hasNotice));
+});
+
+test('feed: a wider pattern → older removed lanes are delivered, or all named if the checkpoint is of 0.7.0', async () => {
+  const { one, add, remove } = await startFleet();
+  const unread = [...'abcdefg'];
+  for (const name of [...unread, 'read']) {
+    add(name, 'one', 'x');
+    remove(name);
+  }
+  const cursors = new Map<string, string>();
+  await consume(one.url, cursors, false, undefined, 'r*');
+  const old = new Map([['*', formatCheckpoint({ ...parseCheckpoint(cursors.get('*')!)!, filter: [] })]]);
+  expect(await consume(one.url, cursors)).toEqual(unread.flatMap((name) => [`${name} x`, `${name} complete`]));
+  expect(await consume(one.url, old, false, undefined, 'r*')).toEqual([]);
+  const [problem] = await readLines(one.url, '*', old);
+  expect(problem).toMatchObject({ lane: '*', skips: [...unread, 'read'], restarts: [] });
+  expect(problem.error.message).toContain(unread.join(', '));
+  expect(await consume(one.url, old.set('*', problem.acknowledge).set('g', 'h1-1'))).toEqual(['g x', 'g complete']);
+});
+
+test('feed: more patterns than a checkpoint holds → the lanes of the oldest are named, and not repeated', async () => {
+  const { one, add, remove } = await startFleet();
+  const cursors = new Map<string, string>();
+  for (const name of 'abcdefghijklmnopqr') {
+    add(name, 'one');
+    remove(name);
+    expect(await consume(one.url, cursors, false, undefined, name)).toEqual([`${name} complete`]);
+  }
+  expect((await readLines(one.url, '*', cursors))[0]).toMatchObject({ skips: ['a', 'b'] });
+  expect(await consume(one.url, cursors, true)).toEqual(['* CURSOR_LOST']);
+  expect(await consume(one.url, cursors)).toEqual([]);
+});
+
+test("feed: an edited checkpoint with a wider filter → the response does not depend on another tenant's lanes", async () => {
+  const { one, add, remove } = await startFleet({ tokens: tokensFor('t-*') });
+  add('t-1', 'one', 'x');
+  remove('t-1', { atMs: 9 });
+  const cursors = new Map<string, string>();
+  await consume(one.url, cursors, false, 't-*');
+  const { watermark, covered } = parseCheckpoint(cursors.get('*')!)!;
+  const digest = covered.digest ^ BigInt(`0x${createHash('sha256').update('secret').digest('hex').slice(0, 32)}`);
+  cursors.set('*', formatCheckpoint({ ...EMPTY_CHECKPOINT, filter: ['*'], watermark, covered: { count: 2, digest } }));
+  const before = await readLines(one.url, '*', cursors, 't-*');
+  add('secret', 'one');
+  remove('secret');
+  expect(await readLines(one.url, '*', cursors, 't-*')).toEqual(before);
+  expect(await consume(one.url, cursors, false, 'own')).toEqual([]);
+});
+
+test('feed: 8 feeds on 20 lanes → a lag report and a sweep each build one status per lane', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { one, add } = await startFleet({ bounds: { heartbeatMs: PERIOD_MS } });
+  const lanes = Array.from({ length: 20 }, (_, at) => add(`l-${at}`, 'one', 'x'));
+  const waits = lanes.map((api) => vi.spyOn(api, 'follow'));
+  for (let feed = 0; feed < 8; feed++) follow([one.url], '*');
+  await until('idle feeds', () => waits.every(({ mock }) => mock.calls.length >= 8) || undefined);
+  const statuses = lanes.map((api) => vi.spyOn(api, 'status'));
+  vi.advanceTimersByTime(PERIOD_MS);
+  // The lag report may still have the status from the start of the last feed.
+  for (const { mock } of statuses) expect([1, 2]).toContain(mock.calls.length);
 });

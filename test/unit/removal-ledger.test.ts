@@ -2,7 +2,12 @@
 import { expect, test } from 'vitest';
 import { entryText, parseEntry, removalTimeOf, type LaneEntry } from '../../src/core/fleet/entries.js';
 import { RemovalLedger, type LoggedRemoval, type RemovalLog } from '../../src/core/fleet/removal-ledger.js';
-import { EMPTY_CHECKPOINT, formatCheckpoint, parseCheckpoint } from '../../src/core/format/removal-checkpoint.js';
+import {
+  EMPTY_CHECKPOINT,
+  formatCheckpoint,
+  parseCheckpoint,
+  type Coverage,
+} from '../../src/core/format/removal-checkpoint.js';
 
 const NOW_MS = 10_000_000;
 
@@ -44,8 +49,10 @@ function resume(log: Log, cursor?: string, prefix = ''): RemovalLedger {
   return ledger;
 }
 
+const textOf = (coverage: Coverage): string => formatCheckpoint({ ...EMPTY_CHECKPOINT, ...coverage });
+
 function finishAll(ledger: RemovalLedger): string {
-  return ledger.fold(new Set(ledger.unfinished()), () => false, NOW_MS)!.cursor;
+  return textOf(ledger.fold(new Set(ledger.unfinished()), () => false, NOW_MS)!.coverage);
 }
 
 const outcomeOf = (ledger: RemovalLedger): string =>
@@ -76,7 +83,7 @@ test('checkpoint: a wider pattern is unknown until it is accepted, and never ski
   const wider = resume(log, finishAll(resume(log, undefined, 'a')));
   expect(outcomeOf(wider)).toBe('unknown');
   expect(wider.fold(new Set(['b3']), () => false, NOW_MS)).toBeUndefined();
-  expect(outcomeOf(resume(log, formatCheckpoint(wider.toAccepted())))).toBe('b3');
+  expect(outcomeOf(resume(log, textOf(wider.toAccepted())))).toBe('b3');
 });
 
 test('checkpoint: it waits for a running or recent lane, and passes a reported one without losing it', () => {
@@ -85,9 +92,9 @@ test('checkpoint: it waits for a running or recent lane, and passes a reported o
   const finished = new Set(['a', 'c', 'recent']);
   expect(ledger.fold(finished, () => false, NOW_MS)?.forget).toEqual(['a']);
   finished.delete('a');
-  const { cursor, forget } = ledger.fold(finished, (name) => name === 'b', NOW_MS)!;
+  const { coverage, forget } = ledger.fold(finished, (name) => name === 'b', NOW_MS)!;
   expect(forget).toEqual(['c']);
-  const later = resume(log, cursor);
+  const later = resume(log, textOf(coverage));
   expect(outcomeOf(later)).toBe('b recent');
   expect(outcomeOf(resume(log, finishAll(later)))).toBe('recent');
 });
@@ -127,7 +134,7 @@ test.each([1, 2, 3, 4, 5])('checkpoint: a consumer that changes stores finishes 
     delivered.push(...finishing);
     for (const name of finishing) rows.add(name);
     const folded = ledger.fold(rows, () => random(2) === 0, NOW_MS);
-    cursor = folded?.cursor ?? cursor;
+    cursor = folded ? textOf(folded.coverage) : cursor;
     for (const name of folded?.forget ?? []) rows.delete(name);
   }
   expect(delivered.sort()).toEqual(all.map((word) => word.split('@')[0]).sort());

@@ -228,6 +228,7 @@ export const DATA = {
     todo: [
       'run `seq history` to look for a recovery',
       'undo the effects of the lost items, and continue from an older cursor',
+      'in a feed of many lanes, continue from `resume`, because `acknowledge` gives up the lane',
     ],
   },
   PEER_URL: {

@@ -1,6 +1,6 @@
 // `seq stream tail --lanes`: prints the feed of many lanes, which any process of a fleet serves.
 import { LaneFeedReader, saveCursor, type LaneFeedRange, type LaneFeedSources } from '../../client/lane-feed.js';
-import type { LaneProblem } from '../../client/lane-events.js';
+import type { LaneNotice, LaneProblem } from '../../client/lane-events.js';
 import { EXIT, SeqError, type ExitCode } from '../../core/base/errors.js';
 import { namesText } from '../../core/base/names-text.js';
 import { printable } from '../../core/base/printable.js';
@@ -13,6 +13,8 @@ export interface TailLanesOptions extends Pick<LaneFeedRange, 'pattern' | 'start
   isAtFloor: boolean;
   untilMs: number;
   warn(text: string): void;
+  /** For the feed's notices. */
+  notify(text: string): void;
 }
 
 const IDLE_MS = 10_000;
@@ -27,7 +29,8 @@ export async function tailLanes(
   const cursors = new Map<string, string>();
   const missing = new Map<string, LaneProblem>();
   let hasLanes = false;
-  for await (const entries of new LaneFeedReader(sources, { ...options, cursors, idleMs: IDLE_MS }).read()) {
+  const onNotice = ({ message }: LaneNotice): void => options.notify(printable(message));
+  for await (const entries of new LaneFeedReader(sources, { ...options, cursors, idleMs: IDLE_MS, onNotice }).read()) {
     hasLanes = true;
     for (const entry of entries) {
       const { type, lane } = entry;

@@ -216,7 +216,7 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
   private async tailLanes(
     writer: TailWriter,
     peers: readonly string[],
-    range: Omit<TailLanesOptions, 'signal' | 'warn'>,
+    range: Omit<TailLanesOptions, 'signal' | 'warn' | 'notify'>,
   ): Promise<void> {
     const fleet = await this.fleet(range.pattern);
     const [{ fleetFeedSources }, { tailLanes }] = await Promise.all([
@@ -226,7 +226,9 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
     const sources = await fleetFeedSources(fleet.cluster, await this.callerAccess(), { peers, ...range });
     this.step('reading committed blocks');
     const warn = (text: string): void => this.note(`warning: ${text}`);
-    const { hasLanes, error } = await tailLanes(sources, writer, { ...range, signal: this.signal, warn });
+    // A JSON document must have the notice too, but a command's warnings are printed only when it ends.
+    const notify = range.follow ? warn : (text: string): void => this.warning(text);
+    const { hasLanes, error } = await tailLanes(sources, writer, { ...range, signal: this.signal, warn, notify });
     await writer.flush();
     this.signal.throwIfAborted();
     if (error) throw error;

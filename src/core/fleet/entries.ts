@@ -44,9 +44,21 @@ export interface LaneEntry {
   accepts?: readonly Service[];
 }
 
+export const HASH_PREFIX_CHARACTERS = 16;
+
 /** No committed block is above this one. */
 export interface FinalBlock {
   height: Height;
+  hashPrefix: string;
+  /** Null if the lane has no items, and absent if that is unknown. Releases before 0.8.0 drop it. */
+  lastItem?: LastItem | null;
+}
+
+/** It proves that a consumer has every item of a lane whose blocks are deleted. */
+export interface LastItem {
+  height: Height;
+  index: number;
+  timestamp: number;
   hashPrefix: string;
 }
 
@@ -56,7 +68,8 @@ const ENTRY = new RegExp(
     / by=([!-~]+)(?: (pin|moved)=([!-~]+))?(?: purge=([!-~]+))?/.source +
     /(?: final=(\d{1,15})-([0-9a-f]+))?/.source +
     /(?: group=([a-z0-9-]+)(?: from=([a-z0-9*,-]+)( standby)?)?)?/.source +
-    /(?: needs=([a-z,]+))?(?: accepts=([a-z,]+))?(?: removed=(\d{1,15}))?(?: [ -~]*)?$/.source,
+    /(?: needs=([a-z,]+))?(?: accepts=([a-z,]+))?(?: removed=(\d{1,15}))?/.source +
+    /(?: last=(none|(?:\d{1,15}-){3}[0-9a-f]+))?(?: [ -~]*)?$/.source,
 );
 const MOST_BYTES = 512;
 
@@ -69,17 +82,28 @@ export function entryText(entry: LaneEntry): string {
   const assigned = group === undefined ? '' : ` group=${group}${moving}`;
   const final = finalBlock ? ` final=${finalBlock.height}-${finalBlock.hashPrefix}` : '';
   const placed = place ? ` ${place.pinned ? 'pin' : 'moved'}=${place.on}` : '';
-  const author = by.replace(/[^!-~]/g, '_').slice(0, 200 - assigned.length) || '-';
+  const last = finalBlock?.lastItem === undefined ? '' : ` last=${formatLastItem(finalBlock.lastItem)}`;
+  const author = by.replace(/[^!-~]/g, '_').slice(0, Math.max(0, 200 - assigned.length - last.length)) || '-';
   const mark = purge ? ` purge=${purge}` : '';
   const removed = entry.removedAtMs === undefined ? '' : ` removed=${entry.removedAtMs}`;
-  return `${version} ${state} ${writer} at=${atMs} by=${author}${placed}${mark}${final}${assigned}${removed}`;
+  return `${version} ${state} ${writer} at=${atMs} by=${author}${placed}${mark}${final}${assigned}${removed}${last}`;
+}
+
+function formatLastItem(item: LastItem | null): string {
+  return item ? `${item.height}-${item.index}-${item.timestamp}-${item.hashPrefix}` : 'none';
+}
+
+function parseLastItem(text: string): LastItem | null {
+  const [height, index, timestamp, hashPrefix] = text.split('-');
+  if (hashPrefix === undefined) return null;
+  return { height: Number(height), index: Number(index), timestamp: Number(timestamp), hashPrefix };
 }
 
 /** Null for a text that this release cannot read. */
 export function parseEntry({ name, text }: LaneText): LaneEntry | null {
   const [, digits, state, writer = '', at, by = '', how, on, purge, height, hashPrefix, ...assignment] =
     ENTRY.exec(text) ?? [];
-  const [group, from, standby, needs, accepts, removedAt] = assignment;
+  const [group, from, standby, needs, accepts, removedAt, last] = assignment;
   if (digits === undefined || text.length > MOST_BYTES || !isLaneName(name)) return null;
   const version = Number(digits);
   const atMs = Number(at);
@@ -93,7 +117,14 @@ export function parseEntry({ name, text }: LaneText): LaneEntry | null {
     atMs,
     ...(on === undefined ? {} : { place: { on, pinned: how === 'pin' } }),
     ...(purge !== undefined && state === 'removed' && { purge }),
-    ...(hashPrefix !== undefined && state === 'removed' && { finalBlock: { height: Number(height), hashPrefix } }),
+    ...(hashPrefix !== undefined &&
+      state === 'removed' && {
+        finalBlock: {
+          height: Number(height),
+          hashPrefix,
+          ...(last !== undefined && { lastItem: parseLastItem(last) }),
+        },
+      }),
     ...(removedAt !== undefined && state === 'removed' && { removedAtMs: Number(removedAt) }),
     ...(group !== undefined && { group }),
     ...(from !== undefined && { movingFrom: from.split(',') }),

@@ -8,7 +8,7 @@ const PATTERN = /^[a-z0-9*?-]{1,64}$/;
 
 /** Throws BAD_LANE for a pattern that no lane can fit. */
 export function lanePattern(text: string): (lane: string) => boolean {
-  const parts = text.split(',').map((part) => part.trim());
+  const parts = alternativesOf(text);
   const bad = parts.find((part) => !PATTERN.test(part));
   if (bad !== undefined)
     throw new SeqError({
@@ -18,9 +18,24 @@ export function lanePattern(text: string): (lane: string) => boolean {
       changed: 'nothing',
       next: [advice("--lanes 'tile-*'")],
     });
+  return uncheckedPattern(text);
+}
+
+/** As `lanePattern`, but an invalid alternative matches no lane. */
+export function uncheckedPattern(text: string): (lane: string) => boolean {
+  const parts = alternativesOf(text);
   const names = new Set(parts);
   const wild = parts.filter((part) => /[*?]/.test(part));
   return (lane) => names.has(lane) || wild.some((part) => fits(part, lane));
+}
+
+export function alternativesOf(pattern: string): string[] {
+  return pattern.split(',').map((part) => part.trim());
+}
+
+/** True only if `outer` matches every name that `inner` can match. It does not depend on which lanes exist. */
+export function includesPattern(outer: string, inner: string): boolean {
+  return alternativesOf(inner).every(uncheckedPattern(outer));
 }
 
 /** Throws LANE_NOT_FOUND when no lane fits. `*` fits a cluster that has the default lane alone. */
@@ -46,7 +61,7 @@ function fits(pattern: string, lane: string): boolean {
     if (pattern[p] === '*') {
       star = p++;
       from = l;
-    } else if (pattern[p] === '?' || pattern[p] === lane[l]) {
+    } else if ((pattern[p] === '?' && lane[l] !== '*') || pattern[p] === lane[l]) {
       p = p + 1;
       l = l + 1;
     } else if (star >= 0) {

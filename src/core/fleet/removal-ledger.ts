@@ -4,13 +4,12 @@
 import { createHash } from 'node:crypto';
 import type { Interruptible } from '../base/interruptible.js';
 import {
-  formatCheckpoint,
   MAX_HINTS,
   MAX_UNFINISHED,
   NO_NAMES,
+  type Coverage,
   type LogHint,
   type NameSet,
-  type RemovalCheckpoint,
   type RemovalKey,
 } from '../format/removal-checkpoint.js';
 import { removalTimeOf, type LaneEntry } from './entries.js';
@@ -53,7 +52,7 @@ const MASK_RANGE = 2 ** 48;
 export class RemovalLedger {
   /** False if the log does not contain the checkpoint's lanes. Nothing is folded then. */
   isVerified = false;
-  #checkpoint: RemovalCheckpoint;
+  #coverage: Coverage;
   /** The matching lanes up to `#scannedTo` that are not covered, in the order of the log. */
   #pending = new Map<string, Removal>();
   /** The covered lanes after `#hintAt`. */
@@ -65,23 +64,40 @@ export class RemovalLedger {
 
   constructor(
     private readonly scope: LedgerScope,
-    checkpoint: RemovalCheckpoint,
+    coverage: Coverage,
   ) {
-    this.#checkpoint = checkpoint;
+    this.#coverage = coverage;
   }
 
-  get checkpoint(): RemovalCheckpoint {
-    return this.#checkpoint;
+  get coverage(): Coverage {
+    return this.#coverage;
   }
 
   /** After `resume`, the lanes that the consumer has not finished. */
   unfinished(): string[] {
-    return [...this.#checkpoint.unfinished.filter(this.scope.fits), ...this.#pending.keys()];
+    return [...this.#coverage.unfinished.filter(this.scope.fits), ...this.#pending.keys()];
+  }
+
+  /** Whether a lane that was in the log at `resume` counts as finished, or would after `toAccepted`. */
+  covers(name: string): boolean {
+    return this.scope.fits(name) && !this.#pending.has(name) && !this.#coverage.unfinished.includes(name);
+  }
+
+  /** After a failed verification, the lanes that `toAccepted` counts as finished. */
+  unproven(): string[] {
+    return this.#coveredAhead.map(({ name }) => name).filter((name) => this.covers(name));
+  }
+
+  /** Returns false, and changes nothing, if a lane up to `watermark` is not covered yet. */
+  raiseWatermark(watermark: RemovalKey): boolean {
+    for (const removal of this.#pending.values()) if (compareKeys(removal, watermark) <= 0) return false;
+    if (compareKeys(watermark, this.#coverage.watermark) > 0) this.#coverage = { ...this.#coverage, watermark };
+    return true;
   }
 
   /** Reads the log from this store's hint, or else from its start. */
   *resume(): Interruptible<void> {
-    const [best] = this.#checkpoint.hints
+    const [best] = this.#coverage.hints
       .flatMap((hint) => this.#locate(hint) ?? [])
       .sort((a, b) => b.position - a.position);
     this.isVerified = (best && (yield* this.#scan(best.position, best.hint))) || (yield* this.#scan(0, NO_NAMES));
@@ -105,17 +121,17 @@ export class RemovalLedger {
   }
 
   /**
-   * Call it right after `advance` has reached the end of the log. Returns a new checkpoint, if there is one, with those
+   * Call it right after `advance` has reached the end of the log. Returns a new coverage, if there is one, with those
    * of `finished` that it covers. A lane that `isStuck` does not hold up those that were removed after it.
    */
   fold(
     finished: ReadonlySet<string>,
     isStuck: (lane: string) => boolean,
     nowMs: number,
-  ): { cursor: string; forget: string[] } | undefined {
+  ): { coverage: Coverage; forget: string[] } | undefined {
     if (!this.isVerified) return undefined;
-    let { watermark, covered } = this.#checkpoint;
-    const unfinished = this.#checkpoint.unfinished.filter((name) => !finished.has(name));
+    let { watermark, covered } = this.#coverage;
+    const unfinished = this.#coverage.unfinished.filter((name) => !finished.has(name));
     for (const removal of this.#inFoldOrder()) {
       const { name, atMs } = removal;
       if (atMs > nowMs - SETTLE_MS) break;
@@ -131,21 +147,21 @@ export class RemovalLedger {
     const forget = [...finished].filter((name) => !this.#pending.has(name) && this.scope.log.get(name));
     const [firstPending] = this.#pending.values();
     const hintAt = firstPending ? firstPending.position - 1 : this.#scannedTo;
-    const hasChanged = covered !== this.#checkpoint.covered || forget.length > 0;
+    const hasChanged = covered !== this.#coverage.covered || forget.length > 0;
     if (!hasChanged && hintAt - this.#hintAt < MIN_HINT_GAIN) return undefined;
     const hints = this.#moveHint(hintAt, covered);
-    this.#checkpoint = { ...this.#checkpoint, watermark, covered, unfinished, hints };
-    return { cursor: formatCheckpoint(this.#checkpoint), forget };
+    this.#coverage = { ...this.#coverage, watermark, covered, unfinished, hints };
+    return { coverage: this.#coverage, forget };
   }
 
-  /** The checkpoint with which a consumer accepts that every lane up to the watermark counts as finished. */
-  toAccepted(): RemovalCheckpoint {
-    return this.isVerified ? this.#checkpoint : { ...this.#checkpoint, covered: this.#found, hints: [] };
+  /** The coverage with which a consumer accepts that every lane up to the watermark counts as finished. */
+  toAccepted(): Coverage {
+    return this.isVerified ? this.#coverage : { ...this.#coverage, covered: this.#found, hints: [] };
   }
 
   /** `skipped`: the covered lanes up to `from`. Returns whether the checkpoint is verified. */
   *#scan(from: number, skipped: NameSet): Interruptible<boolean> {
-    const { watermark, covered } = this.#checkpoint;
+    const { watermark, covered } = this.#coverage;
     const seen = new Map<string, Removal>();
     const candidates: Removal[] = [];
     let found = skipped;
@@ -184,12 +200,12 @@ export class RemovalLedger {
   /** Late removals come first and in the order of the log, because that is how `#scan` tells them apart. */
   #inFoldOrder(): Removal[] {
     const pending = [...this.#pending.values()];
-    const isLate = (removal: Removal): boolean => compareKeys(removal, this.#checkpoint.watermark) <= 0;
+    const isLate = (removal: Removal): boolean => compareKeys(removal, this.#coverage.watermark) <= 0;
     return [...pending.filter(isLate), ...pending.filter((removal) => !isLate(removal)).sort(compareKeys)];
   }
 
   #moveHint(position: number, covered: NameSet): LogHint[] {
-    const { hints } = this.#checkpoint;
+    const { hints } = this.#coverage;
     const tag = this.#tagAt(position);
     this.#hintAt = position;
     if (tag === undefined) return hints;
@@ -230,7 +246,7 @@ function toRemoval(entry: LaneEntry, position: number): Removal {
   return { name: entry.name, atMs: removalTimeOf(entry), position };
 }
 
-function compareKeys(a: RemovalKey, b: RemovalKey): number {
+export function compareKeys(a: RemovalKey, b: RemovalKey): number {
   return a.atMs - b.atMs || Number(a.name > b.name) - Number(a.name < b.name);
 }
 

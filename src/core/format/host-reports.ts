@@ -83,7 +83,7 @@ export function byTraffic(a: CallerRow, b: CallerRow): number {
 }
 
 /** Sorts the slowest consumer first. */
-export function byLag(a: ConsumerRow, b: ConsumerRow): number {
+export function byLag(a: Pick<ConsumerRow, 'lagMs' | 'lagBlocks'>, b: typeof a): number {
   return b.lagMs - a.lagMs || b.lagBlocks - a.lagBlocks;
 }
 

@@ -7,6 +7,18 @@ import { cursorText, parseCursor, type Cursor } from './cursor.js';
 export const CHECKPOINT_KEY = '*';
 /** The cursor of a lane of which the consumer wants nothing more. */
 export const DONE = 'done';
+/**
+ * As DONE, for a lane whose DONE a restore has outdated. It is a time that never comes, because the client of release
+ * 0.7.0 refuses a new form.
+ */
+export const GIVEN_UP = 't1-999999999999999';
+
+/** Where a lane continues after a recovery has lost the consumer's cursor. */
+export interface ResumePoint {
+  /** The consumer's items up to this height are still in the chain. */
+  height: Height;
+  cursor: string;
+}
 
 /** `item` and `block` continue after what they name, and prove the chain. `height` and `time` prove nothing. */
 export type LanePosition = (
@@ -35,6 +47,14 @@ export function parsePosition(text: string): LanePosition | undefined {
   if (!text.startsWith(WAITING_PREFIX)) return parsePlainPosition(text);
   const position = parsePlainPosition(text.slice(WAITING_PREFIX.length));
   return position && { ...position, isWaiting: true };
+}
+
+/** Undefined for any other value. */
+export function parseResumePoint(value: unknown): ResumePoint | undefined {
+  const { height, cursor } = (value ?? {}) as Record<string, unknown>;
+  return typeof height === 'number' && typeof cursor === 'string' && parsePosition(cursor)
+    ? { height, cursor }
+    : undefined;
 }
 
 function parsePlainPosition(text: string): LanePosition | undefined {

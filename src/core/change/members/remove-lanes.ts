@@ -172,17 +172,11 @@ async function setState(
     // This entry outranks the mark of a concurrent purge, and must not erase it.
     const purge = marks.get(name) ?? registry.highest.get(name)?.purge;
     const removedAtMs = known?.state === 'removed' ? removalTimeOf(known) : undefined;
-    if (purge)
-      return [
-        {
-          ...entry,
-          purge,
-          ...(removedAtMs !== undefined && { removedAtMs }),
-          version: entry.version + MARK_VERSION_STEP,
-        },
-      ];
     const finalBlock = finalBlocks.get(name) ?? registry.highest.get(name)?.finalBlock;
-    return [{ ...entry, ...(finalBlock && { finalBlock }) }];
+    const removed = { ...entry, ...(finalBlock && { finalBlock }) };
+    if (!purge) return [removed];
+    const version = entry.version + MARK_VERSION_STEP;
+    return [{ ...removed, purge, ...(removedAtMs !== undefined && { removedAtMs }), version }];
   });
   if (entries.length > 0) await changeLanes(options, registry, entries, [command]);
   return entries.length > 0;

@@ -4,12 +4,13 @@
 import type { GivenStep } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
-import type { FinalBlock } from '../../fleet/entries.js';
+import { HASH_PREFIX_CHARACTERS, type FinalBlock } from '../../fleet/entries.js';
 import { clusterNamed, clusterIdOf, isRetired, REMOVED } from '../../format/generation.js';
 import { memberOf } from '../../protocol/configuration.js';
 import { describeReply } from '../../protocol/describe.js';
 import type { NodeCall } from '../../protocol/types.js';
 import { findLane, memberViews, type AskedNode, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
+import { readLastItem } from './last-item.js';
 
 type Options = LaneAccess & { cluster: string; command: GivenStep };
 
@@ -19,12 +20,12 @@ export interface RetiredLane {
   finalBlock: FinalBlock | undefined;
 }
 
-const HASH_PREFIX_CHARACTERS = 16;
-
 /** Throws PARTIAL unless q members gave the lane up: it could be led again. */
 export async function retireLane(options: Options, lane: string, { wasRemoved = false } = {}): Promise<RetiredLane> {
   const found = await findLane(options, lane);
   const { members } = found;
+  // A retired node refuses reads.
+  const head = await describeHead(options, found);
   const whyNot = await Promise.all(members.map((member) => retire(options, found, member)));
   const retired = members.filter((_, at) => whyNot[at] === undefined).map(({ id }) => id);
   if (retired.length < quorumOf(members.length)) {
@@ -39,7 +40,8 @@ export async function retireLane(options: Options, lane: string, { wasRemoved = 
       retryable: true,
     });
   }
-  const finalBlock = finalBlockOf(found, await findLane(options, lane));
+  const frozen = finalBlockOf(found, await findLane(options, lane));
+  const finalBlock = head?.hashPrefix === frozen?.hashPrefix ? head : frozen;
   const left = await Promise.all(
     members.map(async (member, at) => {
       const why = whyNot[at] ?? (await callOn(options, lane, member, { script: 'forget_lane' }));
@@ -69,6 +71,23 @@ export function finalBlockOf(before: FoundLane, after: FoundLane): FinalBlock | 
   const [highest] = frozen.sort((a, b) => b.head - a.head || b.headEpoch - a.headEpoch);
   if (highest === undefined || frozen.length < quorumOf(before.members.length)) return undefined;
   return { height: highest.head, hashPrefix: highest.headHash.slice(0, HASH_PREFIX_CHARACTERS) };
+}
+
+/** The highest block with the last item up to it. Undefined if no member that has this block can tell. */
+async function describeHead(options: Options, found: FoundLane): Promise<FinalBlock | undefined> {
+  const { cluster, lane, members } = found;
+  const [highest] = memberViews(found)
+    .filter((view) => view.admission === 'admitted' && view.cluster === cluster)
+    .sort((a, b) => b.head - a.head || b.headEpoch - a.headEpoch);
+  if (highest === undefined) return undefined;
+  for (const member of members) {
+    if (member.reply.outcome !== 'accepted' || member.reply.value.headHash !== highest.headHash) continue;
+    const port = await options.openLaneNode({ cluster, lane }, member);
+    const lastItem = await readLastItem(port, highest, options.limitMs).finally(() => port.close());
+    if (lastItem !== undefined)
+      return { height: highest.head, hashPrefix: highest.headHash.slice(0, HASH_PREFIX_CHARACTERS), lastItem };
+  }
+  return undefined;
 }
 
 /** Why this member may still vote in the lane. Undefined when it cannot. */

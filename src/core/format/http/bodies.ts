@@ -191,7 +191,7 @@ const feedRequest = fields(
 );
 
 const feedEvent = fields(
-  { type: text.describe('item, block, complete, checkpoint, problem or end. Ignore other types.') },
+  { type: text.describe('item, block, complete, checkpoint, problem, notice or end. Ignore other types.') },
   {
     lane: text.describe('The lane, or * for a checkpoint.'),
     ...block.shape,
@@ -204,6 +204,15 @@ const feedEvent = fields(
       "With a problem: saving this as the lane's cursor ends the reports. It gives up the missing items, " +
         'except during an outage of an open lane.',
     ),
+    resume: fields({
+      height: long.describe("The consumer's items up to this height are still in the chain. Undo those above it."),
+      cursor: text.describe("Saving this as the lane's cursor continues the lane after that height."),
+    }).describe('With CURSOR_LOST for a lane, if a recovery or a restore explains the loss.'),
+    skips: texts.describe('With CURSOR_LOST for *: the removed lanes that an acknowledgement gives up.'),
+    restarts: texts.describe('With CURSOR_LOST for *: the lanes that an acknowledgement starts over.'),
+    reason: text.describe('With a notice: scope if the token narrows the pattern, or skipped if cursors hide lanes.'),
+    message: text.describe('With a notice: what the feed omits.'),
+    lanes: texts.describe('With the notice skipped: the open lanes that the consumer has given up.'),
   },
 );
 

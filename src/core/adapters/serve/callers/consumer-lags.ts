@@ -9,30 +9,53 @@ export interface Consumer extends Pick<ConsumerRow, 'name' | 'address' | 'lane'>
   progress(): FeedProgress;
 }
 
+/** A consumer with its latest sample. It is updated in place, because there is one for each feed and lane. */
+interface Sample extends Consumer, Pick<ConsumerRow, 'lagBlocks' | 'lagMs'> {
+  nextHeight: number;
+  blocksInPeriod: number;
+}
+
 export class ConsumerLags {
-  /** With the previous sample of each. */
-  readonly #consumers = new Map<Consumer, { nextHeight: number; lagMs: number }>();
+  /** The feeds of one caller and lane, which share a row. No set is empty. */
+  readonly #groups = new Map<string, Set<Sample>>();
 
   /** Returns the function that removes the consumer. */
-  add(consumer: Consumer): () => void {
-    this.#consumers.set(consumer, { nextHeight: consumer.progress().nextHeight, lagMs: 0 });
-    return () => void this.#consumers.delete(consumer);
+  add({ name, address, lane, progress }: Consumer): () => void {
+    const key = `${lane} ${name}`;
+    const { nextHeight } = progress();
+    const sample = { name, address, lane, progress, nextHeight, blocksInPeriod: 0, lagBlocks: 0, lagMs: 0 };
+    const group = this.#groups.get(key) ?? new Set();
+    this.#groups.set(key, group.add(sample));
+    return () => {
+      if (group.delete(sample) && group.size === 0) this.#groups.delete(key);
+    };
   }
 
   endPeriod(periodMs: number, wallMs: number): ConsumerRow[] {
-    const rows = new Map<string, ConsumerRow>();
-    for (const [{ name, address, lane, progress }, previous] of this.#consumers) {
-      const { nextHeight, lagBlocks, nextTimestamp } = progress();
-      const ageMs = nextTimestamp === undefined ? previous.lagMs : Math.max(0, wallMs - nextTimestamp);
-      const lagMs = lagBlocks === 0 ? 0 : ageMs;
-      const blocksPerSecond = perSecond(nextHeight - previous.nextHeight, periodMs);
-      Object.assign(previous, { nextHeight, lagMs });
-      const key = `${lane} ${name}`;
-      const other = rows.get(key);
-      const row = { name, address, lane, feeds: 1 + (other?.feeds ?? 0), blocksPerSecond, lagBlocks, lagMs };
-      if (other !== undefined && byLag(other, row) <= 0) other.feeds = row.feeds;
-      else rows.set(key, row);
+    let rows: ConsumerRow[] = [];
+    for (const group of this.#groups.values()) {
+      const slowest = sampleGroup(group, wallMs);
+      if (rows.length === MAX_SLOWEST && byLag(rows.at(-1)!, slowest) <= 0) continue;
+      const { name, address, lane, blocksInPeriod, lagBlocks, lagMs } = slowest;
+      const blocksPerSecond = perSecond(blocksInPeriod, periodMs);
+      rows.push({ name, address, lane, feeds: group.size, blocksPerSecond, lagBlocks, lagMs });
+      rows = rows.sort(byLag).slice(0, MAX_SLOWEST);
     }
-    return [...rows.values()].sort(byLag).slice(0, MAX_SLOWEST);
+    return rows;
   }
+}
+
+/** Returns the slowest. */
+function sampleGroup(group: ReadonlySet<Sample>, wallMs: number): Sample {
+  let slowest: Sample | undefined;
+  for (const sample of group) {
+    const { nextHeight, lagBlocks, nextTimestamp } = sample.progress();
+    const ageMs = nextTimestamp === undefined ? sample.lagMs : Math.max(0, wallMs - nextTimestamp);
+    sample.lagMs = lagBlocks === 0 ? 0 : ageMs;
+    sample.lagBlocks = lagBlocks;
+    sample.blocksInPeriod = nextHeight - sample.nextHeight;
+    sample.nextHeight = nextHeight;
+    if (slowest === undefined || byLag(slowest, sample) > 0) slowest = sample;
+  }
+  return slowest!;
 }

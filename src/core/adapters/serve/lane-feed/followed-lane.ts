@@ -1,17 +1,21 @@
 // One lane within a feed of many: how far it is written, and the text of its blocks.
 import type { CommittedBlock } from '../../../base/ports.js';
-import type { LanePosition } from '../../../format/lane-position.js';
+import type { LanePosition, ResumePoint } from '../../../format/lane-position.js';
 import type { Hash, Height } from '../../../protocol/types.js';
 import type { HttpFailure } from '../../../routing/envelope.js';
 import { BLOCK_FEED, type Piece } from '../feed.js';
 import { AS_LINES, itemFeed } from '../item-feed.js';
+
+export interface LaneFailure extends HttpFailure {
+  resume?: ResumePoint | undefined;
+}
 
 /** What a source of blocks reports about a lane. After `onComplete` or `onFailure` it leaves the lane alone. */
 export interface LaneListener {
   /** The lane is written up to its head. */
   onCurrent(lane: FollowedLane): void;
   onComplete(lane: FollowedLane): void;
-  onFailure(lane: FollowedLane, failure: HttpFailure): void;
+  onFailure(lane: FollowedLane, failure: LaneFailure): void;
 }
 
 export class FollowedLane {

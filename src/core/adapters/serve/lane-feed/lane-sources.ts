@@ -1,10 +1,10 @@
 // Finds a source for each lane of a feed: this process, or another one. When a source fails, the lane continues at the
 // next one. When all have failed, the lane is reported, and tried again later.
 import { runsLane } from '../../../fleet/groups.js';
-import { hasEnded, removalTimeOf, type LaneEntry } from '../../../fleet/entries.js';
+import { hasEnded, type LaneEntry } from '../../../fleet/entries.js';
 import type { FleetDirectory } from '../../../host/directory.js';
-import type { HttpFailure } from '../../../routing/envelope.js';
-import type { FollowedLane, LaneListener } from './followed-lane.js';
+import type { FollowedLane, LaneFailure, LaneListener } from './followed-lane.js';
+import { hasEveryBlock, hasEveryItem } from './lane-end.js';
 import { findRunning, LocalLanes, type LocalOptions } from './local-lanes.js';
 import { chooseProblem, findEntryProblem } from './problems.js';
 import { RelayedLanes, type RelayedOptions } from './relayed-lanes.js';
@@ -21,8 +21,6 @@ const LOCAL = '';
 /** Each of these costs a reading of the registry, so a consumer's backlog of removed lanes is read in portions. */
 const MAX_OPEN_REMOVED = 128;
 const RETRY = { minMs: 100, maxMs: 10_000 };
-/** A removal is stamped by the clock of whoever made it. */
-const MAX_CLOCK_SKEW_MS = 3_600_000;
 
 export class LaneSources implements LaneListener {
   readonly #local: LocalLanes;
@@ -72,7 +70,7 @@ export class LaneSources implements LaneListener {
     this.#openQueued();
   }
 
-  onFailure(lane: FollowedLane, failure: HttpFailure): void {
+  onFailure(lane: FollowedLane, failure: LaneFailure): void {
     this.#openRemoved.delete(lane);
     // These are facts of the chain, which no other source would contradict.
     if (failure.code === 'CURSOR_LOST' || failure.code === 'BLOCK_UNREADABLE') this.#pause(lane, failure);
@@ -95,7 +93,8 @@ export class LaneSources implements LaneListener {
     if (this.#isClosed) return;
     const { directory, fleet, listener, graceMs } = this.options;
     const entry = fleet.removals.get(lane.name) ?? directory.entries?.()?.get(lane.name);
-    if (entry?.state === 'removed' && hasNothingLeft(lane, entry)) return listener.onComplete(lane);
+    if (entry?.state === 'removed' && hasEveryBlock(lane, entry)) return listener.onComplete(lane);
+    if (entry?.purge !== undefined && hasEveryItem(lane, entry)) return listener.onComplete(lane);
     const problem = findEntryProblem(lane.name, entry);
     if (problem || !entry) return this.#pause(lane, problem!);
     if (entry.state === 'removed' && this.#openRemoved.size >= MAX_OPEN_REMOVED)
@@ -103,7 +102,11 @@ export class LaneSources implements LaneListener {
     const waitedMs = performance.now() - (lane.waitingSince ??= performance.now());
     if (waitedMs < graceMs / 2 && this.#isAboutToChange(lane, entry)) return void this.#waiting.add(lane);
     const source = this.#findSource(lane, entry);
-    if (source === undefined) return this.#pause(lane, chooseProblem(entry, [...lane.failures.values()]));
+    if (source === undefined) {
+      // A consumer of blocks also wants those without items, so it waits for a source.
+      if (lane.position.kind === 'item' && hasEveryItem(lane, entry)) return listener.onComplete(lane);
+      return this.#pause(lane, chooseProblem(entry, [...lane.failures.values()]));
+    }
     lane.source = source;
     if (entry.state === 'removed') this.#openRemoved.add(lane);
     if (source === LOCAL) return this.#local.add(lane);
@@ -131,7 +134,7 @@ export class LaneSources implements LaneListener {
     return urls.find((url) => !this.#relayed.isSuspect(url)) ?? urls[0];
   }
 
-  #pause(lane: FollowedLane, problem: HttpFailure): void {
+  #pause(lane: FollowedLane, problem: LaneFailure): void {
     const { listener, graceMs } = this.options;
     const now = performance.now();
     const waitedMs = now - (lane.waitingSince ??= now);
@@ -152,13 +155,4 @@ export class LaneSources implements LaneListener {
       if (!this.#isClosed) this.#relayed.connect();
     });
   }
-}
-
-/** Whether the registry alone proves that a removed lane is complete. */
-function hasNothingLeft({ position }: FollowedLane, entry: LaneEntry): boolean {
-  const { finalBlock } = entry;
-  if (position.kind === 'time' && removalTimeOf(entry) + MAX_CLOCK_SKEW_MS < position.sinceMs) return true;
-  if (finalBlock === undefined || position.kind === 'item') return false;
-  if (position.kind !== 'block') return finalBlock.height === 0;
-  return position.height === finalBlock.height && position.hash.startsWith(finalBlock.hashPrefix);
 }

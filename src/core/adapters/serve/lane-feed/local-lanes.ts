@@ -4,21 +4,26 @@ import type { CommittedBlock, SequencerApi } from '../../../base/ports.js';
 import { hasEnded } from '../../../fleet/entries.js';
 import type { Cursor } from '../../../format/cursor.js';
 import { nextHeightOf } from '../../../format/lane-position.js';
-import type { LaneDirectory } from '../../../host/directory.js';
+import type { LaneDirectory, StoredLane } from '../../../host/directory.js';
 import type { Height } from '../../../protocol/types.js';
-import { failureFrom, stopping, unavailable } from '../../../routing/envelope.js';
+import { failureFrom, HttpError, stopping, unavailable } from '../../../routing/envelope.js';
 import type { ReadIndex } from '../../../routing/read-index.js';
 import { whyCutOff, type FeedProgress, type FeedSource } from '../feed.js';
 import { findFeedStart } from '../feed-since.js';
 import { requireOnStoredChain, storedSource } from '../stored-feed.js';
-import type { FollowedLane, LaneListener } from './followed-lane.js';
+import type { FollowedLane, LaneFailure, LaneListener } from './followed-lane.js';
 import { TurnQueue, type FeedOutput } from './output.js';
+import { findResumePoint, type ResumableChain } from './resume-point.js';
+import type { StatusSamples } from './status-samples.js';
 
 export interface LocalOptions {
   directory: LaneDirectory;
   indexOf(api: SequencerApi): ReadIndex;
   /** Reports the consumer's lag in a lane, until the returned function is called. */
   watchLag(lane: string, progress: () => FeedProgress): () => void;
+  samples: Record<'lag' | 'cutOff', StatusSamples>;
+  /** The `generation` of the consumer's checkpoint. */
+  cursorGeneration: number;
   output: FeedOutput;
   listener: LaneListener;
   asBlocks: boolean;
@@ -63,7 +68,7 @@ export class LocalLanes {
   /** Fails the lanes whose sequencer cannot know that they rest, at this call and at the previous one. */
   failCutOff(): void {
     for (const reading of this.#readings.values()) {
-      const status = reading.idleAt?.status();
+      const status = reading.idleAt && this.options.samples.cutOff.get(reading.idleAt);
       const why = status && whyCutOff(status);
       if (why !== undefined && reading.cutOffAt === status!.height)
         reading.stop.abort(unavailable('STATE_NOT_READY', `${status!.id} is behind`, why));
@@ -78,16 +83,24 @@ export class LocalLanes {
 
   /** Resolves with whether the lane is complete. */
   async #read(lane: FollowedLane, reading: Reading): Promise<boolean> {
-    const { directory, watchLag } = this.options;
+    const { directory, watchLag, samples } = this.options;
     const api = findRunning(directory, lane.name);
     if (api) {
-      await this.#readRunning(lane, api, reading).finally(watchLag(lane.name, () => progressOf(lane, api)));
+      const progress = (): FeedProgress => progressOf(lane, samples.lag.get(api).height);
+      await this.#readRunning(lane, api, reading).finally(watchLag(lane.name, progress));
       return false;
     }
     const stored = await directory.openStored?.(lane.name);
     if (!stored || !hasEnded(stored.entry))
       throw unavailable('LANE_NOT_FOUND', `${directory.status().id} does not have the lane`, 'it does not run there');
-    requireOnStoredChain(stored, anchorOf(lane));
+    try {
+      requireOnStoredChain(stored, anchorOf(lane));
+    } catch (error) {
+      throw this.#addResumePoint(error, lane, {
+        config: stored.config,
+        block: (height) => storedBlock(stored, height),
+      });
+    }
     const { signal } = reading.stop;
     const source = storedSource(stored);
     const finalHeight = stored.entry?.finalBlock?.height ?? Infinity;
@@ -107,7 +120,15 @@ export class LocalLanes {
     const { indexOf, listener, follow } = this.options;
     const { signal } = reading.stop;
     const anchor = anchorOf(lane);
-    if (anchor && api.block(anchor.height)?.hash !== anchor.hash) await indexOf(api).requireCursor(anchor);
+    if (anchor && api.block(anchor.height)?.hash !== anchor.hash)
+      await indexOf(api)
+        .requireCursor(anchor)
+        .catch((error: unknown) => {
+          throw this.#addResumePoint(error, lane, {
+            config: api.status().config,
+            block: (height) => api.block(height),
+          });
+        });
     const { cluster } = api.status();
     const copy = async (start: Height): Promise<Height> => {
       for (let from = start; ;) {
@@ -134,6 +155,13 @@ export class LocalLanes {
       // The store has trimmed the block while the reader was slow.
       if (next === from) next = await copy(next);
     }
+  }
+
+  #addResumePoint(error: unknown, lane: FollowedLane, chain: ResumableChain): unknown {
+    const failure: LaneFailure = { ...failureFrom(error) };
+    if (failure.code !== 'CURSOR_LOST') return error;
+    failure.resume = findResumePoint(chain, anchorOf(lane)!.height, this.options.cursorGeneration);
+    return new HttpError(failure);
   }
 
   async #findStart({ position }: FollowedLane, source: FeedSource, signal: AbortSignal): Promise<Height> {
@@ -183,14 +211,19 @@ export function findRunning(directory: LaneDirectory, lane: string): SequencerAp
   return api && !directory.isClosed(lane) && directory.groups?.servesLocally(lane) !== false ? api : undefined;
 }
 
-function progressOf({ position, timestamp }: FollowedLane, api: SequencerApi): FeedProgress {
-  const end = api.status().height + 1;
+function progressOf({ position, timestamp }: FollowedLane, head: Height): FeedProgress {
+  const end = head + 1;
   const nextHeight = position.kind === 'time' ? end : nextHeightOf(position);
   return { nextHeight, nextTimestamp: timestamp, lagBlocks: Math.max(0, end - nextHeight) };
 }
 
 function anchorOf({ position }: FollowedLane): Cursor | undefined {
   return 'hash' in position ? { index: 0, ...position } : undefined;
+}
+
+function storedBlock(stored: StoredLane, height: Height): CommittedBlock | undefined {
+  const [block] = height < stored.firstHeight ? [] : stored.read(height);
+  return block;
 }
 
 function* blocksOf(api: SequencerApi, from: Height): Generator<CommittedBlock> {

@@ -1,34 +1,48 @@
 // The lanes of one consumer's feed: those that exist, those that are added later, and the removed ones that it has not
 // finished. Each lane is being delivered, has been reported, or is complete. None is ever dropped silently.
-import { hasEnded, type Lanes } from '../../../fleet/entries.js';
-import type { RemovalLedger } from '../../../fleet/removal-ledger.js';
+import type { ConsumerLedger } from '../../../fleet/consumer-ledger.js';
+import { hasEnded, type LaneEntry, type Lanes } from '../../../fleet/entries.js';
+import { includesPattern } from '../../../fleet/pattern.js';
+import { generationOf } from '../../../format/generation.js';
 import {
   CHECKPOINT_KEY,
   DONE,
   formatPosition,
   formatWaiting,
+  GIVEN_UP,
   type LanePosition,
 } from '../../../format/lane-position.js';
 import { LIST_WAS_LOST } from '../../../format/process-lane.js';
-import { formatCheckpoint } from '../../../format/removal-checkpoint.js';
-import { unavailable, type HttpFailure } from '../../../routing/envelope.js';
-import { FollowedLane, type LaneListener } from './followed-lane.js';
+import { unavailable } from '../../../routing/envelope.js';
+import { FollowedLane, type LaneFailure, type LaneListener } from './followed-lane.js';
 import { LaneSources, type SourceOptions } from './lane-sources.js';
-import { acknowledgementOf, lostRegistry, outOfScope, problemLine, unverifiedCheckpoint } from './problems.js';
+import {
+  acknowledgementOf,
+  doubtLine,
+  lostRegistry,
+  outOfScope,
+  problemLine,
+  reopenedLane,
+  scopeNotice,
+  skippedNotice,
+} from './problems.js';
 import type { FeedRequest } from './request.js';
 
 export interface PatternOptions extends Omit<SourceOptions, 'listener'> {
   request: FeedRequest;
   /** Whether the lane matches the pattern, and the caller may read it. */
   fits(lane: string): boolean;
+  /** The pattern of the lanes that the caller may read. */
+  scopes: string;
   /** It has been resumed. */
-  ledger: RemovalLedger;
+  ledger: ConsumerLedger;
   /** Ends the feed, without an error if it is complete. */
   end(error?: Error): void;
 }
 
 /** Entries of the log of removals in one tick. */
 const MAX_NEW_REMOVALS = 1024;
+const NO_BLOCK_HASH = '0'.repeat(64);
 
 export class PatternFeed implements LaneListener {
   readonly #sources: LaneSources;
@@ -39,6 +53,10 @@ export class PatternFeed implements LaneListener {
   readonly #withheld = new Set<string>();
   /** The lanes that have been neither current, complete nor reported. */
   readonly #unsettled = new Set<FollowedLane>();
+  /** The lanes whose posted cursor names a block that has not been found in the chain. */
+  readonly #unproven = new Set<string>();
+  /** The lanes whose cursor is DONE from a removal that has been undone. */
+  readonly #reopened = new Set<string>();
   #listed: Lanes | undefined;
   /** The cursor that acknowledges the last loss of the registry of which the consumer knows. */
   #knownLoss: string | undefined;
@@ -49,24 +67,23 @@ export class PatternFeed implements LaneListener {
   }
 
   start(): void {
-    const { request, fits, ledger, directory, output } = this.options;
+    const { request, fits, scopes, ledger, output } = this.options;
+    if (!includesPattern(scopes, request.pattern)) output.writeLine(scopeNotice(scopes));
     for (const [name, position] of request.cursors) {
+      if (position !== DONE && 'hash' in position) this.#unproven.add(name);
       if (position === DONE) {
         if (fits(name)) this.#finished.add(name);
       } else if (name === LIST_WAS_LOST) this.#knownLoss = formatPosition(position);
       else if (fits(name)) this.#add(name, position);
       else if (request.matches(name)) output.writeLine(problemLine(name, outOfScope(name), DONE));
     }
-    if (!ledger.isVerified) {
-      const { watermark } = ledger.checkpoint;
-      // A restore may have opened a finished lane again, with its old entry.
-      const old = [...(directory.entries?.()?.values() ?? [])].filter(({ atMs }) => atMs <= watermark.atMs);
-      for (const name of [...old.map((entry) => entry.name), ...ledger.unfinished()])
-        if (fits(name) && !request.cursors.has(name)) this.#withheld.add(name);
-      const accepted = formatCheckpoint(ledger.toAccepted());
-      output.writeLine(problemLine(CHECKPOINT_KEY, unverifiedCheckpoint([...this.#withheld]), accepted));
+    if (ledger.doubt) {
+      for (const name of [...ledger.doubt.skips, ...ledger.doubt.restarts]) this.#withheld.add(name);
+      output.writeLine(doubtLine(ledger.doubt));
     }
     this.#addListed();
+    const skipped = [...this.#finished].filter((name) => this.#entryOf(name)?.state === 'open');
+    if (skipped.length > 0) output.writeLine(skippedNotice(skipped));
     for (const name of ledger.unfinished()) this.#add(name);
     this.tick();
   }
@@ -94,18 +111,19 @@ export class PatternFeed implements LaneListener {
   }
 
   onCurrent(lane: FollowedLane): void {
-    this.#unsettled.delete(lane);
+    this.#settle(lane);
   }
 
   onComplete(lane: FollowedLane): void {
-    this.#unsettled.delete(lane);
+    this.#settle(lane);
+    if (this.#unsettled.size === 0) this.#isFoldDue = true;
     this.#lanes.delete(lane.name);
     this.#finished.add(lane.name);
     this.options.output.writeLine({ type: 'complete', lane: lane.name, cursor: DONE });
   }
 
-  onFailure(lane: FollowedLane, failure: HttpFailure): void {
-    const { directory, fleet, output, end } = this.options;
+  onFailure(lane: FollowedLane, failure: LaneFailure): void {
+    const { output, end } = this.options;
     // A recovery may have discarded only blocks without items, and only the consumer has its last item's cursor.
     if (failure.code === 'CURSOR_LOST' && lane.hasAdvanced)
       return end(
@@ -113,13 +131,38 @@ export class PatternFeed implements LaneListener {
       );
     this.#unsettled.delete(lane);
     const { name, position } = lane;
-    const entry = fleet.removals.get(name) ?? directory.entries?.()?.get(name);
+    const entry = this.#entryOf(name);
     // An open lane outlives the outage of its group, so an acknowledgement must not give it up.
     const isOutage = failure.retryable && entry !== undefined && !hasEnded(entry);
     if (isOutage && position.isWaiting) return;
-    output.writeLine(
-      problemLine(name, failure, isOutage ? formatWaiting(position) : acknowledgementOf(failure, position)),
-    );
+    const acknowledge = isOutage ? formatWaiting(position) : acknowledgementOf(failure, position);
+    const isReopened = this.#reopened.has(name);
+    const reported = isReopened && failure.code === 'CURSOR_LOST' ? { ...failure, ...reopenedLane(name) } : failure;
+    output.writeLine(problemLine(name, reported, isReopened && acknowledge === DONE ? GIVEN_UP : acknowledge));
+  }
+
+  /** The lane is delivered up to its head, so its cursor is on the chain. */
+  #settle(lane: FollowedLane): void {
+    this.#unsettled.delete(lane);
+    if (this.#unproven.delete(lane.name) && this.#unproven.size === 0) this.#isFoldDue = true;
+  }
+
+  #entryOf(name: string): LaneEntry | undefined {
+    const { directory, fleet } = this.options;
+    return fleet.removals.get(name) ?? directory.entries?.()?.get(name);
+  }
+
+  /** An undone removal counts as a lost block after the final one, so the lane's source offers a resume point. */
+  #addReopened(): void {
+    for (const { name, height, hashPrefix } of this.options.request.checkpoint.recent) {
+      const entry = this.#entryOf(name);
+      if (entry === undefined) continue;
+      const hasSameEnd = entry.state === 'removed' && (entry.finalBlock?.hashPrefix.startsWith(hashPrefix) ?? true);
+      if (hasSameEnd || !this.#finished.delete(name)) continue;
+      this.#reopened.add(name);
+      this.#unproven.add(name);
+      this.#add(name, { kind: 'block', height: height + 1, hash: NO_BLOCK_HASH });
+    }
   }
 
   #add(name: string, position: LanePosition = this.options.request.start): void {
@@ -136,6 +179,7 @@ export class PatternFeed implements LaneListener {
     const listed = directory.entries?.();
     if (listed === undefined || listed === this.#listed) return;
     this.#listed = listed;
+    this.#addReopened();
     for (const { name, state } of listed.values())
       if (!this.#lanes.has(name) && state !== 'removed' && fits(name) && !fleet.removals.get(name)) this.#add(name);
     const mark = listed.get(LIST_WAS_LOST);
@@ -146,9 +190,12 @@ export class PatternFeed implements LaneListener {
   }
 
   #fold(): void {
-    const { ledger, output } = this.options;
+    const { directory, ledger, output } = this.options;
     this.#isFoldDue = false;
-    const folded = ledger.fold(this.#finished, (name) => this.#lanes.get(name)?.reported !== undefined, Date.now());
+    const isStuck = (name: string): boolean => this.#lanes.get(name)?.reported !== undefined;
+    const isProven = this.#lanes.size > 0 && this.#unproven.size === 0;
+    const generation = isProven ? generationOf(directory.status().cluster) : undefined;
+    const folded = ledger.fold({ finished: this.#finished, isStuck, generation }, Date.now());
     if (folded === undefined) return;
     for (const name of folded.forget) this.#finished.delete(name);
     output.writeLine({ type: 'checkpoint', lane: CHECKPOINT_KEY, ...folded });

@@ -1,16 +1,36 @@
 // Why a feed of many lanes cannot deliver a lane, and the cursor with which a consumer accepts that. Pure.
 import type { ErrorCode } from '../../../base/error-codes.js';
-import { namesText } from '../../../base/names-text.js';
+import { countText } from '../../../base/names-text.js';
+import type { CheckpointDoubt } from '../../../fleet/consumer-ledger.js';
 import { whyNewerEntry, type LaneEntry } from '../../../fleet/entries.js';
-import { DONE, formatPosition, nextHeightOf, type LanePosition } from '../../../format/lane-position.js';
+import {
+  CHECKPOINT_KEY,
+  DONE,
+  formatPosition,
+  nextHeightOf,
+  type LanePosition,
+} from '../../../format/lane-position.js';
 import { envelope, type HttpFailure } from '../../../routing/envelope.js';
+import type { LaneFailure } from './followed-lane.js';
+
+/** Consumers of release 0.7.0 see only a problem's text, so that has more names than usual. */
+const MAX_NAMES_IN_TEXT = 100;
+const RESUME_STEP =
+  'undo what your application did with the items above resume.height, then save resume.cursor for the lane';
 
 function problem(code: ErrorCode, message: string, why: string, retryable = false): HttpFailure {
   return { status: retryable ? 503 : 409, code, message, why, next: [], retryable };
 }
 
-export function problemLine(lane: string, failure: HttpFailure, acknowledge: string): object {
-  return { type: 'problem', lane, ...envelope(failure), acknowledge };
+export function problemLine(lane: string, failure: LaneFailure, acknowledge: string): object {
+  const { resume } = failure;
+  return {
+    type: 'problem',
+    lane,
+    ...envelope(resume ? { ...failure, next: [RESUME_STEP] } : failure),
+    acknowledge,
+    resume,
+  };
 }
 
 /** Skips as little as possible. */
@@ -51,12 +71,43 @@ export function outOfScope(lane: string): HttpFailure {
   return problem('TOKEN_SCOPE', `this token may not read lane ${lane}`, 'the token has no scope read for it');
 }
 
-export function unverifiedCheckpoint(withheld: readonly string[]): HttpFailure {
+export function doubtLine({ skips, restarts, accepted }: CheckpointDoubt): object {
+  const failure = problem(
+    'CURSOR_LOST',
+    'it is unknown which removed lanes the consumer has finished' +
+      (skips.length > 0 ? `; an acknowledgement gives up ${listLanes(skips)}` : '') +
+      (restarts.length > 0 ? `; the feed holds back ${listLanes(restarts)}, which an acknowledgement starts over` : ''),
+    'the pattern or the scopes have changed, or a recovery or a restore has changed the list of removed lanes',
+  );
+  const next = ['save the cursor h1-1 for each lane in skips that the consumer has not read, then acknowledge'];
+  return {
+    ...problemLine(CHECKPOINT_KEY, skips.length > 0 ? { ...failure, next } : failure, accepted),
+    skips,
+    restarts,
+  };
+}
+
+/** It depends only on the request and the token, so it tells nothing about other lanes. */
+export function scopeNotice(scopes: string): object {
+  const message = `the token's read scope is ${scopes}, so the feed omits any other lanes that match the pattern`;
+  return { type: 'notice', reason: 'scope', message };
+}
+
+export function skippedNotice(lanes: readonly string[]): object {
+  const message = `the feed omits open lanes that the consumer has given up: ${listLanes(lanes)}`;
+  return { type: 'notice', reason: 'skipped', message, lanes };
+}
+
+function listLanes(names: readonly string[]): string {
+  const shown = names.length > MAX_NAMES_IN_TEXT ? [...names.slice(0, MAX_NAMES_IN_TEXT), '…'] : names;
+  return `${countText(names.length, 'lane')} (${shown.join(', ')})`;
+}
+
+export function reopenedLane(lane: string): HttpFailure {
   return problem(
     'CURSOR_LOST',
-    'it is unknown which removed lanes the consumer has finished, so lanes without a cursor are held back' +
-      (withheld.length > 0 ? ` (${namesText(withheld)})` : ''),
-    'the pattern or the scopes have changed, or a recovery or a restore has changed the list of removed lanes',
+    `lane ${lane} was complete, but may have new items`,
+    'a recovery or a restore has undone its removal',
   );
 }
 

@@ -1,19 +1,22 @@
 // Copies lanes from other processes into a feed of many. One connection carries many lanes, and its request names them
 // all. To add lanes, the smaller of a process's two connections is opened again, so most lanes are not interrupted.
 import { isErrorCode } from '../../../base/error-codes.js';
-import { sequencerErrorOf, type SequencerError } from '../../../base/http-answer.js';
-import { formatPosition } from '../../../format/lane-position.js';
+import { sequencerErrorOf } from '../../../base/http-answer.js';
+import { CHECKPOINT_KEY, formatPosition, parseResumePoint } from '../../../format/lane-position.js';
+import { EMPTY_CHECKPOINT, formatCheckpoint } from '../../../format/removal-checkpoint.js';
 import { readLaneFeed, type FeedLine, type LaneFeedCall, type LaneFeedError } from '../../../nodes/lane-feed-stream.js';
 import { decodeBlock } from '../../../nodes/peer-feed.js';
 import type { Hash, Height } from '../../../protocol/types.js';
 import { failureFrom, unavailable, type HttpFailure } from '../../../routing/envelope.js';
-import type { FollowedLane, LaneListener } from './followed-lane.js';
+import type { FollowedLane, LaneFailure, LaneListener } from './followed-lane.js';
 import type { FeedOutput } from './output.js';
 
 export interface RelayedOptions {
   /** The sequencers' own credentials, with the headers of a relay. */
   access(): Pick<LaneFeedCall, 'token' | 'tls' | 'headers'>;
   idleMs: number;
+  /** The `generation` of the consumer's checkpoint. */
+  cursorGeneration: number;
   output: FeedOutput;
   listener: LaneListener;
   asBlocks: boolean;
@@ -97,6 +100,7 @@ export class RelayedLanes {
       // The lane of a link that was replaced may be in the middle of a block.
       await output.inTurn(async () => undefined);
       const cursors = Object.fromEntries([...link.lanes].map(([name, lane]) => [name, formatPosition(lane.position)]));
+      cursors[CHECKPOINT_KEY] = formatCheckpoint({ ...EMPTY_CHECKPOINT, generation: this.options.cursorGeneration });
       const body = { lanes: '*', cursors, follow, blocks: true };
       for await (const lines of readLaneFeed({ ...access(), url, body, idleMs, signal: link.stop.signal })) {
         if (lines.length > 0) await output.inTurn(() => this.#copy(lines, link));
@@ -117,7 +121,7 @@ export class RelayedLanes {
       const lane = lanes.get(name as string);
       if (lane === undefined) continue;
       unanswered.delete(lane.name);
-      const failure = type === 'block' ? await this.#copyBlock(lane, line) : toFailure(sequencerErrorOf(line.fields));
+      const failure = type === 'block' ? await this.#copyBlock(lane, line) : toFailure(line);
       if (lanes.get(lane.name) !== lane) continue;
       if (failure || type === 'complete' || (type === 'current' && !follow)) lanes.delete(lane.name);
       if (failure) listener.onFailure(lane, failure);
@@ -150,7 +154,8 @@ function chooseReplaced(links: readonly Link[], now: number): Link | undefined {
   return undefined;
 }
 
-function toFailure(error: SequencerError | undefined): HttpFailure | undefined {
+function toFailure({ fields }: FeedLine): LaneFailure | undefined {
+  const error = sequencerErrorOf(fields);
   if (error === undefined) return undefined;
   const { code, message, why, facts } = error;
   // The consumer's own scopes were checked here.
@@ -163,6 +168,7 @@ function toFailure(error: SequencerError | undefined): HttpFailure | undefined {
     why,
     next: Array.isArray(next) ? next.map(String) : [],
     retryable: retryable === true,
+    resume: parseResumePoint(fields['resume']),
     ...(typeof firstHeight === 'number' && { facts: { firstHeight } }),
   };
 }

@@ -3,7 +3,7 @@ import { parseObject } from '../../../base/http-answer.js';
 import { isLaneName } from '../../../base/lane-name.js';
 import { tryParseAge, tryParseSince } from '../../../base/time-text.js';
 import { lanePattern } from '../../../fleet/pattern.js';
-import { CHECKPOINT_KEY, DONE, parsePosition, type LanePosition } from '../../../format/lane-position.js';
+import { CHECKPOINT_KEY, DONE, GIVEN_UP, parsePosition, type LanePosition } from '../../../format/lane-position.js';
 import { EMPTY_CHECKPOINT, parseCheckpoint, type RemovalCheckpoint } from '../../../format/removal-checkpoint.js';
 import { failureFrom, HttpError, malformed } from '../../../routing/envelope.js';
 
@@ -58,10 +58,12 @@ function parseCursors(given: unknown): Pick<FeedRequest, 'cursors' | 'checkpoint
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw invalid('cursors', 'an object with a cursor for each lane');
   const cursors = new Map<string, LanePosition | typeof DONE>();
+  const doneLanes = new Set<string>();
   let checkpoint: RemovalCheckpoint | undefined = EMPTY_CHECKPOINT;
   for (const [lane, value] of Object.entries(given)) {
     const text = typeof value === 'string' ? value.trim() : '';
-    const position = text === DONE ? DONE : parsePosition(text);
+    if (text === DONE) doneLanes.add(lane);
+    const position = text === DONE || text === GIVEN_UP ? DONE : parsePosition(text);
     if (lane === CHECKPOINT_KEY) checkpoint = parseCheckpoint(text);
     else if (!isLaneName(lane))
       throw invalid('cursors', `keyed by lane names, unlike ${JSON.stringify(lane.slice(0, 40))}`);
@@ -69,7 +71,9 @@ function parseCursors(given: unknown): Pick<FeedRequest, 'cursors' | 'checkpoint
     else cursors.set(lane, position);
   }
   if (checkpoint === undefined) throw invalidCursor(CHECKPOINT_KEY);
-  return { cursors, checkpoint };
+  // Any other cursor shows that the consumer has dealt with the lane since.
+  const recent = checkpoint.recent.filter(({ name }) => doneLanes.has(name));
+  return { cursors, checkpoint: { ...checkpoint, recent } };
 }
 
 function parseStart(from: unknown, since: unknown): LanePosition {

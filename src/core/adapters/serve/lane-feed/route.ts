@@ -2,7 +2,7 @@
 // of lanes. It asks other processes with the same route for exactly the lanes that it lacks, and they relay no further.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { MAX_BLOCK_BYTES, MIB } from '../../../base/config.js';
-import { RemovalLedger } from '../../../fleet/removal-ledger.js';
+import { ConsumerLedger } from '../../../fleet/consumer-ledger.js';
 import { clusterIdOf } from '../../../format/generation.js';
 import { ROUTES } from '../../../format/http/routes.js';
 import { DONE } from '../../../format/lane-position.js';
@@ -28,6 +28,7 @@ import { FeedOutput } from './output.js';
 import { PatternFeed } from './pattern-feed.js';
 import { outOfScope, problemLine } from './problems.js';
 import { parseFeedRequest, type FeedRequest } from './request.js';
+import { StatusSamples } from './status-samples.js';
 
 type Shared = 'directory' | 'feeds' | 'limitsFor' | 'indexOf' | 'authorize' | 'callers' | 'consumerPace' | 'closing';
 
@@ -42,6 +43,7 @@ interface Call {
   body: FeedRequest;
   fleet: FleetDirectory;
   fits(lane: string): boolean;
+  samples: LocalOptions['samples'];
 }
 
 type Session = Pick<PatternFeed, 'start' | 'tick' | 'sweep' | 'close'>;
@@ -60,6 +62,8 @@ const MAX_REGISTRY_AGE_MS = 15_000;
 export function laneFeedRoute(app: FastifyInstance, options: LaneFeedOptions): void {
   const { directory, feeds, access, closing } = options;
   const bodies = new BodyReader(options.consumerPace, 'cursors');
+  // One report reads the lags of all feeds at once, but each feed has its own timer for the sweep.
+  const samples = { lag: new StatusSamples(0), cutOff: new StatusSamples(options.bounds.heartbeatMs / 4) };
   app.post(ROUTES.followLanes.path, async (request, reply) => {
     const parameters = new RequestParameters(request, 'followLanes');
     parameters.rejectUnknown('the pattern and the cursors belong into the body');
@@ -79,7 +83,7 @@ export function laneFeedRoute(app: FastifyInstance, options: LaneFeedOptions): v
     const freeSlot = feeds.take('consumer', isRelayed ? '* relayed' : '*', { ...limits, maxFeeds });
     feeds.open += 1;
     try {
-      await serve({ request, body, fleet, fits }, reply, isRelayed, options);
+      await serve({ request, body, fleet, fits, samples }, reply, isRelayed, options);
     } finally {
       feeds.open -= 1;
       freeSlot();
@@ -88,11 +92,11 @@ export function laneFeedRoute(app: FastifyInstance, options: LaneFeedOptions): v
 }
 
 async function serve(call: Call, reply: FastifyReply, isRelayed: boolean, options: LaneFeedOptions): Promise<void> {
-  const { request, body, fleet, fits } = call;
+  const { request, body, fleet, fits, samples } = call;
   const { directory, access, bounds, indexOf, consumerPace: pace } = options;
   const scopes = access.readScopesOf(request);
   const logId = fleet.removals.id;
-  const ledger = isRelayed ? undefined : await resumeLedger(call, `${body.pattern} ${scopes}`, options);
+  const ledger = isRelayed ? undefined : await resumeLedger(call, scopes, options);
   const over = new AbortController();
   /** Undefined: the feed is complete. */
   let failure: unknown;
@@ -103,11 +107,13 @@ async function serve(call: Call, reply: FastifyReply, isRelayed: boolean, option
   const { cluster } = directory.status();
   const output = new FeedOutput(reply.raw, { pace, stallMs: bounds.stallMs, over: over.signal });
   const watchLag: LocalOptions['watchLag'] = (lane, progress) => options.callers.addConsumer(request, lane, progress);
-  const shared = { directory, indexOf, watchLag, output, asBlocks: body.asBlocks, follow: body.follow };
+  const { asBlocks, follow } = body;
+  const cursorGeneration = body.checkpoint.generation;
+  const shared = { directory, indexOf, watchLag, samples, cursorGeneration, output, asBlocks, follow };
   const headers = { ...callerHeaders(request), [RELAY_HEADER]: clusterIdOf(cluster) };
   const relay = { access: () => ({ ...options.leaders.access(), headers }), idleMs: RELAY_IDLE_MS };
   const session: Session = ledger
-    ? new PatternFeed({ ...shared, ...relay, request: body, fleet, fits, ledger, graceMs: bounds.holdMs, end })
+    ? new PatternFeed({ ...shared, ...relay, request: body, fleet, fits, scopes, ledger, graceMs: bounds.holdMs, end })
     : createRelayedSession(call, shared);
   const guarded = (work: () => void) => (): void => {
     try {
@@ -153,14 +159,18 @@ async function serve(call: Call, reply: FastifyReply, isRelayed: boolean, option
 }
 
 /** A checkpoint counts as lost only in a store that has just caught up with the nodes. So does the end of the list. */
-async function resumeLedger(call: Call, filterId: string, { consumerPace }: LaneFeedOptions): Promise<RemovalLedger> {
-  const { body, fleet, fits } = call;
-  const ledger = new RemovalLedger({ log: fleet.removals, fits, filterId }, body.checkpoint);
-  if (body.follow) await consumerPace.inSteps(ledger.resume());
-  if (ledger.isVerified) return ledger;
+async function resumeLedger({ body, fleet }: Call, scopes: string, options: LaneFeedOptions): Promise<ConsumerLedger> {
+  const { pattern, cursors, checkpoint, follow } = body;
+  const context = { log: fleet.removals, pattern, scopes, hasCursor: (lane: string) => cursors.has(lane) };
+  const resume = async (): Promise<ConsumerLedger> => {
+    const ledger = new ConsumerLedger({ ...context, listed: options.directory.entries?.() }, checkpoint);
+    await options.consumerPace.inSteps(ledger.resume());
+    return ledger;
+  };
+  const ledger = follow && checkpoint.recent.every(({ name }) => fleet.removals.get(name)) ? await resume() : undefined;
+  if (ledger && !ledger.doubt) return ledger;
   if (!(await fleet.syncRegistry())) throw unknownLanes();
-  await consumerPace.inSteps(ledger.resume());
-  return ledger;
+  return resume();
 }
 
 /** Serves the lanes of the cursors from this store, and leaves every decision to the relay, which also ends it. */
