@@ -1,6 +1,6 @@
 // Sets the machine up and runs vitest. The last line is `N passed, N failed`, with `, N skipped` if a test was skipped.
 //   node scripts/test.mjs              the quick tests
-//   node scripts/test.mjs --all        also the files with the tag `slow`. With --ci, only this commit's shard of them.
+//   node scripts/test.mjs --slow       the files with the tag `slow`. With --ci, only this commit's shard of them.
 //   node scripts/test.mjs --long       test/long
 //   node scripts/test.mjs unit FILE…   only these folders of test/, and these files of any tier
 import { spawn } from 'node:child_process';
@@ -24,14 +24,14 @@ const MIN_RECORDED_SECONDS = 30;
 
 const FLAG = /** @type {const} */ ({ type: 'boolean' });
 const { values: flags, positionals } = parseArgs({
-  options: { all: FLAG, ci: FLAG, long: FLAG },
+  options: { slow: FLAG, ci: FLAG, long: FLAG },
   allowPositionals: true,
 });
 const seconds = {};
 
 function chooseFiles() {
   const isInTier = ({ project }) =>
-    flags.long ? project === 'long' : project !== 'long' && (flags.all || !project.endsWith('-slow'));
+    flags.long ? project === 'long' : project !== 'long' && project.endsWith('-slow') === Boolean(flags.slow);
   const files = listTestFiles();
   const named = positionals.flatMap((name) => {
     const found = files.filter(
@@ -39,7 +39,7 @@ function chooseFiles() {
     );
     if (found.length > 0) return found;
     console.error(
-      `${name} is neither a test file nor a folder of test/ with tests of this tier (see --all and --long)`,
+      `${name} is neither a test file nor a folder of test/ with tests of this tier (see --slow and --long)`,
     );
     return process.exit(64);
   });
@@ -64,8 +64,7 @@ async function runVitest(/** @type {string[]} */ files, niceness = 0) {
   const report = join(root, '.cache', `report-${randomUUID()}.json`);
   // Node.js parses the extra certificates at every start. test/support/setup.ts restores them for tests that install.
   const { NODE_EXTRA_CA_CERTS: SEQ_TEST_CA_CERTS, ...inherited } = process.env;
-  const own = { SEQ_TEST_CA_CERTS, SEQ_TEST_REPORT: report, ...(flags.all && { SEQ_TEST_DEEP: '1' }) };
-  const env = { ...inherited, ...own, NODE_ENV: 'test', NO_COLOR: '1', CI: '1' };
+  const env = { ...inherited, SEQ_TEST_CA_CERTS, SEQ_TEST_REPORT: report, NODE_ENV: 'test', NO_COLOR: '1', CI: '1' };
   const args = ['node_modules/vitest/vitest.mjs', 'run', '--reporter=./scripts/test-reporter.mjs', ...files];
   const child = spawn(process.execPath, args, { cwd: root, env, detached: true, stdio: ['ignore', 1, 2] });
   const pid = Number(child.pid);
@@ -109,13 +108,13 @@ if (needsAllTools) RELEASES.forEach(builtRelease);
 // Leases end in real time, so searches use the CPU time that the tests with real servers leave.
 const virtual = chosen.filter(({ project }) => project.startsWith('virtual'));
 const real = chosen.filter((one) => !virtual.includes(one));
-const runs = await Promise.all([runWithRetry(real), runWithRetry(virtual, flags.all ? SEARCH_NICENESS : 0)]);
+const runs = await Promise.all([runWithRetry(real), runWithRetry(virtual, flags.slow ? SEARCH_NICENESS : 0)]);
 const [passed, failed, skipped, notes] = ['passed', 'failed', 'skipped', 'notes'].map((key) =>
   runs.flatMap((run) => run[key]),
 );
 
 const longest = Object.entries(seconds).filter(([, time]) => time >= MIN_RECORDED_SECONDS);
-if (flags.all)
+if (flags.slow)
   writeFileSync(
     join(root, '.cache/test-times.json'),
     `${JSON.stringify(Object.fromEntries(longest.sort()), null, 2)}\n`,

@@ -124,7 +124,8 @@ describe('lab: up', () => {
   let first: Record<string, Row> = {};
 
   beforeAll(async () => {
-    const { code, stdout, stderr } = await seq('lab', 'up', '--ttl', '500ms', '--block-time', '100ms');
+    // The demonstration fails if the lease expires before it kills the leader.
+    const { code, stdout, stderr } = await seq('lab', 'up', '--ttl', '2s', '--block-time', '100ms');
     expect({ code, stderr: code === 0 ? '' : stderr + stdout }).toEqual({ code: 0, stderr: '' });
     first = await rows(seq);
   }, 300_000);

@@ -5,14 +5,12 @@ import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 
 const script = fileURLToPath(new URL('../../scripts/model.mjs', import.meta.url));
-/** `npm test` explores two of the short spaces. `.ci/run` explores them all. */
-const [SPACES, LEAST_STATES] = process.env['SEQ_TEST_DEEP'] === '1' ? [[], 700_000] : [['pair', 'repair-wipe'], 40_000];
 
 it('model: every interleaving within the short bounds → no invariant breaks, a lone leader makes progress (n=3)', async () => {
-  const { stdout } = await promisify(execFile)(process.execPath, [script, '--short', ...SPACES]);
+  const { stdout } = await promisify(execFile)(process.execPath, [script, '--short', 'pair', 'repair-wipe']);
   const lines = stdout.trim().split('\n');
   expect(lines.at(-1)).toMatch(/^\d+ states$/);
-  expect(Number.parseInt(lines.at(-1)!, 10)).toBeGreaterThan(LEAST_STATES);
+  expect(Number.parseInt(lines.at(-1)!, 10)).toBeGreaterThan(40_000);
   // This space has no bound on losses and late calls, so its size depends on the protocol alone.
   expect(stdout).toMatch(/^pair: 39862 states \(all\)/m);
   expect(stdout).not.toContain('VIOLATION');

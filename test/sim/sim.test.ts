@@ -1,57 +1,14 @@
-// Do random faults ever break a promise? The first test runs 30 new seeds, or 100 with --all: a number and not a time,
-// so that a faster machine tries the same. Half of them lose memory, and half have processes that differ in who the
-// nodes are. The seeds depend on the code (commit-seed.ts). The others are fixed seeds that once failed or cover much
-// (broken.test.ts tests the simulation itself).
+// Do random faults ever break a promise? The first test runs new seeds. The others are fixed seeds that once failed or
+// cover much (broken.test.ts tests the simulation itself).
 import { describe, expect, it } from 'vitest';
-import { commitSeed } from '../support/commit-seed.js';
 import { withInsertionSort } from '../support/insertion-sort.js';
 import { check } from './checkers/index.js';
-import type { Anomaly } from './history.js';
-import { minimise } from './minimise.js';
-import { anomalyLines, asTest } from './narrate.js';
-import { drawScenario, type PlanOptions } from './plan.js';
+import { checkNewSeeds, failures } from './new-seeds.js';
+import { drawScenario } from './plan.js';
 import { run } from './world.js';
 
-const SEEDS = process.env.SEQ_TEST_DEEP === '1' ? 100 : 30;
-
-/** Leaves room for the seeds that follow. */
-const firstSeed = (): number => commitSeed() * 4096;
-
-async function failures(
-  seed: number,
-  memory: boolean,
-  members = false,
-): Promise<{ anomalies: Anomaly[]; simulatedMs: number }> {
-  const { history, simulatedMs } = await run(drawScenario(seed, { memory, members }));
-  return { anomalies: check(history), simulatedMs };
-}
-
-async function explain(seed: number, options: PlanOptions, anomalies: Anomaly[]): Promise<string> {
-  const small = await minimise(drawScenario(seed, options), anomalies[0]!.checker, 40);
-  return [
-    `npm run sim -- --seed ${seed}${options.memory ? ' --memory' : ''}${options.members ? ' --members' : ''}`,
-    ...anomalyLines(anomalies),
-    asTest(small.scenario, `seed ${seed}: ${anomalies[0]!.what}`),
-  ].join('\n');
-}
-
 describe('simulation', () => {
-  it('new seeds → no anomaly', async () => {
-    const first = firstSeed();
-    let simulatedMs = 0;
-    for (let seeds = 0; seeds < SEEDS; seeds++) {
-      const memory = seeds % 2 === 1;
-      const members = seeds % 4 < 2;
-      const result = await failures(first + seeds, memory, members);
-      simulatedMs += result.simulatedMs;
-      if (result.anomalies.length > 0) expect.fail(await explain(first + seeds, { memory, members }, result.anomalies));
-    }
-    process.stdout.write(
-      `simulation: seeds ${first} … ${first + SEEDS - 1}, ${Math.round(simulatedMs / 1000)} simulated ` +
-        `seconds, 0 anomalies\n`,
-    );
-    expect(simulatedMs).toBeGreaterThan(0);
-  });
+  it('new seeds → no anomaly', () => checkNewSeeds(0, 20));
 
   it.each([
     [84, false], // a candidate below the retained range of the store was called damaged

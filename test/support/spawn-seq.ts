@@ -27,7 +27,7 @@ export interface RunOptions {
   input?: string;
   cwd?: string;
   limitMs?: number;
-  /** Starts a new process even if one could be reused (command-pool.ts). `bin`, `input` and `during` imply it. */
+  /** Starts a new process even if one could be reused (command-pool.ts). `input` and `during` imply it. */
   ownProcess?: boolean;
   /** Called while the program runs. */
   during?: (child: ChildProcess) => void | Promise<void>;
@@ -82,14 +82,14 @@ export async function checkOutput(args: readonly string[], stdout: string): Prom
 /** As `runSeq`, without the checks of the output. */
 export async function runUnchecked(home: string, args: string[], options: RunOptions = {}): Promise<Ran> {
   const startedAt = performance.now();
-  const { cwd = home, limitMs: timeoutMs = STANDSTILL_MS } = options;
+  const { bin: program = bin, cwd = home, limitMs: timeoutMs = STANDSTILL_MS } = options;
   const env = environment(home, options.env);
   const invocation = { argv: args, env, cwd, timeoutMs };
-  if (!(options.ownProcess || options.bin || options.input || options.during) && canReuseProcess(invocation)) {
+  if (program === bin && !(options.ownProcess || options.input || options.during) && canReuseProcess(invocation)) {
     const ran = await runInReusedProcess(invocation);
     return { ...ran, stdout: ran.stdout.toString(), ms: performance.now() - startedAt };
   }
-  const child = spawn(process.execPath, [options.bin ?? bin, ...args], { env, cwd, stdio: ['pipe', 'pipe', 'pipe'] });
+  const child = spawn(process.execPath, [program, ...args], { env, cwd, stdio: ['pipe', 'pipe', 'pipe'] });
   let stdout = '';
   let stderr = '';
   child.stdout.setEncoding('utf8').on('data', (text: string) => {

@@ -101,10 +101,11 @@ test('.ci/run: the linter and tests fail → the last lines name each failure', 
   const { stdout, status } = runCiWith(
     '[ "$2" = lint ] || printf "failed: in %s\\n3 passed, 1 failed\\n" "$1"; exit 1',
   );
-  expect(stdout.trimEnd().split('\n').slice(-3)).toEqual([
+  expect(stdout.trimEnd().split('\n').slice(-4)).toEqual([
     'failed: npm run lint',
+    'failed: in test',
     'failed: in run',
-    '4 passed, 2 failed',
+    '7 passed, 3 failed',
   ]);
   expect(status).toBe(1);
 });
@@ -113,10 +114,11 @@ test('second attempt: .ci/run names each right above its last line', () => {
   const { stdout, status } = runCiWith(
     '[ "$2" = lint ] || printf "second attempt: in %s\\n3 passed, 0 failed, 1 skipped\\n" "$1"',
   );
-  expect(stdout.trimEnd().split('\n').slice(-3)).toEqual([
-    '== second attempts: 1',
+  expect(stdout.trimEnd().split('\n').slice(-4)).toEqual([
+    '== second attempts: 2',
+    'second attempt: in test',
     'second attempt: in run',
-    '5 passed, 0 failed, 1 skipped',
+    '8 passed, 0 failed, 2 skipped',
   ]);
   expect(status).toBe(0);
 });
