@@ -1,3 +1,4 @@
+// @module-tag slow
 // The feed of many lanes and its client, on two servers whose sequencers are in memory.
 import { createHash } from 'node:crypto';
 import { createServer } from 'node:http';

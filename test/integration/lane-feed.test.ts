@@ -1,3 +1,4 @@
+// @module-tag slow
 // The feed of many lanes on real servers and stores: a move, removals, a purge, a recovery, and `stream tail --lanes`.
 import { expect, test } from 'vitest';
 import { SequencerClient } from '../../src/index.js';
