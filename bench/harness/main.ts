@@ -18,6 +18,8 @@ import type { Bench, Outcome, Ratio } from './words.js';
 const ORDER = [
   'client',
   'release',
+  'keys',
+  'key-scale',
   'journal',
   'applications',
   'overload',

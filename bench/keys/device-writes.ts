@@ -27,7 +27,7 @@ export async function measureBytesPerItem(build: Build, seconds: number): Promis
   process.prependOnceListener('exit', unmount);
   try {
     run('cp', '-a', `${store}.old/.`, store);
-    // Writing leaves large folios in the page cache, and one changed page would then write its whole folio.
+    // The measurement must not depend on what the copy has left in the page cache.
     run('umount', store);
     run('mount', '-o', 'loop', image, store);
     const statistics = `/sys/block/${basename(run('findmnt', '-no', 'SOURCE', store))}/stat`;
