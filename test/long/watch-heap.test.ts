@@ -8,7 +8,8 @@ import { packagePatches } from '../../scripts/package-patches.mjs';
 import { scaled, scaledTimeout } from '../support/scale.js';
 import { newHome } from '../support/spawn-seq.js';
 
-const FRAMES = 10 * scaled(2000, 200);
+/** The charts keep 5,000 samples, and must be full after half of the frames. */
+const FRAMES = 10 * scaled(2000, 1000);
 
 test.each([1, 1000])(
   `watch: ${FRAMES} frames of %i lanes → the heap is flat once the histories are full`,

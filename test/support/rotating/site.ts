@@ -89,7 +89,9 @@ export class Site {
         contexts: Object.fromEntries(USERS.map((user) => [user, this.contextOf(user)])),
       }),
     );
-    expect(await this.seq('cluster', 'init', '--dedup-items', '500')).toMatchObject({ code: 0 });
+    expect(await this.seq('cluster', 'init', '--dedup-items', '500', '--node-timeout', '10s')).toMatchObject({
+      code: 0,
+    });
     for (const url of URLS) this.sequencers.push(this.startSequencer(new URL(url), sequencerEnv));
     await Promise.all(this.sequencers.map((one) => one.url()));
     this.startCommand('lock', 'job', '-c', 'lock', '--ttl', '20s', '--', 'sleep', 'infinity');
