@@ -1,11 +1,23 @@
 // The digest by which an operator confirms a recovery. It covers what the plan writes and what it says may be lost, so
 // a confirmation never accepts a greater risk than the one that was shown. Pure.
 import { createHash } from 'node:crypto';
-import { riskOf } from './doubts.js';
-import type { RecoveryPlan } from './plan.js';
+import type { Epoch, Hash, HeadFacts, Height } from '../../protocol/types.js';
+import { riskOf, type Doubt } from './doubts.js';
+
+/** The fields of `RecoveryPlan` that an operator confirms. */
+interface ConfirmedPlan {
+  cluster: string;
+  epoch: Epoch;
+  top: { height: Height; hash: Hash };
+  nodes: readonly { id: string; action: string; expect: string; facts: HeadFacts }[];
+  doubts: readonly Doubt[];
+  unproven: readonly Doubt[];
+  hasRoster: boolean;
+  riskFloor: Height;
+}
 
 /** `unreadIds` are the stores on the roster that were not read. */
-export function digestOfPlan(plan: Omit<RecoveryPlan, 'digest'>, unreadIds: readonly string[]): string {
+export function digestOfPlan(plan: ConfirmedPlan, unreadIds: readonly string[]): string {
   const { cluster, epoch, top, nodes, doubts, unproven, riskFloor } = plan;
   const actions = nodes.map(({ id, action, expect, facts }) => [id, action, expect, facts]);
   const heights = [...doubts, ...unproven].flatMap(({ holder }) => (holder ? (holder.aboveHeight ?? riskFloor) : []));
