@@ -50,7 +50,7 @@ async function wipe(nodes: Nodes, running: { pid: number }[] = []): Promise<void
 /** Without what the first leader notes a moment after its first block. */
 const settingsOf = async ({ r1 }: Nodes, lane: string): Promise<string | undefined> =>
   (await client(r1!).hget(`seq:${lane}:node:admission`, 'config'))?.replace(
-    /^\S+ | (open|producer|fence|began)=\S+| \|.*/g,
+    /^\S+ | (open|producer|fence|began|rewinds)=\S+| \|.*/g,
     '',
   );
 
