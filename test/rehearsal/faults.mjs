@@ -20,6 +20,8 @@ export const FAULTS = {
   'steps-reversed': [
     ['inspect/view/cluster-report.ts', '? findings : [], unfinished)', '? findings : [], unfinished).toReversed()'],
   ],
+  // For `--copies`: the rule of release 0.7.0.
+  'uncopied-blocks-trimmed': [['lane/copies/second-copy.ts', 'if (this.uncopied.hasBlockLimit)', 'if (true)']],
   // For `--gaps`.
   'abandoned-store-leads': [['lane/require-on-chain.ts', 'own && hasAbandonedBlocks(', 'false && hasAbandonedBlocks(']],
   'loss-not-stated': [['change/recovery/doubts.ts', "return 'possible';", "return 'none';"]],

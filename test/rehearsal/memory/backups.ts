@@ -13,6 +13,7 @@ import type { Disks } from './disks.js';
 import type { Life } from './time.js';
 
 const FIRST_ROUND_MS = 2000;
+const EARLY_ROUND_MS = 1000;
 
 export class Backups {
   private readonly targets = new Map<string, BackupTarget>();
@@ -34,7 +35,9 @@ export class Backups {
       const reader = new BackupReader(async () => target);
       const startedAtMs = life.wall();
       const saved = new Map<string, number>();
+      let isEarly = false;
       const round = async (): Promise<void> => {
+        isEarly = false;
         cancel = life.after(everyMs, () => void round());
         const source = folderSource(this.disks.read(dir), () => new MemorySnapshots());
         if (source.chains.length === 0) return;
@@ -48,6 +51,16 @@ export class Backups {
           ...reader.lane(identity),
           startedAtMs,
           savedTo: () => saved.get(identity.lane) ?? 0,
+          report() {
+            const to = saved.get(identity.lane);
+            return to === undefined ? {} : { id: name, range: to > 0 ? { from: 1, to } : undefined };
+          },
+          saveSoon() {
+            if (isEarly) return;
+            isEarly = true;
+            cancel();
+            cancel = life.after(EARLY_ROUND_MS, () => void round());
+          },
         }),
         stop: () => cancel(),
       };

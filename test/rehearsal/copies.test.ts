@@ -1,0 +1,14 @@
+// @module-tag slow
+// Stories with trimming, backups and lost stores (docs/PROOF.md), on fixed seeds. They check I20.
+import { expect, test } from 'vitest';
+import { rehearse } from '../support/rehearse.js';
+
+test('a machine is lost while the standby is stopped → every receipt stays, or status has warned', async () => {
+  const seeds = [1, 2, 3, 6, 7, 14];
+  expect(await rehearse('--copies', '--only', seeds.join())).toContain(`\n${seeds.length} passed, 0 failed\n`);
+}, 600_000);
+
+test('the leader trims as release 0.7.0 did → a story fails', async () => {
+  const printed = await rehearse('--copies', '--fault', 'uncopied-blocks-trimmed', '--only', '10');
+  expect(printed).toContain('fails: below the cap');
+}, 600_000);
