@@ -77,7 +77,7 @@ export const DEPENDENCIES = {
     client core/submit lab`,
   'cli/compose/open-cluster.ts': `
     cli/cluster cli/compose/machine.ts cli/config core/adapters/redis core/fuel core/nodes`,
-  'cli/compose/machine.ts': 'core/adapters/redis core/adapters/store core/nodes',
+  'cli/compose/machine.ts': 'core/adapters/bundle core/adapters/redis core/adapters/store core/nodes',
   'cli/command': `
     cli/cluster cli/compose cli/compose/machine.ts cli/compose/open-cluster.ts cli/config cli/output cli/present
     cli/stream cli/support core/backup core/change core/fleet core/fuel core/inspect core/inspect/view core/nodes`,
@@ -145,7 +145,7 @@ export const PUBLIC_FILES = {
   'core/lock': 'await-lease errors lease lock-nodes readmit',
   'core/submit': `
     batch call checkpoint faults item-stream on-abort query sequencers session source state-files submit text-form
-    memory-shares transport turns`,
+    attempts memory-shares transport turns`,
   'core/fuel': 'check describe diff matrix probe types verify view',
   client: 'client items lane-events lane-feed types',
   lab: `

@@ -10,7 +10,7 @@ import { targetOf, type ClientTls } from '../core/base/http-call.js';
 import { caFault, pairFault } from '../core/base/pem.js';
 import type { CommittedBlock } from '../core/base/ports.js';
 import type { Hash, Height } from '../core/protocol/types.js';
-import type { Attempt } from '../core/submit/call.js';
+import type { Attempt } from '../core/submit/attempts.js';
 import type { Outgoing } from '../core/submit/call.js';
 import { SHORTEN_UUID, usage } from './errors.js';
 import { sinceOf } from './since.js';

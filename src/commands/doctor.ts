@@ -11,7 +11,7 @@ import { nodeFreeBytes } from '../cli/support/disk-room.js';
 import { aclResult, doctorResult, type DoctorData } from '../cli/present/cluster/doctor.js';
 import { compareSettings } from '../cli/present/cluster/setting-differences.js';
 import type { ResultOf } from '../cli/present/result.js';
-import { retentionFindings, statusFindings } from '../core/inspect/report/doctor-lanes.js';
+import { retentionFindings, shortWindowFindings, statusFindings } from '../core/inspect/report/doctor-lanes.js';
 import { diagnose, factsOf } from '../core/inspect/report/doctor.js';
 import type { CheckedNode, DoctorFinding } from '../core/inspect/report/doctor-finding.js';
 import type { NodePort } from '../core/base/ports.js';
@@ -86,7 +86,10 @@ export default class Doctor extends SeqCommand<'doctor'> {
       ttlMs: (await this.setting('ttl')).value,
       lane: cluster.settings.lane,
       judged,
-      ofLanes: isPattern ? retentionFindings(others?.survey?.retainBytes ?? [], factsOf(checked)) : [],
+      ofLanes: [
+        ...shortWindowFindings(reading),
+        ...(isPattern ? retentionFindings(others?.survey?.retainBytes ?? [], factsOf(checked)) : []),
+      ],
       retainBytes: (await this.setting('retain-bytes')).value,
       maxBlockBytes: (await this.setting('max-block-bytes')).value,
     });
@@ -106,7 +109,7 @@ export default class Doctor extends SeqCommand<'doctor'> {
       settings: compareSettings(own.view.sequencers, PER_HOST_SETTINGS),
     };
     return {
-      ...doctorResult(data, cluster.asked.length),
+      ...doctorResult(data, cluster.asked.length, [own.view, ...(others?.survey?.lanes ?? [])]),
       verdict: {
         verdict,
         reason:
@@ -154,6 +157,8 @@ function whatIsWrong({ node, what }: DoctorFinding): string {
 
 /** The steps of `seq status` come first, then the fix of each finding. A step that runs `seq doctor` is left out. */
 function nextOf(judged: readonly NextStep[], findings: readonly DoctorFinding[]): NextStep[] {
-  const fixes = findings.flatMap(({ severity, fix }) => (severity === 'INFO' || fix === null ? [] : [fix]));
+  const fixes = findings.flatMap(({ severity, code, fix }) =>
+    (severity === 'INFO' && code !== 'DEDUP_WINDOW_SHORT') || fix === null ? [] : [fix],
+  );
   return distinct([...judged, ...fixes]).filter((step) => !isSeq(step, 'doctor'));
 }

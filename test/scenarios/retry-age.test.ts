@@ -1,6 +1,11 @@
 // A retry whose key may have been forgotten adds nothing (docs/PROTOCOL.md section 6), whoever leads by then.
 import { expect, test } from 'vitest';
 import type { SubmitOutcome } from '../../src/core/base/ports.js';
+import { seq } from '../../src/core/base/steps.js';
+import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
+import { stepsForAllLanes } from '../../src/core/inspect/view/planner/lane-steps.js';
+import { AgreedWindow } from '../../src/core/lane/agreed-window.js';
+import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 import { checkRetryAge } from '../../src/core/lane/lead/retry-age.js';
 import { keyed } from '../support/blocks.js';
 import { MemoryStore } from '../support/memory-store.js';
@@ -9,9 +14,9 @@ import { CLUSTER, VirtualCluster } from '../support/virtual-cluster.js';
 const DAY_MS = 86_400_000;
 
 /** Two sequencers that remember two keys. The standby's wall clock is a day ahead. */
-async function startLane() {
+async function startLane(keepMs = DAY_MS) {
   const cluster = new VirtualCluster();
-  const store = () => new MemoryStore({ cluster: CLUSTER, lane: '', clock: cluster.clock, keepItems: 2 });
+  const store = () => new MemoryStore({ cluster: CLUSTER, lane: '', clock: cluster.clock, keepItems: 2, keepMs });
   const a = cluster.start('a', store());
   await cluster.until(() => cluster.leader() === a, 5000);
   const b = cluster.start('b', store(), { wallAheadMs: () => DAY_MS });
@@ -22,7 +27,8 @@ async function startLane() {
     await cluster.until(() => outcomes !== undefined, 5000);
     return outcomes!.map(describeOutcome).join(' ');
   };
-  return { cluster, a, b, submit };
+  const inspect = () => inspectCluster({ nodes: b.nodes, limitMs: 50, clock: cluster.clock });
+  return { cluster, a, b, submit, inspect };
 }
 
 function describeOutcome(one: SubmitOutcome): string {
@@ -64,4 +70,54 @@ test.each([
   [60_000, 62_001, true],
 ])('retry age: %i ms in a window of %i ms → certainly new: %s', (ageMs, lengthMs, isNew) => {
   expect(checkRetryAge(ageMs, { height: 1, timestamp: 0, cause: 'count', lengthMs }) === undefined).toBe(isNew);
+});
+
+test('status: the count cuts the window short → a notice with its cure, until the window has five minutes', async () => {
+  const { cluster, submit, inspect } = await startLane();
+  await submit('payment');
+  await cluster.clock.advance(2000);
+  expect((await inspect()).dedupWindow).toEqual({ lengthMs: null, limitedByCount: false });
+  await submit('x y');
+  await cluster.clock.advance(8500);
+  // The agreed limit is a million keys, and they seem to last less than 11 s.
+  expect(await inspect()).toMatchObject({
+    dedupWindow: { lengthMs: expect.closeTo(10_600, -2), limitedByCount: true },
+    notices: [
+      {
+        code: 'DEDUP_WINDOW_SHORT',
+        next: [{ command: 'cluster set', flags: { 'dedup-items': 57_000_000 } }, { fallback: true }],
+      },
+    ],
+  });
+  cluster.nodeAheadMs.push(300_000, 300_000, 300_000);
+  await cluster.clock.advance(3000);
+  const { dedupWindow, notices = [] } = await inspect();
+  expect([dedupWindow?.limitedByCount, notices.map(({ code }) => code)]).toEqual([true, []]);
+});
+
+test('status: a window that its own duration keeps short → no notice', async () => {
+  const { cluster, submit, inspect } = await startLane(1000);
+  await submit('payment');
+  await cluster.clock.advance(4000);
+  const { dedupWindow, notices = [] } = await inspect();
+  expect([dedupWindow, notices]).toEqual([{ lengthMs: expect.closeTo(4000, -2), limitedByCount: false }, []]);
+});
+
+test('heartbeat: the limit is raised → it is not blamed until the next eviction', async () => {
+  const { a, submit } = await startLane();
+  const window = new AgreedWindow(a.store);
+  const isBlamedUnder = (limit: number): boolean => {
+    window.agreed(parseConfiguration(`1.${limit} dedup-ms=1 dedup-items=${limit} max-block=1024 | r1=n0@redis://r1`));
+    return window.facts().evictedByCount === true;
+  };
+  await submit('payment');
+  await submit('x y');
+  expect([isBlamedUnder(1), isBlamedUnder(2)]).toEqual([true, false]);
+  await submit('v w');
+  expect(isBlamedUnder(2)).toBe(true);
+});
+
+test('status: two lanes have short windows → one step, with the higher limit', () => {
+  const lanes = [2, 9].map((limit) => ({ lane: `l${limit}`, next: [seq('cluster set', { 'dedup-items': limit })] }));
+  expect(stepsForAllLanes(lanes[0]!, lanes)).toEqual([seq('cluster set', { 'dedup-items': 9, lanes: 'l2,l9' })]);
 });

@@ -1,6 +1,7 @@
 // Where an operator sees the settings that a lane has agreed on.
 import { expect, test } from 'vitest';
 import { statusResultOf } from '../support/status-result.js';
+import { windowFact } from '../../src/cli/present/cluster/dedup-window.js';
 import { fleetSettingsFacts } from '../../src/cli/present/cluster/lane-settings.js';
 import { drawTable } from '../../src/cli/present/draw-table.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
@@ -49,4 +50,16 @@ test('a fleet has one line for the lanes that share their settings', () => {
     expect.stringMatching(/3MiB.*\(large\)$/),
     'unknown (lost)',
   ]);
+});
+
+test.each([
+  [[null], 'no key has been evicted'],
+  [[null, undefined], 'unknown'],
+  [[9000, null, 4000], 'keys of the last 4 s are remembered (lane l2, the shortest window)'],
+])('lanes with de-duplication windows of %j ms → %s', (lengths, text) => {
+  const lanes = lengths.map((lengthMs, at) => ({
+    name: `l${at}`,
+    dedupWindow: lengthMs === undefined ? undefined : { lengthMs, limitedByCount: false },
+  }));
+  expect(windowFact(lanes)[1]).toBe(text);
 });

@@ -26,6 +26,8 @@ export interface PresentedChange<Done, HomeData> extends ClusterChange<Done> {
   question(planned: Done): Change | null;
   /** The answer for the home lane. `isLast`: no other lane counts a server that it leaves. */
   answer(done: Done, around: { isLast: boolean; nodes: readonly NodeAt[]; digest: string | null }): Result<HomeData>;
+  /** Shown in the question, and as warnings of the result. */
+  risks?(done: Done): string[];
 }
 
 export async function changeInLanes<Done extends { warnings: string[] }, HomeData>(
@@ -35,13 +37,17 @@ export async function changeInLanes<Done extends { warnings: string[] }, HomeDat
 ): Promise<Result<WithLanes<HomeData>> | KindedResult> {
   const { pattern, command, dryRun } = request;
   const { what, node } = change;
+  const risksOf = (lanes: readonly LaneOutcome<Done>[]): string[] => [
+    ...new Set(lanes.flatMap(({ result }) => (result && change.risks?.(result)) ?? [])),
+  ];
   const confirm = async (plan: readonly LaneOutcome<Done>[], digest: string | null): Promise<void> => {
     const planned = plan.filter(({ state }) => state === 'planned');
     const level = digest === null ? { level: 'disruptive' as const } : { level: 'decides-data' as const, digest };
     const ofAll = { ...level, what: `${what} in ${planned.length} lanes`, effect: everyLaneLines(plan) };
     const isHomeOnly = pattern === undefined && planned.length === 1 && digest === null;
     const question = isHomeOnly ? change.question(planned[0]!.result!) : ofAll;
-    if (question !== null) await request.confirm(question);
+    const risks = risksOf(planned).map((text) => `  ${text}`);
+    if (question !== null) await request.confirm({ ...question, effect: [...question.effect, ...risks] });
   };
   const { done, digest, nodes, isLast } = await changeCluster(cluster, change, {
     ...request,
@@ -49,6 +55,7 @@ export async function changeInLanes<Done extends { warnings: string[] }, HomeDat
     inAllLanes: asDryRun(withFlags(unconfirmed(command), { lanes: pattern === undefined && '*' })),
     confirm,
   });
+  done.warnings.push(...risksOf(done.lanes));
   if (pattern === undefined) {
     const answer = change.answer(done.lanes.at(-1)!.result!, { isLast, nodes, digest });
     return { ...withLanes(answer, done), meta: { nodesAnswered: cluster.nodes.length } };

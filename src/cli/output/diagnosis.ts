@@ -198,7 +198,15 @@ export const DIAGNOSIS_OUTPUTS = {
         aclRules: texts,
         findings: list(doctorFinding),
       },
-      { settings: settingComparison, next: derived(steps), reason: derived(text), reasonCode: derived(text) },
+      {
+        settings: settingComparison,
+        dedupWindowMs: count.describe(
+          'The shortest actual de-duplication window. Absent if no key is known to be evicted.',
+        ),
+        next: derived(steps),
+        reason: derived(text),
+        reasonCode: derived(text),
+      },
     ),
     line: doctorFinding,
   },

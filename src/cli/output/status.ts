@@ -93,6 +93,11 @@ export const freeze = optionalFields({
   reason: text,
 }).describe('A freeze of the lane.');
 
+const dedupWindow = fields({
+  lengthMs: count.nullable().describe('How far back idempotency keys are remembered. Null if none has been evicted.'),
+  limitedByCount: boolean.describe('The limit on the number of keys has caused the latest eviction.'),
+}).describe("The leader's actual de-duplication window. Absent if it is unknown.");
+
 export const powerCut = fields({ recovers: boolean.nullable(), why: text }).describe(
   'Whether the cluster would recover automatically if all nodes lost their data.',
 );
@@ -135,6 +140,7 @@ export const laneRow = fields(
       'The process that an operator wants to lead it. `seq lane balance` forgets a place that is not pinned.',
     ),
     freeze,
+    dedupWindow,
   },
 ).describe('One lane of the registry.');
 
@@ -195,6 +201,7 @@ export const STATUS_OUTPUTS = {
         ),
         locksPausedMs: count.describe('For this long no new lock is granted, after a recovery or a change of nodes'),
         restart: fields({ safe: boolean, why: text }),
+        dedupWindow,
         freeze: freeze.describe('present while the lane is frozen; lane.freeze.json describes the fields'),
         notices: list(notice).describe('Past events, which do not change the verdict'),
         absent: list(absentSequencer),

@@ -5,7 +5,7 @@ import { duration } from '../../core/base/duration.js';
 import { amended, SeqError } from '../../core/base/errors.js';
 import { keyProblem } from '../../core/format/items.js';
 import { stateHome } from '../../core/base/home.js';
-import { withAttempt, type Attempt } from '../../core/submit/call.js';
+import { withAttempt, type Attempt } from '../../core/submit/attempts.js';
 import { NOTHING_DONE, inputChanged, type Checkpoint } from '../../core/submit/checkpoint.js';
 import type { FoundChain, SubmitPlan } from '../../core/submit/submit.js';
 import { identifySource, keyPrefixOf, readSource, type SourceIdentity } from '../../core/submit/source.js';

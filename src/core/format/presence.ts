@@ -196,6 +196,10 @@ const LEADER = {
   commitMaxMs: latency,
   blockBytes: number,
   blockEveryMs: number,
+  /** The timestamp of the newest block whose keys it has evicted, or 0 without one. Absent before release 0.8.0. */
+  evictedBlockMs: number,
+  /** Present if the current limit on the number of keys has evicted them. */
+  evictedByCount: yesOrNo,
   /** How many blocks it keeps on the nodes when that is fewer than configured, and why. */
   retention: number,
   retentionWhy: text,

@@ -1,14 +1,19 @@
 // Keeps the store's de-duplication window equal to that of the current configuration (docs/PROTOCOL.md section 10). A
 // sequencer that kept the window it started with could sequence a key again that the others still remember.
 import type { ChainStore } from '../base/ports.js';
+import type { SequencerFacts } from '../format/presence.js';
 import { compareVersions, configurationText, type Configuration } from '../protocol/configuration.js';
 import { workingSettings, type ChosenSettings } from '../protocol/open-settings.js';
 import { latestConfiguration } from '../protocol/provenance.js';
 
+const NOT_KEPT = { dedupMs: 0, dedupItems: 0 };
+
 export class AgreedWindow {
   private known: Configuration | null = null;
   private newest = '';
-  private kept = { dedupMs: 0, dedupItems: 0 };
+  private kept = NOT_KEPT;
+  /** The blocks up to this height lost their keys under a lower `dedupItems` than the current one. */
+  private evictedBeforeRaise = 0;
 
   constructor(
     private readonly store: ChainStore,
@@ -48,7 +53,16 @@ export class AgreedWindow {
     });
   }
 
+  /** A time instead of a length, because a resting lane does not rewrite its heartbeat while the window grows. */
+  facts(): SequencerFacts {
+    const evicted = this.store.lastEviction?.();
+    const isByCount = evicted?.cause === 'count' && evicted.height > this.evictedBeforeRaise;
+    return { evictedBlockMs: evicted?.timestamp ?? 0, evictedByCount: isByCount || undefined };
+  }
+
   private keep(window: AgreedWindow['kept']): void {
+    if (this.kept !== NOT_KEPT && window.dedupItems > this.kept.dedupItems)
+      this.evictedBeforeRaise = this.store.lastEviction?.()?.height ?? 0;
     this.kept = window;
     this.store.keepKeys?.(window);
   }

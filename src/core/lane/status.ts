@@ -136,6 +136,7 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       frozenUntilMs: parts.freeze.untilMs,
       frozenHeight: parts.freeze.confirmedHeight,
       ...parts.clocks.facts(),
+      ...(role === 'leader' && parts.window.facts()),
       ...parts.copies?.facts(),
       ...parts.duplicates.facts(),
       ...parts.storeRepairs.facts(),
@@ -174,6 +175,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     parts.child.news,
     parts.terms.failovers?.times.join(),
     parts.load.news,
+    parts.window.text,
     // A node whose state has changed may have lost the record.
     parts.clusterState.changes,
     nodeProblemsOf(parts)

@@ -173,5 +173,3 @@ export class Call {
     return new SeqError({ ...fault, changed: unknown ? 'unknown' : some ? 'some' : 'nothing' });
   }
 }
-
-export { withAttempt, type Attempt };

@@ -10,6 +10,7 @@ import type { SequencerRow } from '../../../core/inspect/view/presence.js';
 import type { Data, Line } from '../../output/outputs.js';
 import { allKeys } from '../all-keys.js';
 import type { Column, Result, ResultOf, Table } from '../result.js';
+import { windowFact } from './dedup-window.js';
 import { settingsText } from './lane-settings.js';
 import { lastSeen } from '../../../core/inspect/view/why-unable.js';
 import { statementText } from '../../../core/inspect/view/statements.js';
@@ -58,12 +59,13 @@ export function laneDetails(
       absent: allKeys(view.absent),
       settings: view.settings,
       freeze: view.freeze,
+      dedupWindow: view.dedupWindow,
       autoRecover: view.autoRecover,
       powerCut,
       restart,
       load: allKeys(load),
     },
-    wideFacts: [['settings', settingsText(view.settings, view.findings)]],
+    wideFacts: [['settings', settingsText(view.settings, view.findings)], windowFact([view])],
     tables: [isBrief ? briefNodeTable(nodes, view) : nodeTable(nodes), sequencerTable(view, isBrief)],
     warnings: [
       // While another sequencer stands by, one that failed is no finding. Somebody should still hear of it.

@@ -4,6 +4,7 @@ import { mib } from '../../../core/inspect/report/doctor-memory.js';
 import type { DoctorFinding, Severity } from '../../../core/inspect/report/doctor-finding.js';
 import type { CheckedFacts } from '../../../core/inspect/report/doctor.js';
 import type { ResultOf, Table } from '../result.js';
+import { shortestWindow, windowFact } from './dedup-window.js';
 import { differenceTable, type SettingComparison } from './setting-differences.js';
 
 export interface DoctorData {
@@ -15,13 +16,19 @@ export interface DoctorData {
   settings: SettingComparison | undefined;
 }
 
-export function doctorResult(data: DoctorData, asked: number): ResultOf<'doctor'> {
+export function doctorResult(
+  data: DoctorData,
+  asked: number,
+  lanes: Parameters<typeof windowFact>[0],
+): ResultOf<'doctor'> {
   const { findings, nodes, nodesChecked } = data;
+  const dedupWindowMs = shortestWindow(lanes)?.lengthMs;
   return {
-    data,
+    data: { ...data, dedupWindowMs },
     facts: [
       ['checked', `${nodesChecked} of ${asked} nodes`],
       ['findings', findings.length],
+      ...(dedupWindowMs === undefined ? [] : [windowFact(lanes)]),
     ],
     tables: [
       {
@@ -55,7 +62,7 @@ export function aclResult(aclRules: readonly string[]): ResultOf<'doctor'> {
     aclRules,
     settings: undefined,
   };
-  return { data, texts: { table: text, wide: text, plain: text } };
+  return { data: { ...data, dedupWindowMs: undefined }, texts: { table: text, wide: text, plain: text } };
 }
 
 function serverTable(nodes: readonly CheckedFacts[]): Table {

@@ -34,6 +34,7 @@ export function changeText(change: MembersChange): string {
 /** The question and the answer of a change of members or settings, for the home lane. */
 export function membersChange(command: GivenStep, context: string | null) {
   return {
+    risks: ({ plan }: ChangeDone) => shorterWindowWarnings(plan),
     question: ({ plan }: ChangeDone) =>
       plan.done ? null : { level: 'disruptive' as const, what: changeText(plan.change), effect: changeEffect(plan) },
     answer: (done: ChangeDone, around: Pick<Around, 'isLast' | 'nodes'>): HomeResult<'cluster.set'> =>
@@ -50,13 +51,11 @@ function shorterWindowWarnings({ change, configuration }: ChangePlan): string[] 
   ];
 }
 
-function changeEffect(plan: ChangePlan): string[] {
-  const { change, before, after, leader } = plan;
+function changeEffect({ change, before, after, leader }: ChangePlan): string[] {
   if (change.kind === 'set')
     return [
       `  the leader ${leader} writes the change to the nodes between two blocks`,
       '  running sequencers apply a new de-duplication window immediately, and a new max block size after a restart',
-      ...shorterWindowWarnings(plan).map((text) => `  ${text}`),
       ...(change.settings.producer === undefined
         ? []
         : ['  sequencers that use a different --producer exit immediately']),
@@ -116,7 +115,7 @@ function membersResult({ plan, made, warnings }: ChangeDone, around: Around): Ho
       retired: made?.retired ?? null,
       dryRun: made === null,
     },
-    warnings: [...warnings, ...shorterWindowWarnings(plan)],
+    warnings,
     facts,
     next: made === null ? [withFlags(around.command, { yes: true })] : nextAfter(plan, made.retired, around),
   };

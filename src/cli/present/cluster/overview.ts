@@ -8,6 +8,7 @@ import type { PowerCut } from '../../../core/inspect/view/power-cut.js';
 import type { Data, Line } from '../../output/outputs.js';
 import { allKeys } from '../all-keys.js';
 import type { Result, ResultOf, Table } from '../result.js';
+import { windowFact } from './dedup-window.js';
 import { fleetSettingsFacts } from './lane-settings.js';
 import type { ClusterData } from './cluster-view.js';
 import { firstRows, troubleTable, wholeResult } from './each-lane.js';
@@ -75,7 +76,7 @@ export function fleetDetails(
       notices: withLaneCounts(allKeys(report.notices)),
       powerCut,
     },
-    wideFacts: fleetSettingsFacts(survey.lanes),
+    wideFacts: [...fleetSettingsFacts(survey.lanes), windowFact(survey.lanes)],
     tables: [
       brief ? firstRows(table) : table,
       shares,
@@ -157,6 +158,7 @@ function laneTable(lanes: readonly LaneRow[], isBrief: boolean): Table {
         next: _,
         load: _load,
         settings: _settings,
+        dedupWindow: _dedupWindow,
         freeze,
         isMinHeight,
         ...row

@@ -14,6 +14,15 @@ export function statusFindings({ own, others, isPattern, report }: ClusterReadin
   return findings.map((one) => ({ ...one, reason: findingText(one, own.name), isOfOtherLanes: one.lane !== own.name }));
 }
 
+/** The doctor omits notices about past events, but a short window is a risky setting. */
+export function shortWindowFindings({ own, report }: ClusterReading): DoctorFinding[] {
+  return report.notices
+    .filter(({ code }) => code === 'DEDUP_WINDOW_SHORT')
+    .map((one) =>
+      toDoctorFinding({ code: 'DEDUP_WINDOW_SHORT', what: findingText(one, own.name), fix: one.next[0] ?? null }),
+    );
+}
+
 /** Retention is a limit for each lane. Their sum is what a server may be asked to hold. */
 export function retentionFindings(retained: readonly number[], servers: readonly CheckedFacts[]): DoctorFinding[] {
   const bytes = retained.reduce((sum, one) => sum + one, 0);

@@ -47,6 +47,7 @@ export interface LaneRow
   sequencers: number;
   settings: ReportedSettings | null;
   freeze?: ClusterView['freeze'];
+  dedupWindow?: ClusterView['dedupWindow'];
 }
 
 /** In how many lanes a sequencer has each role. */
@@ -208,6 +209,7 @@ function rowOf({ entry: { name, state, by, atMs, place, group, movingFrom }, vie
     sequencers: view.sequencers.length,
     settings: view.settings,
     freeze: view.freeze,
+    dedupWindow: view.dedupWindow,
   };
 }
 

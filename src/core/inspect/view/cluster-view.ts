@@ -9,6 +9,7 @@ import type { AbsentSequencer, SequencerRow } from './presence.js';
 import type { Committed, Conflict, Fork, Pending } from './proof.js';
 import type { ReportedSettings } from './lane-settings.js';
 import type { CordonMarks, ReportedCordon } from './cordons.js';
+import type { ReportedWindow } from './dedup-window.js';
 import type { ReportedFreeze } from './freeze.js';
 import type { PowerCut } from './power-cut.js';
 import type { MissingService } from '../../fleet/move-needs.js';
@@ -176,6 +177,7 @@ export interface ClusterView extends Diagnosis {
   settings: ReportedSettings | null;
   /** Undefined unless the lane is frozen. */
   freeze?: ReportedFreeze | undefined;
+  dedupWindow?: ReportedWindow | undefined;
   /** The members whose server `node replace` has retired, and whose new address no leader has recorded yet. */
   replacements?: { id: string; to: string }[];
   /** Also those of sequencers that are down. */

@@ -15,6 +15,7 @@ import type { NodeProbe } from '../../nodes/node-probe.js';
 import { copiedNodes } from './copied-node.js';
 import { membershipOf } from '../../nodes/membership.js';
 import { marksIn, reportCordons } from './cordons.js';
+import { reportWindow } from './dedup-window.js';
 import { reportFreeze } from './freeze.js';
 import { reportSettings } from './lane-settings.js';
 import { offClocks } from './off-clocks.js';
@@ -125,6 +126,10 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     sequencers,
     absent,
     settings: configuration && reportSettings(configuration.settings),
+    dedupWindow: reportWindow(
+      own.map((a) => a.view),
+      leader,
+    ),
     freeze: reportFreeze(
       configuration?.settings.freeze,
       own.map((a) => a.view),

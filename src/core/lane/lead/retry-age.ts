@@ -12,8 +12,12 @@ export function checkRetryAge(ageMs: number, window: DedupWindow | undefined): S
   return {
     outcome: 'unknown',
     why:
-      `the item was first sent ${duration(ageMs)} ago, and the de-duplication window reaches back only ` +
-      `${duration(window.lengthMs)}, so its key may have been forgotten; this attempt has not added the item`,
+      `the item was first sent ${formatMs(ageMs)} ago, and the de-duplication window reaches back only ` +
+      `${formatMs(window.lengthMs)}, so its key may have been forgotten; this attempt has not added the item`,
     dedupWindowMs: window.lengthMs,
   };
+}
+
+function formatMs(ms: number): string {
+  return ms < 10_000 ? `${Math.round(ms)} ms` : duration(ms);
 }

@@ -17,6 +17,7 @@ import { LINKS } from './links.js';
 import { NODES } from './nodes.js';
 import { REACH } from './reach.js';
 import { ROSTER } from './roster.js';
+import { SHORT_WINDOW } from './short-window.js';
 import { SLOWNESS } from './slowness.js';
 import { START_REPORTS } from './start-reports.js';
 import { STATES } from './states.js';
@@ -47,6 +48,7 @@ export const TOPICS = [
   HALF_APPLIED,
   HOST_SETTINGS,
   COPIES,
+  SHORT_WINDOW,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 

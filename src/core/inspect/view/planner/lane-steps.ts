@@ -18,6 +18,12 @@ const MAX_PATTERN_LENGTH = 40;
 export function stepsForAllLanes(shown: LaneSteps, all: readonly LaneSteps[]): NextStep[] {
   if (all.length < 2) return [...shown.next];
   const names = all.map(({ lane }) => lane).filter((lane) => lane !== DEFAULT_LANE);
+  const raise = seqIn(shown.next[0]);
+  if (raise?.flags['dedup-items'] !== undefined && names.length === all.length) {
+    // The highest limit, so that no lane's window shrinks.
+    const limit = Math.max(...all.map(({ next }) => Number(seqIn(next[0])?.flags['dedup-items'])));
+    return [{ ...raise, flags: { 'dedup-items': limit, lanes: names.join() } }];
+  }
   const steps = shown.next.flatMap((step) => {
     const command = seqIn(step);
     if (command?.command === 'lane balance') return all.every(offersBalance) ? step : [];
