@@ -93,13 +93,16 @@ test('the cap is exceeded → the heights are reported across a restart, until t
   expect([(await status(site)).codes, site.retained]).toEqual([[], ORDINARY]);
 });
 
-test('every node is wiped in turn, and then the leader is destroyed → the standby has every receipt', async () => {
+test('every node is wiped in turn, the leader restarts and is destroyed → the standby has every receipt', async () => {
   const site = await withoutStandby({});
   for (const node of site.nodes) {
     site.wipe(node);
     await site.commit(10);
     await site.settle();
   }
+  site.processes[0]!.kill();
+  site.processes[0]!.start();
+  await site.settle();
   site.destroy(site.leader!);
   await site.start();
   expect([site.receipts.size, site.lostKeys()]).toEqual([185, []]);

@@ -119,6 +119,8 @@ export class SimProcess {
   /** What its next lives get in addition to the plan. */
   settings: Partial<HostSettings> = {};
   ports: Partial<HostPorts> = {};
+  /** Whether its store keeps what `saveLog` gets. */
+  keepsLogs = false;
   private startingAgain = false;
 
   constructor(
@@ -206,6 +208,10 @@ export class SimProcess {
     const clock = clockIn(life, wire.clock, () => this.wallOffsetMs);
     const disk = (this.disk = new FailingDisk(clock));
     const store = disk.wrap(storeIn(life, this.store));
+    if (this.keepsLogs) {
+      store.savedLog = (log) => this.store.savedLog(log);
+      store.saveLog = (log, text) => void (life.alive && this.store.saveLog(log, text));
+    }
     const host = new Host(hostSettings({ id, timing, retention: limits, eager, rests, priority, ...this.settings }), {
       ...lanePorts({
         clock,

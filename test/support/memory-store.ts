@@ -4,7 +4,7 @@ import { blockHash, genesisHash } from '../../src/core/format/block.js';
 import { keysOf } from '../../src/core/format/items.js';
 import { invariant } from '../../src/core/base/errors.js';
 import type { ChainStore, Clock, CommittedBlock, KeyEviction, Receipt } from '../../src/core/base/ports.js';
-import type { Height, LogName } from '../../src/core/protocol/types.js';
+import type { Height, StoredLogName } from '../../src/core/protocol/types.js';
 import { RetainedFloor } from '../../src/core/adapters/store/retained-floor.js';
 import { memoryHistory } from './memory-history.js';
 
@@ -21,7 +21,7 @@ export interface MemoryStoreOptions {
 
 export class MemoryStore implements ChainStore {
   readonly history = memoryHistory();
-  private readonly logs: Record<LogName, string> = { terms: '', events: '' };
+  private readonly logs: Record<StoredLogName, string> = { terms: '', events: '', standbys: '' };
   private blocks: CommittedBlock[] = [];
   private firstHeight = 1;
   private keyed: number[] = [];
@@ -46,11 +46,11 @@ export class MemoryStore implements ChainStore {
     this.genesis = genesisHash(options.cluster, options.lane);
   }
 
-  savedLog(log: LogName): string {
+  savedLog(log: StoredLogName): string {
     return this.logs[log];
   }
 
-  saveLog(log: LogName, text: string): void {
+  saveLog(log: StoredLogName, text: string): void {
     this.logs[log] = text;
   }
 

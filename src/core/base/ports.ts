@@ -9,7 +9,7 @@ import type {
   Hash,
   Height,
   LaneText,
-  LogName,
+  StoredLogName,
   NodeCall,
   NodeReply,
   ReplyTo,
@@ -261,9 +261,9 @@ export interface ChainStore {
   /** Notes who leads under this epoch, for `seq history`. Nobody waits for the write. */
   noteLeader?(epoch: Epoch, leader: { id: string; height: Height }): void;
   leaderOf?(epoch: Epoch): { id: string; height: Height } | undefined;
-  /** The store's copy of the term log or the event log, one record per line. Nobody waits for the write. */
-  saveLog?(log: LogName, text: string): void;
-  savedLog?(log: LogName): string;
+  /** The store's copy of a log, one record per line. Nobody waits for the write. */
+  saveLog?(log: StoredLogName, text: string): void;
+  savedLog?(log: StoredLogName): string;
   /** The de-duplication window from the next block on. Keys that have left it do not come back. */
   keepKeys?(window: { dedupMs: number; dedupItems: number }): void;
   /**

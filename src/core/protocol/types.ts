@@ -304,6 +304,8 @@ export interface LaneText {
 
 /** The two logs of a lane (format/term-record.ts, format/event-record.ts). */
 export type LogName = 'terms' | 'events';
+/** `standbys` exists only in a store, and lists the stopped sequencers that a leader retains blocks for. */
+export type StoredLogName = LogName | 'standbys';
 
 export type ScriptName = NodeCall['script'];
 

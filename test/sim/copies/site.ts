@@ -83,6 +83,7 @@ export class Site {
       );
       one.settings = { uncopied: { capBytes, hasBlockLimit: false }, ...plan.settings };
       if (plan.backup) one.ports = { backedBlocks: () => this.backedBlocks(one) };
+      one.keepsLogs = true;
       return one;
     });
   }

@@ -13,9 +13,10 @@ export interface Outcome {
 
 export async function runStory(seed: number): Promise<Outcome> {
   const prng = new Prng(seed, 'copies');
-  const backup = prng.pick([undefined, undefined, 'shared', 'local', 'failing'] as const);
+  // Any ten seeds in a row have each kind of backup with each cap.
+  const backup = ([undefined, 'shared', undefined, 'local', 'failing'] as const)[seed % 5];
   const sequencers = prng.pick(backup === 'shared' ? [1, 2, 3] : [2, 2, 2, 3]);
-  const capBytes = prng.pick([50_000, 200_000]);
+  const capBytes = seed % 2 === 1 ? 50_000 : 200_000;
   const site = await new Site({ seed, sequencers, backup, capBytes }).start();
   const anomalies: string[] = [];
   await site.commit(prng.int(0, 3 * RETAIN_BLOCKS));
@@ -47,6 +48,12 @@ export async function runStory(seed: number): Promise<Outcome> {
     }
     for (const { node, floor } of await site.views())
       if (bytesBeyondRetention(floor) > capBytes) anomalies.push(`${node} retains more than the cap`);
+  }
+
+  // After a rolling restart, every node has only what the leader has put back.
+  for (const node of seed % 4 === 0 ? site.nodes : []) {
+    site.wipe(node);
+    await site.settle();
   }
 
   const isAboveCap = bytesBeyondRetention(floorBefore) > capBytes;

@@ -5,7 +5,7 @@ import type { EarlierWindow } from '../../base/store-folder.js';
 import { mergeWindows, windowsEndedBy } from '../../format/earlier-windows.js';
 import { configurationText, parseConfiguration, type Configuration } from '../../protocol/configuration.js';
 import { isWorthKeeping } from '../../protocol/provenance.js';
-import type { Epoch, Height, LogName } from '../../protocol/types.js';
+import type { Epoch, Height, StoredLogName } from '../../protocol/types.js';
 import { META, commitReason, type ChainFile } from './chain-file.js';
 
 export interface NotedLeader {
@@ -13,7 +13,11 @@ export interface NotedLeader {
   height: Height;
 }
 
-const LOG_KEYS: Record<LogName, Buffer> = { terms: Buffer.from('term log'), events: Buffer.from('event log') };
+const LOG_KEYS: Record<StoredLogName, Buffer> = {
+  terms: Buffer.from('term log'),
+  events: Buffer.from('event log'),
+  standbys: Buffer.from('standbys'),
+};
 const leaderKey = (epoch: Epoch): Buffer => Buffer.from(`leader ${epoch}`);
 
 /** False: the settings that the chain has already are as good. */
@@ -47,10 +51,10 @@ export function readLeader({ meta }: ChainFile, epoch: Epoch): NotedLeader | und
   return id === undefined ? undefined : { id, height: Number(height) };
 }
 
-export function saveLog({ meta }: ChainFile, log: LogName, text: string): void {
+export function saveLog({ meta }: ChainFile, log: StoredLogName, text: string): void {
   meta.put(LOG_KEYS[log], Buffer.from(text)).catch(commitReason);
 }
 
-export function readLog({ meta }: ChainFile, log: LogName): string {
+export function readLog({ meta }: ChainFile, log: StoredLogName): string {
   return meta.get(LOG_KEYS[log])?.toString() ?? '';
 }

@@ -7,7 +7,7 @@ import { invariant } from '../../base/errors.js';
 import type { ChainStore, CommittedBlock, DamagedBlock, KeyEviction } from '../../base/ports.js';
 import type { Configuration } from '../../protocol/configuration.js';
 import type { GenerationProof } from '../../protocol/provenance.js';
-import type { Epoch, Height, LogName } from '../../protocol/types.js';
+import type { Epoch, Height, StoredLogName } from '../../protocol/types.js';
 import { META, putBlock, readHeader, readKeysWholeAt, written, type ChainFile } from './chain-file.js';
 import { noteLeader, noteSettings, readLeader, readLog, saveLog, type NotedLeader } from './chain-notes.js';
 import { ChainTail, mustFollow } from './chain-tail.js';
@@ -298,11 +298,11 @@ export class LmdbStore implements ChainStore {
     return readLeader(this.file, epoch);
   }
 
-  saveLog(log: LogName, text: string): void {
+  saveLog(log: StoredLogName, text: string): void {
     if (!this.isClosed) saveLog(this.file, log, text);
   }
 
-  savedLog(log: LogName): string {
+  savedLog(log: StoredLogName): string {
     return this.isClosed ? '' : readLog(this.file, log);
   }
 

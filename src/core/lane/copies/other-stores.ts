@@ -29,9 +29,26 @@ export class OtherStores {
     return [...this.known.values()].map(({ store }) => store);
   }
 
+  /** The stopped sequencers, one per line. Their heights are left out, because a store may be replaced meanwhile. */
+  stoppedText(): string {
+    const stopped = [...this.known.values()].filter(({ store }) => store.state === 'stopped');
+    return stopped
+      .map(({ store, listedBy }) => [store.id, store.seenAtMs, Number(store.isFleet), ...listedBy].join(' '))
+      .join('\n');
+  }
+
+  /** Takes the `stoppedText` of an earlier process. A line that does not parse is ignored. */
+  restore(text: string): void {
+    for (const [, id = '', seenAtMs, fleet, listedBy = ''] of text.matchAll(/^(\S+) (\d+) ([01]) (.+)$/gm)) {
+      const store = { id, height: 0, seenAtMs: Number(seenAtMs), backupId: undefined, isFleet: fleet === '1' };
+      if (id !== this.ownId)
+        this.known.set(id, { store: { ...store, state: 'stopped' }, listedBy: listedBy.split(' ') });
+    }
+  }
+
   /** `views` are those of a quorum of admitted nodes. */
   learn(views: readonly NodeView[]): void {
-    const incarnationOf = ({ node, incarnation }: NodeView): string => `${node} ${incarnation}`;
+    const incarnationOf = ({ node, incarnation }: NodeView): string => `${node}/${incarnation}`;
     const idsOf = ({ sequencers, absent = [] }: NodeView): string[] => [...sequencers, ...absent].map(({ id }) => id);
     const nowMs = Math.max(...views.map(({ timeMs }) => timeMs));
     for (const id of new Set([...views.flatMap(idsOf), ...this.known.keys()])) {

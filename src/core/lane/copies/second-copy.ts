@@ -51,6 +51,8 @@ export class SecondCopy implements ExtraRetention {
   /** As of the last probe in any role. Nothing counts as copied before the first one. */
   private coverage: Coverage = { copiedTo: 0, releasableTo: 0 };
   private tenure: Tenure | undefined;
+  /** The store's list of the stopped sequencers. The nodes lose theirs when they restart. */
+  private savedStopped: string;
 
   constructor(
     private readonly options: SequencerOptions,
@@ -58,6 +60,9 @@ export class SecondCopy implements ExtraRetention {
     private readonly parts: SecondCopyParts,
   ) {
     this.others = new OtherStores(options.id);
+    const [cluster, ...lines] = (options.store.savedLog?.('standbys') ?? '').split('\n');
+    this.savedStopped = cluster === options.identity.cluster ? lines.join('\n') : '';
+    this.others.restore(this.savedStopped);
   }
 
   /** Undefined unless this sequencer leads. */
@@ -204,11 +209,19 @@ export class SecondCopy implements ExtraRetention {
     tenure.singleCopy = isExposed ? { from: tenure.safeTo + 1, to: tail.floor } : undefined;
     tenure.forecast = copiedTo === Infinity ? undefined : tail.forecast(clock.now() - tenure.appendedAt);
     this.parts.presences.checkSoon();
+    this.saveStopped();
 
     if (this.disabledBy() !== undefined || stores.some(({ state }) => state === 'ready')) return;
     const { height } = store.head();
     const capacity = height - tail.floor + (tenure.forecast?.spareBlocks ?? 0);
     if (height - copiedTo > capacity * EARLY_BACKUP_SHARE) backup?.saveSoon?.();
+  }
+
+  private saveStopped(): void {
+    const { store, identity } = this.options;
+    const text = this.others.stoppedText();
+    if (text !== this.savedStopped) store.saveLog?.('standbys', `${identity.cluster}\n${text}`);
+    this.savedStopped = text;
   }
 
   /**
