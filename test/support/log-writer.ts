@@ -10,6 +10,8 @@ if (mode === 'many') {
   process.exit(3);
 } else if (mode === 'pretty') {
   log.event({ type: 'role', from: 'follower', to: 'leader', epoch: 4, reason: 'won' });
+  log.event({ type: 'alarm', code: 'RETENTION_LOST', reason: 'behind' });
+  log.line('error', 'a: failed', { lane: 'a', code: 'BUSY', next: ['seq status'] });
   await log.close({ code: 'SIGTERM', reason: 'asked' });
   process.exit(0);
 } else if (mode === 'stuck') {

@@ -24,6 +24,8 @@ import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
 import { portOf, stillClock, type Made } from '../support/made-states.js';
 import { statusResultOf } from '../support/status-result.js';
 import { fact, reasonText, time } from '../../src/core/inspect/view/statements.js';
+import { summariesIn, summaryCall } from '../../src/core/format/settings-summary.js';
+import { IF_IT_RUNS } from '../../src/core/inspect/view/why-unable.js';
 
 const NODE = { memory: 'admitted', lock: 'running', holder: 'seq-a', head: 9, block: 'x', epoch: 3 } as const;
 const MADE: Made = {
@@ -320,4 +322,46 @@ test.each([
     [],
   );
   expect(entries.map(({ at }) => at)).toEqual(times);
+});
+
+test.each([
+  [{ hasStopped: true }, true],
+  [{}, false],
+] as const)('the last summary of an absent sequencer has %j → its shutdown is stated: %s', (end, isStated) => {
+  const identity = { id: 'b', instance: '1', host: 'h', isFleet: false, startedAtMs: 0 };
+  const { text } = summaryCall({ ...identity, settings: {}, changes: [], lost: [], intended: [], ...end });
+  const [summary] = summariesIn([{ timeMs: 9000, summaries: [{ atMs: 0, text }] }]);
+  for (const lane of [{ sequencers: HEALTHY.sequencers.slice(0, 1) }, { ...NO_LEADER, sequencers: [] }]) {
+    const { reason, next } = viewOf({}, {}, { ...lane, absent: [{ id: 'b', seenMs: 9000, summary }] });
+    expect([reason.includes('b was shut down 9.0 s ago'), next.includes(IF_IT_RUNS)]).toEqual([isStated, !isStated]);
+  }
+});
+
+const FAILED: Row = {
+  ready: false,
+  why: 'the producer failed: BOOM',
+  child: { failure: { why: 'BOOM', isOver: false } },
+};
+const UNAVAILABLE: Row = { ready: false, why: 'it is unavailable: BOOM', child: { unavailable: 'BOOM' } };
+const FLAPS: Row = { failoverAgesMs: [1000, 2000, 3000], lastFailover: { code: 'PRODUCER_FAILED', cause: 'BOOM' } };
+const headOf = (view: ClusterView): string => renderParts(statusResultOf(view, true), TERMINAL, []).head;
+
+test.each([
+  ['both have failed', viewOf(FAILED, FAILED, NO_LEADER)],
+  ['both are unavailable', viewOf(UNAVAILABLE, UNAVAILABLE, NO_LEADER)],
+  ["the standby's has failed", viewOf({}, FAILED)],
+  ["the leader's has failed", viewOf(FAILED, {})],
+  ['the failure has caused failovers', viewOf(FLAPS, FAILED)],
+])('children: %s → a terminal shows the error once, and the reason for programs has it', (_, view) => {
+  expect(headOf(view).match(/BOOM/g)).toHaveLength(1);
+  expect(statusResultOf(view).verdict!.reason).toContain('BOOM');
+});
+
+test('one cause has two effects → a terminal states it once', () => {
+  const { sequencers } = viewOf(
+    { outOfDescriptors: true, url: 'http://a' },
+    { unreached: ['seq-a'], tokenDeniedBy: ['seq-a'] },
+  );
+  const head = headOf(viewOf({}, {}, { sequencers: [...sequencers, { ...sequencers[1]!, id: 'seq-c' }] }));
+  expect([head.match(/descriptors/g)!.length, head.match(/FORWARD_DENIED/g)!.length]).toEqual([1, 2]);
 });

@@ -269,9 +269,12 @@ describe('log', () => {
     const { out } = await run('pretty');
     const lines = out.trim().split('\n');
     expect(lines[0]).toMatch(/^\[\d\d:\d\d:\d\d\.\d{3}Z\] INFO: follower → leader in epoch 4: won/);
-    expect(lines.at(-1)).toContain('stopped: asked (SIGTERM)');
-    // The words are there once: not again as fields.
-    expect(lines.filter((line) => line.includes('"reason"') || line.includes('"why"'))).toEqual([]);
+    expect(lines.map((line) => line.replace(/^\S+ /, ''))).toEqual([
+      'INFO: follower → leader in epoch 4: won',
+      'WARN: ALARM RETENTION_LOST: behind',
+      'ERROR: a: failed; code: BUSY; next: seq status',
+      'INFO: stopped: asked (SIGTERM)',
+    ]);
   });
 
   test('log: the reader goes away → the process goes on, lost lines are counted', async () => {

@@ -138,6 +138,8 @@ test.each<[string, emptied: string[], leftByB1: string[], group: string]>([
 ])('a has a lane, %s run, %j are emptied, b1 has left %j → a new lane goes to %s', (running, emptied, left, group) => {
   const loads = new GroupLoads([LANE], fleet(running));
   expect(loads.forNewLane('m', emptied, new Map([['b1', left]]), () => false)).toBe(group);
+  const reasons = loads.whyAvoided('m', group, emptied, new Map([['b1', left]]), () => []);
+  expect(reasons).toEqual(group === 'a' ? [expect.stringMatching(/^group b .* no standby/)] : []);
 });
 
 test.each<[string, patterns: Record<string, string>, emptied: string[], group: string, missing: RegExp[]]>([

@@ -72,7 +72,7 @@ export function isRestart(step: NextStep | undefined): boolean {
 }
 
 /** The sequencer that a restart step names. */
-export function restartedId(step: NextStep | undefined): string | undefined {
+function restartedId(step: NextStep | undefined): string | undefined {
   if (step?.kind === 'advice')
     return step.action?.type === 'start-sequencers' && step.action.ids?.length === 1 ? step.action.ids[0] : undefined;
   const id = isSeq(step, 'run') && isBlank(step.flags['store']) ? step.flags['id'] : undefined;

@@ -75,6 +75,27 @@ export class GroupLoads {
     return without([...emptied, ...single]) ?? without([...emptied, ...stray]) ?? without(stray) ?? without([]);
   }
 
+  /** Why `forNewLane` has passed over a group with less load than the `chosen` one. Empty if there is no such group. */
+  whyAvoided(
+    lane: string,
+    chosen: string,
+    emptied: readonly string[],
+    left: FormerGroups,
+    missingIn: (group: string) => string[],
+  ): string[] {
+    // The operator has emptied those groups, and needs no reminder.
+    const group = this.leastLoaded(lane, emptied);
+    if (group === undefined || this.loadOf(group, 1) >= this.loadOf(chosen, 1)) return [];
+    const reasons = [
+      ...(this.singleGroups(lane).includes(group) ? ['it has no standby'] : []),
+      ...(this.strayGroups(lane, left).includes(group) ? ['its --group may be mistyped'] : []),
+      ...missingIn(group),
+    ];
+    return reasons.length === 0
+      ? []
+      : [`group ${group} has less load, but was avoided because ${reasons.join(', and ')}`];
+  }
+
   add(group: string | undefined, lanes: number): void {
     const summary = this.groups.get(group ?? '');
     if (summary !== undefined) summary.lanes += lanes;

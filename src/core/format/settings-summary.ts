@@ -41,6 +41,8 @@ export interface PublishedSummary extends OwnSummary {
   host: string;
   isFleet: boolean;
   startedAtMs: number;
+  /** The process has shut down on a signal or after a drain. A release before 0.8.0 does not say so. */
+  hasStopped?: true;
 }
 
 export interface SettingsSummary extends PublishedSummary {
@@ -123,6 +125,7 @@ function readSummary(text: string): PublishedSummary | undefined {
     lost: rowsOf(fields['lost'], { name: '', value: '', atMs: 0 }),
     intended: rowsOf(fields['intended'], { name: '', atMs: 0 }),
     launch: readLaunch(fields['launch']),
+    ...(fields['hasStopped'] === true && { hasStopped: true }),
   };
 }
 

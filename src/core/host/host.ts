@@ -26,7 +26,7 @@ import { LaneSet } from './lane-set.js';
 import type { HostParts, LaneSource } from './lane-source.js';
 import { OneLane } from './one-lane.js';
 import type { HostPorts, HostServer, HostSettings } from './ports.js';
-import { publishSummary } from './publish-summary.js';
+import { publishStop, publishSummary } from './publish-summary.js';
 import { requireOnChain } from '../lane/require-on-chain.js';
 import { idleHeads } from './recovery/idle-heads.js';
 import { RosterKeeper } from './recovery/roster-keeper.js';
@@ -165,7 +165,7 @@ export class Host {
     const asked = this.asked.signal;
     const failed = this.failed.signal;
     const watching = new AbortController();
-    this.startPublishing(watching.signal);
+    const reportStop = this.startPublishing(watching.signal);
     const watched = this.source.watch(watching.signal);
     void this.removals?.run(watching.signal);
     void this.sampler.run(watching.signal);
@@ -188,28 +188,28 @@ export class Host {
     // All lanes share the disk. Without a quorum, no lane writes, and the failed write is that of the roster.
     if (error?.code === 'STORE_WRITE_FAILED')
       for (const { lane } of this.lanes.running()) lane.sequencer.recordHostFailure(error);
-    await Promise.all([this.lanes.stop(error?.code ?? code, error?.message ?? reason), watched]);
+    await Promise.all([
+      this.lanes.stop(error?.code ?? code, error?.message ?? reason),
+      watched,
+      error ? undefined : reportStop?.(),
+    ]);
     // A duplicate can take longer to show than a new store waits before it joins.
     if (error?.code === 'DUPLICATE_ID' && this.roster?.isNewcomer) await this.roster.leave();
     if (error) throw error;
     if (!asked.aborted) await this.roster?.leave();
   }
 
-  private startPublishing(signal: AbortSignal): void {
+  /** Returns the function that reports a planned stop. */
+  private startPublishing(signal: AbortSignal): (() => Promise<void>) | undefined {
     const { summary, clock } = this.ports;
-    if (summary === undefined) return;
+    if (summary === undefined) return undefined;
     const { instance, startedAtMs } = this;
     const { id, hostname: host, lanes, timing } = this.settings;
-    void publishSummary(
-      { id, instance, host, isFleet: lanes !== '', startedAtMs, ...summary },
-      {
-        clock,
-        identity: this.ports.cluster.identity,
-        limitMs: timing.nodeTimeoutMs,
-        members: () => this.source.members(),
-      },
-      signal,
-    );
+    const published = { id, instance, host, isFleet: lanes !== '', startedAtMs, ...summary };
+    const { identity } = this.ports.cluster;
+    const options = { clock, identity, limitMs: timing.nodeTimeoutMs, members: () => this.source.members() };
+    void publishSummary(published, options, signal);
+    return () => publishStop(published, options);
   }
 
   /** Measures the store, and keeps it within `--keep`. Returns the function that stops both. */

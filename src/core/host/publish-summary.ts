@@ -40,6 +40,12 @@ export async function publishSummary(
   }
 }
 
+/** Lets `seq status` tell a planned stop from a crash or a pause. */
+export async function publishStop(summary: PublishedSummary, options: PublishOptions): Promise<void> {
+  const call = summaryCall({ ...summary, hasStopped: true });
+  await askAll(options.members(), (node) => node.call(call, options.limitMs), options);
+}
+
 /** One node is enough, because the sequencers merge the logs of all nodes. */
 async function recordRestart(summary: PublishedSummary, at: number, options: PublishOptions): Promise<boolean> {
   const { cluster, lane } = options.identity;

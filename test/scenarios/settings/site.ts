@@ -115,7 +115,9 @@ export class SettingsSite extends ScriptedSite {
   /** Whether a new item reaches a backup within one interval. */
   async hasWorkingBackup(): Promise<boolean> {
     await this.commit(this.lane);
-    const { height } = this.stage.laneAt(this.host('a').address, this.lane)!.status();
+    // A follower may not have stored the new block yet.
+    const heightOf = (id: string): number => this.stage.laneAt(this.host(id).address, this.lane)!.status().height;
+    const height = Math.max(heightOf('a'), heightOf('b'));
     for (let waitedMs = 0; waitedMs <= BACKUP_EVERY_MS + 1000; waitedMs += 1000) {
       await this.stage.sleep(1000);
       if ((await this.stage.backedUpTo(this.lane)) >= height) return true;

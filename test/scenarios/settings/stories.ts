@@ -161,7 +161,8 @@ async function placeAmongUnequalGroups(site: SettingsSite): Promise<void> {
   // Group one has no lanes now, so it would get the next ones.
   await site.restart('a', { backup: null });
   const added = await site.succeed('lane', 'add', 'l3');
-  assert.deepEqual([added.data!['lanes'], warningsIn(added)], [[{ name: 'l3', how: 'made', group: 'two' }], '']);
+  assert.deepEqual(added.data!['lanes'], [{ name: 'l3', how: 'made', group: 'two' }]);
+  assert.match(warningsIn(added), /^l3: group one has less load, but was avoided because .*--backup.*$/);
   await site.end(site.host('d'), 'SIGTERM');
   for (const flags of [['--dry-run'], []])
     assert.match(

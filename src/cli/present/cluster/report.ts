@@ -3,7 +3,7 @@ import { duration } from '../../../core/base/duration.js';
 import { advice, isSeq, type NextStep } from '../../../core/base/steps.js';
 import { overallVerdict, type ScopedReport } from '../../../core/inspect/survey/scoped-report.js';
 import { isCauseOf, type ClusterFinding, type ClusterNotice } from '../../../core/inspect/view/cluster-report.js';
-import { findingText } from '../../../core/inspect/view/report-text.js';
+import { findingText, withoutRepetitions } from '../../../core/inspect/view/report-text.js';
 import {
   describeWork,
   isNoticeOfWork,
@@ -23,12 +23,17 @@ const PINNED_CODES = ['STORE_FOREIGN', 'START_BLOCKED'];
 const MIN_SHOWN_AGE_MS = 60_000;
 
 /** What follows the headline. A root cause is left out where the text of its effect begins with it. */
-export function listFindings({ findings, notices, counted, headline }: ScopedReport, ownLane: string): ListedFinding[] {
+export function listFindings(
+  { findings, notices, counted, headline }: ScopedReport,
+  ownLane: string,
+  isBrief = false,
+): ListedFinding[] {
   return [...findings.filter((one) => one !== counted[0]), ...notices]
     .filter((one) => !findings.some((effect) => isCauseOf(one, effect)))
-    .map((one: ClusterNotice & Partial<ClusterFinding>) => {
+    .map((one: ClusterNotice & Partial<ClusterFinding>, at, all) => {
       const { verdict = 'NOTICE', code, lane } = one;
-      const text = findingText(one, ownLane);
+      const above = [...counted.slice(0, 1), ...all.slice(0, at)];
+      const text = findingText(isBrief ? withoutRepetitions(one, above) : one, ownLane);
       const warning = lane === null || lane === ownLane ? text : `${code} in ${text}`;
       return {
         verdict,

@@ -45,7 +45,7 @@ function withReport<Details, Row>(
   const { own, others, isPattern, report } = status;
   const findings = report.findings.filter((one) => !isBrief || isPattern || !isShownInDetails(one, own.view));
   const notices = isBrief ? briefNotices(report) : report.notices;
-  const listed = listFindings({ ...report, findings, notices }, own.name);
+  const listed = listFindings({ ...report, findings, notices }, own.name, isBrief);
   const processes = status.processes?.map((one) => withCallersOf(own.name, one)) ?? [];
   const callers = summarizeCallers([...own.view.sequencers, ...processes]);
   const groups = others?.survey?.groups ?? [];
@@ -67,7 +67,7 @@ function withReport<Details, Row>(
     data: { ...details.data, ...clusterData },
     verdict: {
       ...headline,
-      ...(isBrief && { reason: withAge(headline.reason, report.counted[0]) }),
+      ...(isBrief && { reason: withAge(report.briefClauses.join('; '), report.counted[0]) }),
     },
     terminalVerdict: overallVerdict(report),
     next: details.next ?? next,

@@ -126,7 +126,8 @@ export function lineOf(event: SeqEvent): LogLine {
       };
     case 'alarm':
       return {
-        level: 'error',
+        // The follower catches up by itself, and raises another alarm if that fails.
+        level: event.code === 'RETENTION_LOST' || event.code === 'RETENTION_CLOSING' ? 'warn' : 'error',
         message: `ALARM ${event.code}${event.node ? ` on ${event.node}` : ''}: ${event.reason}`,
         fields,
         same: sameness(type, event.code, event.node ?? '', event.reason),

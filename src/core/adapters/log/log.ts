@@ -160,10 +160,19 @@ async function formatted(out: LogDestination, options: LogOptions): Promise<Dest
     messageKey: 'message',
     colorize: options.colour ?? terminal,
     translateTime: "UTC:HH:MM:ss.l'Z'",
-    // The words of a line say these already.
-    ignore: 'pid,id,request,event,reason,why,node,state,from,to,height,items,by,kind,outcome,cluster,lane,url',
-    singleLine: true,
   });
-  const shown = (_name: string, value: unknown): unknown => (typeof value === 'string' ? printable(value) : value);
-  return { write: (line: string) => out.write(format(JSON.parse(line, shown))) };
+  return { write: (line: string) => out.write(format(readableRecord(line))) };
+}
+
+/** A person needs these, and not every message has them. The other fields are for programs. */
+const READABLE_FIELDS = ['code', 'admin', 'advertised', 'next'];
+
+function readableRecord(line: string): Record<string, unknown> {
+  const { time, level, message, ...fields } = JSON.parse(line) as { message: string } & Record<string, unknown>;
+  const additions = READABLE_FIELDS.flatMap((name) =>
+    [fields[name]]
+      .flat()
+      .flatMap((value) => (typeof value === 'string' && !message.includes(value) ? `${name}: ${value}` : [])),
+  );
+  return { time, level, message: printable([message, ...additions].join('; ')) };
 }

@@ -82,7 +82,7 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
   const assigned = new Map(names.filter((name) => !known.has(name)).map((name) => [name, assign?.(name)]));
   const groups = new Map(names.map((name) => [name, (known.get(name) ?? assigned.get(name))?.group]));
   const groupOf = (name: string): { group?: string } => (groups.get(name) ? { group: groups.get(name)! } : {});
-  const warnings = missingWarnings(assigned);
+  const warnings = placementWarnings(assigned);
   for (let at = 0; at < rest.length; at += PIECE) {
     const piece = rest.slice(at, at + PIECE);
     options.step(`creating lanes ${at + 1} to ${at + piece.length} of ${rest.length}`);
@@ -121,10 +121,10 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
   return { lanes, warnings };
 }
 
-function missingWarnings(assigned: ReadonlyMap<string, ReturnType<AssignLane>>): string[] {
+function placementWarnings(assigned: ReadonlyMap<string, ReturnType<AssignLane>>): string[] {
   const lanesWith = (reason: string): string[] =>
-    [...assigned].flatMap(([name, one]) => (one?.missing.includes(reason) ? name : []));
-  const reasons = new Set([...assigned.values()].flatMap((one) => one?.missing ?? []));
+    [...assigned].flatMap(([name, one]) => (one?.warnings.includes(reason) ? name : []));
+  const reasons = new Set([...assigned.values()].flatMap((one) => one?.warnings ?? []));
   return [...reasons].map((reason) => `${namesText(lanesWith(reason))}: ${reason}`);
 }
 

@@ -8,8 +8,8 @@ import { absentMembers, formerGroups } from '../../fleet/remembered.js';
 import { readFleetSummaries } from '../../nodes/summaries.js';
 import { requireProcessViews, type ProcessAccess } from '../steer/fleet-state.js';
 
-/** Counts a new lane, and returns its group and what it lacks there. Undefined if no live group matches. */
-export type AssignLane = (lane: string) => { group: string; missing: string[] } | undefined;
+/** Counts a new lane, and returns its group with the drawbacks of that choice. Undefined if no live group matches. */
+export type AssignLane = (lane: string) => { group: string; warnings: string[] } | undefined;
 
 /** `pending` has the groups of the lanes that this process is adding, which the registry may not show yet. */
 export async function prepareAssignment(
@@ -31,10 +31,11 @@ export async function prepareAssignment(
       if (!counted.has(name)) loads.add(group, 1);
       counted.add(name);
     }
-    const isLacking = (group: string): boolean => needs.missingIn(group, lane).length > 0;
+    const missingIn = (group: string): string[] => needs.missingIn(group, lane);
+    const isLacking = (group: string): boolean => missingIn(group).length > 0;
     const group = pending.get(lane) ?? loads.forNewLane(lane, emptied, left, isLacking);
     if (group === undefined) return undefined;
     pending.set(lane, group);
-    return { group, missing: needs.missingIn(group, lane) };
+    return { group, warnings: [...missingIn(group), ...loads.whyAvoided(lane, group, emptied, left, missingIn)] };
   };
 }

@@ -5,11 +5,11 @@ import { findingsOf, judgementOf, ok, type Judgement, type Verdict } from '../..
 import type { FleetMember } from '../../fleet/processes.js';
 import type { StartFacts } from '../../format/start-report.js';
 import { buildReport, laneFindings } from '../view/cluster-report.js';
-import type { ClusterFinding, ClusterReport, LaneFindings } from '../view/cluster-report.js';
+import type { ClusterFinding, ClusterNotice, ClusterReport, LaneFindings } from '../view/cluster-report.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { declarationOf } from '../view/findings/registry.js';
 import { observeReports } from '../view/findings/start-reports.js';
-import { findingClauses } from '../view/report-text.js';
+import { findingClauses, withoutRepetitions } from '../view/report-text.js';
 import { laneList, mergeWork, type UnfinishedWork } from '../view/unfinished.js';
 import { verb } from '../view/words.js';
 import { countsText, judgeDrains, type Whole } from './whole.js';
@@ -19,8 +19,8 @@ export interface ScopedReport extends Omit<ClusterReport, 'verdict'> {
   /** The findings that count for the verdict and the exit code. The others are shown too. */
   counted: ClusterFinding[];
   headline: Judgement;
-  /** The first clause of the headline. */
-  title: string;
+  /** The clauses of the headline, for a screen that lists the other findings too. */
+  briefClauses: string[];
 }
 
 /** The only ways in which the reports on one lane, on a pattern and on a fleet differ. */
@@ -39,13 +39,21 @@ export function scopeReport(report: Omit<ClusterReport, 'verdict'>, scope: Repor
   const { ownLane, healthy, summary } = scope;
   const counted = findings.filter(scope.counts);
   const [first] = counted;
-  const clauses = first
-    ? [...(summary ? [summary] : []), ...findingClauses(first, ownLane ?? '')]
-    : [...describeFrozen(unfinished), healthy];
+  const clausesOf = (worst: ClusterNotice | undefined): string[] =>
+    worst
+      ? [...(summary ? [summary] : []), ...findingClauses(worst, ownLane ?? '')]
+      : [...describeFrozen(unfinished), healthy];
   const isElsewhere = ownLane !== undefined && findings.length > 0 && first?.lane !== ownLane;
   const next = distinct([...(first?.next ?? []), ...(isElsewhere ? [seq('status', { lanes: '*' })] : [])]);
-  const headline = { ...(first ? judgementOf(first) : ok('')), reason: clauses.join('; '), next };
-  return { findings, notices, unfinished, counted, headline, title: clauses[0] ?? '' };
+  const headline = { ...(first ? judgementOf(first) : ok('')), reason: clausesOf(first).join('; '), next };
+  return {
+    findings,
+    notices,
+    unfinished,
+    counted,
+    headline,
+    briefClauses: clausesOf(first && withoutRepetitions(first)),
+  };
 }
 
 /** For a command without `--lanes`. `others` are the other lanes, which only the default lane reports on. */

@@ -24,7 +24,7 @@ export interface ClusterNotice extends Omit<BareFinding, 'verdict'>, Pick<Findin
   /** It was already there when a sequencer first looked, so it may be older than `ageMs`. */
   isMinAge?: boolean;
   /** The text of each statement. It is shared if it holds in all the lanes, which the name of a leader may not. */
-  texts: { text: string; isShared: boolean }[];
+  texts: { text: string; brief?: string; isShared: boolean }[];
 }
 
 export interface ClusterFinding extends ClusterNotice, Pick<BareFinding, 'verdict'> {
@@ -135,7 +135,10 @@ export function subjectOf({ subject, nodes }: Pick<Found, 'subject' | 'nodes'>, 
 }
 
 /** Whether the text of the second finding begins with all that the first one states. */
-export function isCauseOf({ code, statements = [] }: ClusterNotice, { cause }: ClusterNotice): boolean {
+export function isCauseOf(
+  { code, statements = [] }: Pick<Found, 'code' | 'statements'>,
+  { cause }: ClusterNotice,
+): boolean {
   return cause?.code === code && statements.every((one) => cause.statements.some((other) => isSameFact(one, other)));
 }
 
@@ -186,7 +189,8 @@ function merge(group: readonly Occurrence[], { key, found, source: { lane } }: O
   const texts = statements.map((own) => {
     const same = peers.map((peer) => (peer.statements ?? [peer.reason]).find((other) => isSameFact(own, other)));
     const isShared = same.every((other) => other !== undefined);
-    return { text: statementText(own, isShared ? same : []), isShared };
+    const others = isShared ? same : [];
+    return { text: statementText(own, others), brief: statementText(own, others, true), isShared };
   });
   const ages = group.flatMap((one) => one.found.ageMs ?? []);
   return {

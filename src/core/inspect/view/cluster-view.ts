@@ -32,8 +32,14 @@ export interface StatedTime {
   kind: 'exact' | 'rounded' | 'seconds' | 'peak';
 }
 
+/** Another finding states `full` too, so a screen that lists both shows `brief`. */
+interface Repetition {
+  full: string;
+  brief: string;
+}
+
 /** One fact of a finding. The planner compares it as a whole with those of other lanes (statements.ts). */
-export type Statement = string | readonly (string | StatedTime)[];
+export type Statement = string | readonly (string | StatedTime | Repetition)[];
 
 /** What a rule may add to a finding for the cluster report. */
 export interface FindingDetails {

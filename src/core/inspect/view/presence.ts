@@ -173,19 +173,13 @@ export function mergePresence(
       // The sequencer's time is corrected by the clock error that it has measured itself.
       const clockOffMs = factOf(presence, 'clockOffMs') ?? 0;
       const restMs = factOf(presence, 'restMs');
-      const certificateExpired = factOf(presence, 'certificateExpired');
-      const certificateUntrusted = factOf(presence, 'certificateUntrusted');
-      const backupBehind = factOf(presence, 'backupBehind');
-      const overBound = factOf(presence, 'overBound');
       const dispute = factOf(presence, 'states')?.dispute;
-      const child = factOf(presence, 'child');
       const load = factOf(presence, 'load');
       const storeFreeBytes = factOf(presence, 'storeFreeBytes');
-      const unreached = factOf(presence, 'unreached');
-      const lostLeaders = factOf(presence, 'lostLeaders');
       const failoverAgesMs = factOf(presence, 'failovers')?.map((at) => Math.max(0, timeMs - at));
+      const heightFrom = factOf(presence, 'firstHeight');
+      const cause = factOf(presence, 'failoverCause');
       const readmit = factOf(presence, 'readmit');
-      const nodeProblems = factOf(presence, 'nodeProblems');
       const unable = unsaidObstacle(presence, level);
       const summary = summaryOf(summaries, { id: presence.id, instance: factOf(presence, 'instance') });
       return {
@@ -203,24 +197,15 @@ export function mergePresence(
         host: factOf(presence, 'host') ?? '',
         retentionWhy: factOf(presence, 'retentionWhy') ?? '',
         storeDamaged: factOf(presence, 'storeDamaged') ?? '',
-        ...(certificateExpired ? { certificateExpired } : {}),
-        ...(certificateUntrusted ? { certificateUntrusted } : {}),
-        ...(backupBehind ? { backupBehind } : {}),
-        ...(overBound ? { overBound } : {}),
-        ...storeFacts(presence),
+        ...optionalFacts(presence),
+        ...(heightFrom && { heightFrom }),
         ...copyFacts(presence),
         ...(dispute ? { dispute } : {}),
-        ...(child ? { child } : {}),
         ...(load ? { load: currentLoad(load, saidAt) } : {}),
         ...(storeFreeBytes === undefined ? {} : { storeFreeBytes }),
-        ...(factOf(presence, 'diskLow') ? { diskLow: true as const } : {}),
-        ...(unreached ? { unreached } : {}),
-        ...(lostLeaders ? { lostLeaders } : {}),
         ...(failoverAgesMs ? { failoverAgesMs } : {}),
-        ...incidentFacts(presence),
-        ...credentialFacts(presence),
+        ...(cause && { lastFailover: { code: factOf(presence, 'failoverCode') ?? '', cause } }),
         ...(readmit === undefined ? {} : { readmit }),
-        ...(nodeProblems ? { nodeProblems } : {}),
         producer: factOf(presence, 'producer') ?? '',
         margin: factOf(presence, 'margin') ?? 'inside',
         alive: alive.has(presence.id),
@@ -234,44 +219,39 @@ export function mergePresence(
     .sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-function storeFacts(presence: Presence): Partial<SequencerRow> {
-  const stranded = factOf(presence, 'stranded');
-  const catchUp = factOf(presence, 'catchUp');
-  const heightFrom = factOf(presence, 'firstHeight');
-  return { ...(stranded && { stranded }), ...(catchUp && { catchUp }), ...(heightFrom && { heightFrom }) };
-}
+/** The facts that a row has under the same name, unless they are empty or false. */
+const OPTIONAL_FACTS = [
+  'certificateExpired',
+  'certificateUntrusted',
+  'backupBehind',
+  'overBound',
+  'stranded',
+  'catchUp',
+  'child',
+  'diskLow',
+  'unreached',
+  'lostLeaders',
+  'outOfDescriptors',
+  'cordoned',
+  'links',
+  'httpErrors',
+  'callers',
+  'consumers',
+  'unreachedGroups',
+  'backupFailure',
+  'tokenDeniedBy',
+  'certificateDeniedBy',
+  'tokenFileProblem',
+  'nodeProblems',
+] as const satisfies (keyof SequencerRow)[];
 
-function credentialFacts(presence: Presence): Partial<SequencerRow> {
-  const tokenDeniedBy = factOf(presence, 'tokenDeniedBy');
-  const certificateDeniedBy = factOf(presence, 'certificateDeniedBy');
-  const tokenFileProblem = factOf(presence, 'tokenFileProblem');
-  return {
-    ...(tokenDeniedBy && { tokenDeniedBy }),
-    ...(certificateDeniedBy && { certificateDeniedBy }),
-    ...(tokenFileProblem && { tokenFileProblem }),
-  };
-}
-
-function incidentFacts(presence: Presence): Partial<SequencerRow> {
-  const links = factOf(presence, 'links');
-  const httpErrors = factOf(presence, 'httpErrors');
-  const callers = factOf(presence, 'callers');
-  const consumers = factOf(presence, 'consumers');
-  const unreachedGroups = factOf(presence, 'unreachedGroups');
-  const backupFailure = factOf(presence, 'backupFailure');
-  const cordoned = factOf(presence, 'cordoned');
-  const cause = factOf(presence, 'failoverCause');
-  return {
-    ...(factOf(presence, 'outOfDescriptors') && { outOfDescriptors: true }),
-    ...(cordoned && { cordoned }),
-    ...(links && { links }),
-    ...(httpErrors && { httpErrors }),
-    ...(callers && { callers }),
-    ...(consumers && { consumers }),
-    ...(unreachedGroups && { unreachedGroups }),
-    ...(backupFailure && { backupFailure }),
-    ...(cause && { lastFailover: { code: factOf(presence, 'failoverCode') ?? '', cause } }),
-  };
+function optionalFacts(presence: Presence): Partial<SequencerRow> {
+  const facts: Record<string, unknown> = {};
+  for (const name of OPTIONAL_FACTS) {
+    const value = factOf(presence, name);
+    if (value) facts[name] = value;
+  }
+  return facts;
 }
 
 /** Why a sequencer of an older release cannot lead, although it may call itself ready. '' when there is no reason. */

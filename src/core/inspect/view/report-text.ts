@@ -1,6 +1,6 @@
 // The words for a finding of the cluster report, with the lanes that it affects. Pure.
 import { countText } from '../../base/names-text.js';
-import type { ClusterNotice } from './cluster-report.js';
+import { isCauseOf, type ClusterNotice } from './cluster-report.js';
 
 const MAX_NAMES_LENGTH = 40;
 
@@ -23,6 +23,13 @@ export function findingClauses(found: Found, ownLane: string | null): string[] {
   if (others.length === 0 || !texts[0]?.isShared) return prefixed(`${laneNames([lane])}: `, [...all, ...also]);
   const shared = texts.flatMap(({ text, isShared }) => (isShared ? text : []));
   return [...prefixed(`${laneNames([lane, ...others])}: `, shared), ...prefixed(`in ${laneNames([lane])}, `, own)];
+}
+
+/** For a screen that lists all findings. `above` are those that it has shown before this one. */
+export function withoutRepetitions(found: Found, above: readonly ClusterNotice[] = []): Found {
+  const isCauseShown = above.some((one) => isCauseOf(one.cause ?? one, found));
+  const texts = found.texts.slice(isCauseShown ? found.cause!.statements.length : 0);
+  return { ...found, texts: texts.map((one) => ({ ...one, text: one.brief ?? one.text })) };
 }
 
 export function prefixed(prefix: string, clauses: readonly string[]): string[] {

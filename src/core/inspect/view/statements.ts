@@ -30,17 +30,18 @@ export function joinStatements(statements: readonly Statement[]): Statement {
 /** Whether two statements differ at most in their times. */
 export function isSameFact(a: Statement, b: Statement): boolean {
   if (typeof a === 'string' || typeof b === 'string') return a === b;
-  return a.length === b.length && a.every((part, at) => part === b[at] || [part, b[at]].every(isTime));
+  return a.length === b.length && a.every((part, at) => wordsOf(part) === wordsOf(b[at]!));
 }
 
 /** `inOtherLanes` must be the same fact. The text then holds for all of them, so a time may become a range. */
-export function statementText(statement: Statement, inOtherLanes: readonly Statement[] = []): string {
+export function statementText(statement: Statement, inOtherLanes: readonly Statement[] = [], isBrief = false): string {
   if (typeof statement === 'string') return statement;
   const texts = statement.map((part, at) => {
-    if (!isTime(part)) return part;
+    if (!isTime(part)) return wordsOf(part, isBrief);
     const format = FORMATS[part.kind];
     const times = [part, ...inOtherLanes.map((other) => other[at]).filter(isTime)].map(({ ms }) => ms);
-    const [min, max] = [Math.min(...times), Math.max(...times)];
+    const min = Math.min(...times);
+    const max = Math.max(...times);
     if (part.kind === 'peak' || format(min) === format(max)) return format(max);
     return max - min <= READ_SKEW_MS ? format(part.ms) : `${format(min)} to ${format(max)}`;
   });
@@ -51,6 +52,11 @@ export function reasonText(statements: readonly Statement[]): string {
   return statementText(joinStatements(statements));
 }
 
-function isTime(part: string | StatedTime | undefined): part is StatedTime {
-  return typeof part === 'object';
+function isTime(part: Statement[number] | undefined): part is StatedTime {
+  return typeof part === 'object' && 'ms' in part;
+}
+
+function wordsOf(part: Statement[number], isBrief = false): string | undefined {
+  if (typeof part === 'string') return part;
+  return isTime(part) ? undefined : part[isBrief ? 'brief' : 'full'];
 }

@@ -8,8 +8,8 @@ import type { AbsentSequencer } from './presence.js';
 /** A running process has renewed its summary within this time. */
 const FRESH_MS = 3 * HOST_TIMES.summaryRenewal.mostMs;
 
-export function isFresh({ ageMs }: SettingsSummary): boolean {
-  return ageMs < FRESH_MS;
+export function isFresh({ ageMs, hasStopped }: SettingsSummary): boolean {
+  return !hasStopped && ageMs < FRESH_MS;
 }
 
 export function withSummaries(

@@ -1,6 +1,12 @@
 // Explains why a sequencer cannot lead, and what helps. It knows only what sequencers announce on the nodes. Pure.
 import { advice, essential, manual, seq, type NextStep } from '../../base/steps.js';
-import { lastingFailure, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../format/child-report.js';
+import {
+  describeRewrite,
+  lastingFailure,
+  NOT_DETERMINISTIC,
+  stepsAfter,
+  withLastWords,
+} from '../../format/child-report.js';
 import { codeOfLastWord } from '../../format/final-record.js';
 import { saysLockedOut } from '../../format/unready-words.js';
 import type { Statement } from './cluster-view.js';
@@ -15,12 +21,25 @@ export function canLead({ alive, ready, role }: SequencerRow): boolean {
 export function whyUnable({ id, role, alive, seenMs, why, child }: SequencerRow): Statement {
   if (role === 'stopping') return `${id} is stopping`;
   if (!alive) return fact`${id} has sent no heartbeat${seenMs === null ? '' : fact` for ${time(seenMs)}`}`;
-  return `${id} is not ready (${withLastWords(why || 'no reason given', lastingFailure(child))})`;
+  const message = withLastWords(why || 'no reason given', lastingFailure(child));
+  return fact`${id} is not ready (${quoteChild(message, child)})`;
 }
 
-export function lastSeen({ id, seenMs, lastWord, lanes, runsWith }: AbsentSequencer): Statement {
+/** For a message of a running sequencer, which may quote the error that findings/children.ts reports. */
+export function quoteChild(full: string, child: SequencerRow['child']): Statement {
+  const errors = {
+    failed: lastingFailure(child)?.why,
+    'is unavailable': child?.unavailable,
+    'differs from the recorded state': child?.rewrite && describeRewrite(child.rewrite),
+  };
+  const [state] = Object.entries(errors).find(([, error]) => error && full.includes(error)) ?? [];
+  return state ? [{ full, brief: `the child process ${state}` }] : full;
+}
+
+export function lastSeen({ id, seenMs, lastWord, lanes, runsWith, summary }: AbsentSequencer): Statement {
   if (runsWith !== undefined) return `${id} runs with ${runsWith}`;
   const ago = fact`${time(seenMs)} ago`;
+  if (summary?.hasStopped && lastWord === undefined) return fact`${id} was shut down ${ago}`;
   // A fleet's process goes on in its other lanes.
   const ended = lanes === undefined ? 'exited' : 'left this lane';
   return lastWord === undefined ? fact`${id} was last seen ${ago}` : fact`${id} ${ended} ${ago} with ${lastWord}`;

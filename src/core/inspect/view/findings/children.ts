@@ -1,11 +1,11 @@
 // What the sequencers say about their children (docs/EXEC.md): one that fails, is behind, has no snapshots that serve,
 // or replays blocks to something else than was recorded. Pure.
-import { advice, seq } from '../../../base/steps.js';
+import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { describeRewrite, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../../format/child-report.js';
 import type { ChildReport } from '../../../base/child-report.js';
 import type { Rewrite } from '../../../base/state-history.js';
 import { afterWrongSnapshot, restoreDependency, withoutSnapshot } from '../why-unable.js';
-import { list, type Facts } from './facts.js';
+import { idsOf, list, type Facts } from './facts.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
@@ -59,51 +59,41 @@ export const CHILDREN: Topic<typeof FINDINGS> = { findings: FINDINGS, rule: ({ f
 export function childFindings({ sequencers, lane, leader }: Facts): Observation[] {
   const running = sequencers.filter(({ alive, role }) => alive && role !== 'stopping');
   const each = (
+    code: Observation['code'],
     textOf: (child: ChildReport) => string | undefined,
-    finding: (ids: string, text: string, child: ChildReport) => Observation,
-  ): Observation[] => {
-    const told = running.flatMap(({ id, child }) => {
-      const text = child && textOf(child);
-      return child && text !== undefined ? { id, child, text } : [];
+    describe: (ids: string, text: string, child: ChildReport) => [reason: string, ...next: NextStep[]],
+  ): Observation[] =>
+    [...new Set(running.flatMap(({ child = {} }) => textOf(child) ?? []))].map((text) => {
+      const alike = running.filter(({ child = {} }) => textOf(child) === text);
+      const [reason, ...next] = describe(list(idsOf(alike)), text, alike[0]!.child!);
+      const found = observed(code, reason, [], next);
+      if (code !== 'SNAPSHOT_FAILED' && alike.some(({ id }) => id === leader?.id)) found.impact = 'callers';
+      return alike.length === 1 ? aboutSequencer(alike[0]!.id, found) : found;
     });
-    const firsts = told.filter(({ text }, at) => told.findIndex((one) => one.text === text) === at);
-    return firsts.map(({ text, child }): Observation => {
-      const ids = told.flatMap((one) => (one.text === text ? one.id : []));
-      const found = finding(list(ids), text, child);
-      if (found.code !== 'SNAPSHOT_FAILED' && ids.some((id) => id === leader?.id)) found.impact = 'callers';
-      return ids.length === 1 ? aboutSequencer(ids[0]!, found) : found;
-    });
-  };
   return [
-    ...each(({ rewrite }) => rewrite && describeRewrite(rewrite), rewritten),
+    ...each('STATE_DIVERGED', ({ rewrite }) => rewrite && describeRewrite(rewrite), rewritten),
     ...each(
+      'PRODUCER_FAILED',
       ({ failure }) => (failure?.isOver === false ? withLastWords(failure.why, failure) : undefined),
-      (ids, why, { failure }) =>
-        observed('PRODUCER_FAILED', `the child process of ${ids} failed: ${why}`, [], stepsAfter(lane, failure)),
+      (ids, why, { failure }) => [`the child process of ${ids} failed: ${why}`, ...stepsAfter(lane, failure)],
     ),
     ...each(
+      'PRODUCER_UNAVAILABLE',
       ({ unavailable }) => unavailable,
-      (ids, why) =>
-        observed(
-          'PRODUCER_UNAVAILABLE',
-          `the child process of ${ids} is unavailable: ${why}`,
-          [],
-          [restoreDependency(ids)],
-        ),
+      (ids, why) => [`the child process of ${ids} is unavailable: ${why}`, restoreDependency(ids)],
     ),
     ...each(
+      'SNAPSHOT_FAILED',
       ({ snapshots }) => snapshots,
-      (ids, why) => observed('SNAPSHOT_FAILED', `${ids} cannot use snapshots: ${why}`, [], []),
+      (ids, why) => [`${ids} cannot use snapshots: ${why}`],
     ),
     ...each(
+      'PRODUCER_BEHIND',
       ({ behind }) => behind,
-      (ids, why) =>
-        observed(
-          'PRODUCER_BEHIND',
-          `the child process of ${ids} is behind: ${why}`,
-          [],
-          [advice(`if the child process of ${ids} does not catch up, check its host, or submit fewer items`)],
-        ),
+      (ids, why) => [
+        `the child process of ${ids} is behind: ${why}`,
+        advice(`if the child process of ${ids} does not catch up, check its host, or submit fewer items`),
+      ],
     ),
   ];
 }
@@ -122,15 +112,14 @@ function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
   return [`if the application's code changed but its version did not, ${earlier}`, NOT_DETERMINISTIC, trust];
 }
 
-function rewritten(ids: string, what: string, { rewrite }: ChildReport): Observation {
+function rewritten(ids: string, what: string, { rewrite }: ChildReport): [string, ...NextStep[]] {
   const outcome =
     rewrite?.replayed.version === undefined
       ? `on ${ids}, no results are returned for blocks whose outcome changed on replay`
       : `${ids} will not lead or answer queries`;
-  return observed(
-    'STATE_DIVERGED',
+  return [
     `${what}: ${outcome}`,
-    [],
-    [...remedies(ids, rewrite).map((text) => advice(text)), seq('explain', 'STATE_DIVERGED')],
-  );
+    ...remedies(ids, rewrite).map((text) => advice(text)),
+    seq('explain', 'STATE_DIVERGED'),
+  ];
 }

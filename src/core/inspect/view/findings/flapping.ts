@@ -6,6 +6,8 @@ import { formatDuration } from '../../../base/units.js';
 import type { Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { fact, time } from '../statements.js';
+import { lastingFailure } from '../../../format/child-report.js';
+import { quoteChild } from '../why-unable.js';
 
 const WINDOW = duration(FLAPPING.windowMs);
 const SINCE = formatDuration(FLAPPING.windowMs);
@@ -56,7 +58,9 @@ function repeatedFailovers({ sequencers }: Facts): Observation[] {
   if (best === undefined || best.ages.length < FLAPPING.minFailovers) return [];
   const { ages, lastFailover } = best;
   const count = `${ages.length}${ages.length < FLAPPING.maxFailovers ? '' : ' or more'}`;
-  const latest = fact`${time(ages[0]!, 'rounded')} ago${lastFailover ? ` (${lastFailover.cause})` : ''}`;
+  const failing = sequencers.find(({ alive, child }) => alive && lastingFailure(child));
+  const cause = lastFailover ? fact` (${quoteChild(lastFailover.cause, failing?.child)})` : '';
+  const latest = fact`${time(ages[0]!, 'rounded')} ago${cause}`;
   const reason = [fact`${count} unplanned failovers in the last ${WINDOW}, the latest ${latest}`];
   const isHarmful = lastFailover?.code.startsWith('PRODUCER_') && isOngoing(ages);
   return [

@@ -5,7 +5,16 @@ import { generationOf } from '../../../format/generation.js';
 import { isLate, leaseTiming } from '../lease.js';
 import type { LeaderRow, Statement, SummarizeOptions } from '../cluster-view.js';
 import type { AbsentSequencer, SequencerRow } from '../presence.js';
-import { beforeStart, canLead, helpUnready, holdsOtherChain, isLockedOut, lastSeen, whyUnable } from '../why-unable.js';
+import {
+  beforeStart,
+  canLead,
+  helpUnready,
+  holdsOtherChain,
+  isLockedOut,
+  lastSeen,
+  quoteChild,
+  whyUnable,
+} from '../why-unable.js';
 import { isHeld } from '../standstill.js';
 import { firstHttpAddress, idsOf, isSilent, list, members, restoreNodes, type Facts } from './facts.js';
 import { closeGap, findMissingBlock } from './gap.js';
@@ -153,7 +162,10 @@ function stalledLeader(facts: Facts, leader: LeaderRow, options: SummarizeOption
   const { sequencers } = facts;
   const own = sequencers.find((s) => s.id === leader.id);
   if (own === undefined || own.ready) return [];
-  const reason = [`the leader ${own.id} cannot produce blocks`, own.why || 'it reports that it is not ready'];
+  const reason = [
+    `the leader ${own.id} cannot produce blocks`,
+    quoteChild(own.why || 'it reports that it is not ready', own.child),
+  ];
   const next = sequencers.some(canLead)
     ? [seq('stepdown')]
     : [...makeAble(facts, own.id, options), helpUnready([own], facts.lane)];
@@ -241,7 +253,8 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
 
 /** `details`: what is known about each sequencer. It is left out if all of them simply went silent. */
 function whyNoSequencer({ sequencers, absent }: Facts, details: Statement): Statement {
-  if (absent.length === 0 || sequencers.length > 0 || absent.some((one) => one.lastWord ?? one.runsWith))
+  const isExplained = absent.some((one) => one.lastWord ?? one.runsWith ?? one.summary?.hasStopped);
+  if (absent.length === 0 || sequencers.length > 0 || isExplained)
     return fact`no sequencer is sending heartbeats${details}`;
   const silentMs = Math.min(...absent.map(({ seenMs }) => seenMs));
   return fact`no heartbeat from ${idsOf(absent).sort().join(' or ')} for ${time(silentMs)}`;

@@ -40,7 +40,7 @@ export function restartSteps(intent: Restart, lane: LaneContext): NextStep[] {
   return [
     ...ordered.map((id) => restartStep(id, intent, lane)),
     ...(seat || ids.every((id) => launchOf(id, lane.facts, hosts)) ? [] : [WITH_ALL_FLAGS]),
-    ...(mayStillRun ? [IF_IT_RUNS] : []),
+    ...(mayStillRun && !ids.every((id) => findSequencer(id, lane.facts)?.summary?.hasStopped) ? [IF_IT_RUNS] : []),
   ];
 }
 
