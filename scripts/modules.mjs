@@ -134,7 +134,7 @@ export const PUBLIC_FILES = {
     members/every-lane members/lane-changes members/lane-nodes members/remove-lanes operate/await-admission
     operate/bootstrap operate/change-members operate/epoch operate/free-locks operate/hold operate/readmit-damaged
     operate/replace-node operate/stepdown operate/stepdown-plan operate/unfit-nodes
-    recovery/known-stores recovery/next-steps recovery/two-chains
+    recovery/known-stores recovery/lane-gaps recovery/next-steps recovery/two-chains
     recovery/plan recovery/read-store recovery/recovery recovery/unattended recovery/unused-cluster
     repair/evidence repair/plan
     repair/repair repair/undo steer/drain-process steer/fleet-state steer/only-copies

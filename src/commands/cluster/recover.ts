@@ -19,14 +19,12 @@ import { applyRecovery, planRecovery, type RecoveryRequest } from '../../core/ch
 import { idleStoresHere } from '../../core/change/recovery/known-stores.js';
 import {
   insteadOfRecovery,
-  stepsAfterAbandoning,
   stepsForFormerMembers,
-  stepsOutOfGaps,
   stepsToApply,
   withoutDefaultLane,
   withoutSequencerStarts,
-  type LaneGap,
 } from '../../core/change/recovery/next-steps.js';
+import { stepsAfterAbandoning, stepsOutOfGaps, type LaneGap } from '../../core/change/recovery/lane-gaps.js';
 import { isLaneName } from '../../core/base/lane-name.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';

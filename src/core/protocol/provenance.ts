@@ -74,7 +74,7 @@ export function beginningOf(generation: number, began = ''): { height: Height; h
 }
 
 /** The agreed setting `abandoned`. The blocks that generations before `generation` have above `height` are given up. */
-export interface Abandonment {
+interface Abandonment {
   generation: number;
   height: Height;
 }

@@ -7,7 +7,7 @@ import type { Recovery } from '../../../core/change/recovery/recovery.js';
 import { everyLaneLines, everyLaneResult, withLanes } from './every-lane.js';
 import { EXIT } from '../../../core/base/errors.js';
 import type { RecoveryDecision, RecoveryPlan } from '../../../core/change/recovery/plan.js';
-import { describeGap } from '../../../core/change/recovery/next-steps.js';
+import { describeGap } from '../../../core/change/recovery/lane-gaps.js';
 import { twoChainsText } from '../../../core/change/recovery/two-chains.js';
 import { fenceOf } from '../../../core/protocol/fence.js';
 import type { Data } from '../../output/outputs.js';

@@ -22,8 +22,6 @@ import { READ_STORES_BESIDE_EMPTY_NODES } from './doubts.js';
 import type { RecoveryDecision } from './plan.js';
 import type { ProbeOptions } from './probe.js';
 
-export { describeGap, stepsAfterAbandoning, stepsOutOfGaps, type LaneGap } from './lane-gaps.js';
-
 /** Of a thousand lanes, most have the same remedy. */
 const MAX_REMEDIES = 5;
 /** Lanes on one command line. The next recovery names the rest. */
