@@ -4,7 +4,8 @@ import { expect, test } from 'vitest';
 import { rehearse } from '../support/rehearse.js';
 
 test('a machine is lost while the standby is stopped → every receipt stays, or status has warned', async () => {
-  const seeds = [1, 2, 3, 6, 7, 14];
+  // In the last three, all nodes restart and forget the standby before the leader restarts.
+  const seeds = [1, 2, 3, 6, 7, 14, 29, 35, 41];
   expect(await rehearse('--copies', '--only', seeds.join())).toContain(`\n${seeds.length} passed, 0 failed\n`);
 }, 600_000);
 
