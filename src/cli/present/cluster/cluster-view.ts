@@ -10,7 +10,6 @@ import type { SequencerRow } from '../../../core/inspect/view/presence.js';
 import type { Data, Line } from '../../output/outputs.js';
 import { allKeys } from '../all-keys.js';
 import type { Column, Result, ResultOf, Table } from '../result.js';
-import { windowFact } from './dedup-window.js';
 import { settingsText } from './lane-settings.js';
 import { lastSeen } from '../../../core/inspect/view/why-unable.js';
 import { statementText } from '../../../core/inspect/view/statements.js';
@@ -65,7 +64,7 @@ export function laneDetails(
       restart,
       load: allKeys(load),
     },
-    wideFacts: [['settings', settingsText(view.settings, view.findings)], windowFact([view])],
+    wideFacts: [['settings', settingsText(view.settings, view.findings)]],
     tables: [isBrief ? briefNodeTable(nodes, view) : nodeTable(nodes), sequencerTable(view, isBrief)],
     warnings: [
       // While another sequencer stands by, one that failed is no finding. Somebody should still hear of it.

@@ -7,6 +7,7 @@ import { allKeys } from '../all-keys.js';
 import type { Fact, Result, ResultOf } from '../result.js';
 import { callerFacts } from './callers.js';
 import { isShownInDetails, laneDetails, type ClusterData } from './cluster-view.js';
+import { windowFact } from './dedup-window.js';
 import { locksData, withLocks } from './locks.js';
 import { fleetDetails, groupTable } from './overview.js';
 import { findingFacts, listFindings, listUnfinished, reportData, withAge } from './report.js';
@@ -29,7 +30,8 @@ export function statusResult(read: Status, { isBrief = false, on = null }: Statu
   const data = { findings: allKeys(status.report.counted), ...details.data, lanes };
   const ofFleet = fleet ? fleetDetails(fleet.survey, powerCut, isBrief).tables! : [];
   const tables = fleet && isBrief ? ofFleet : [...ofFleet, ...details.tables!];
-  return withReport({ ...details, data, tables }, status, isBrief);
+  const wideFacts = [...details.wideFacts!, windowFact([own.view, ...(status.others?.survey?.lanes ?? [])])];
+  return withReport({ ...details, data, tables, wideFacts }, status, isBrief);
 }
 
 /** For `--lanes`. */
