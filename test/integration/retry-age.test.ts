@@ -212,3 +212,11 @@ test('trace: a forgotten key → not called missing, and --search finds it unles
   leader.floor = leader.blocks.splice(0, 8).length;
   expect(await trace('k8', '--search')).toMatchObject({ ...absent, mayBeForgotten: true });
 });
+
+test('trace --search: a key that was used again after it was forgotten → its newest item', async () => {
+  const leader = new ForgetfulSequencer();
+  for (const key of ['a', 'b', 'a', 'c']) leader.push(encodeItems(keyed(key)));
+  leader.forget(5000);
+  const { stdout } = await runSeq(newHome(), ['trace', 'a', '--search', '--http', await serve(leader), '-o', 'json']);
+  expect(JSON.parse(stdout)).toMatchObject({ data: { item: { height: '3' } } });
+});

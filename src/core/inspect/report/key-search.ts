@@ -37,11 +37,14 @@ export async function searchKey(options: KeySearchOptions): Promise<KeySearch> {
     try {
       for (let blocks = FIRST_RANGE_BLOCKS; to >= firstHeight && to <= height; blocks *= 2) {
         const below: Height = Math.max(firstHeight - 1, to - blocks);
+        // A range arrives oldest first, and a forgotten key may have been used again.
+        let position: KeySearch['position'];
         for await (const block of fetchFromPeer({ ...access, url, after: { height: below, hash: null }, to, signal })) {
           if (!keyNamesOf(block.data).includes(key)) continue;
           const { index } = keysOf(block.data).find((item) => item.key === key)!;
-          return { position: { height: block.height, index }, unreadTo: below, failures };
+          position = { height: block.height, index };
         }
+        if (position) return { position, unreadTo: below, failures };
         to = below;
       }
     } catch (error) {
