@@ -1,6 +1,5 @@
 // Copies the items of all lanes that match a pattern into PostgreSQL, once and in each lane's order, however often it
 // is killed. Items and cursors are saved in one transaction. PGHOST, PGUSER and PGDATABASE name the database for psql.
-//
 //   SEQ_URLS=http://127.0.0.1:7070 SEQ_TOKEN=… node examples/lanes-to-postgres.mjs 'c-*'
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -29,10 +28,11 @@ const setAside = (lane, height) => `WITH lost AS (DELETE FROM lane_items WHERE l
 const insert = ({ lane, height, index, key, data }) =>
   `INSERT INTO lane_items VALUES (DEFAULT, ${text(lane)}, ${height}, ${index}, ${text(key)}, ${bytea(data)});\n`;
 async function* statements(events, count = 0) {
-  for await (const { type, lane, cursor, forget = [], more, code, message, resume, ...item } of events) {
+  for await (const { type, lane, cursor, forget = [], more, code, message, resume, acknowledge, ...item } of events) {
     if (type === 'problem') console.error(`${lane}: ${code}: ${message}`);
     else yield save(lane, cursor) + (type === 'item' ? insert({ lane, ...item }) : '');
     if (resume) yield setAside(lane, resume.height) + save(lane, resume.accept()); // A restore has lost those items.
+    if (code === 'LANES_FORGOTTEN') yield save(lane, acknowledge()); // It follows each restore, and skips no lane.
     for (const finished of forget) yield `DELETE FROM lane_cursors WHERE lane = ${text(finished)};\n`;
     if (!more || ++count % 1000 === 0) yield 'COMMIT;\n';
   }

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { saveCursor } from '../../src/client/lane-feed.js';
 import { PERIOD_MS } from '../../src/core/adapters/serve/callers/rejections.js';
 import type { HttpToken } from '../../src/core/adapters/serve/tokens.js';
 import { BlockTrimmed } from '../../src/core/base/trimmed.js';
@@ -266,6 +267,101 @@ test('feed: a restore reopens a lane whose cursor is done → a problem, and aft
   expect((await readLines(one.url, '*', cursors))[0]).toMatchObject({ lane: 'a', resume: { height: 1 } });
   expect(await consume(one.url, cursors, true)).toEqual(['a CURSOR_LOST']);
   expect(await readLines(one.url, '*', cursors)).toMatchObject([{ reason: 'skipped', lanes: ['a'] }, { type: 'end' }]);
+});
+
+test.each(['one', 'two'] as const)(
+  'feed: a reopened lane of group %s is removed again → one rewind, after whichever line the feed breaks off',
+  async (at) => {
+    const { one, add, remove, lane, backUp } = await startFleet();
+    add('a', at, 'old');
+    const restore = backUp();
+    const finishWith = (text: string): void => {
+      pushItems(lane('a'), text);
+      remove('a', { atMs: Date.now() + 3_600_000 });
+    };
+    const cursors = new Map<string, string>();
+    finishWith('lost');
+    await consume(one.url, cursors);
+    restore();
+    finishWith('fresh');
+    const [problem] = await readLines(one.url, '*', cursors);
+    const lines = await readLines(one.url, '*', cursors.set('a', problem.resume.cursor));
+    const unread = ['a fresh', 'a complete'];
+    for (const line of lines.slice(0, -1)) {
+      saveCursor(cursors, line);
+      if (line.lane === 'a') unread.shift();
+      expect(await consume(one.url, new Map(cursors)), `after ${line.type}`).toEqual(unread);
+    }
+    expect(unread).toEqual([]);
+  },
+);
+
+test('feed: a restore reopens a lane that was given up unread → its resume point skips no item', async () => {
+  const { one, add, remove, backUp } = await startFleet();
+  add('a', 'two', 'unread');
+  const restore = backUp();
+  remove('a', { atMs: Date.now() + 3_600_000 });
+  const cursors = new Map([['a', 'done']]);
+  await consume(one.url, cursors);
+  restore();
+  const [{ resume }] = await readLines(one.url, '*', cursors);
+  expect(resume.height).toBe(0);
+  expect(await consume(one.url, cursors.set('a', resume.cursor))).toEqual(['a unread']);
+});
+
+test('feed: a lane is finished while the checkpoint is in doubt → a restore that reopens it is reported', async () => {
+  const { one, add, remove, backUp } = await startFleet();
+  add('a', 'one', 'a1');
+  add('b', 'one', 'b1');
+  const restore = backUp();
+  remove('a', { atMs: 5 });
+  const cursors = new Map<string, string>();
+  await consume(one.url, cursors);
+  restore();
+  remove('b', { atMs: 6 });
+  expect(await consume(one.url, cursors)).toEqual(['* CURSOR_LOST', 'b complete']);
+  restore();
+  expect(await consume(one.url, cursors)).toEqual(['* CURSOR_LOST', 'b CURSOR_LOST']);
+});
+
+test('feed: a restore erases a lane whose cursor is done → named until it is acknowledged or its row is deleted', async () => {
+  const { one, add, remove, backUp } = await startFleet();
+  const restore = backUp();
+  add('a', 'two', 'lost');
+  remove('a', { atMs: Date.now() + 3_600_000 });
+  const cursors = new Map<string, string>();
+  await consume(one.url, cursors);
+  restore();
+  expect(await consume(one.url, cursors, false, undefined, 'b')).toEqual([]);
+  expect(await consume(one.url, cursors)).toEqual(['a LANE_NOT_FOUND']);
+  const acknowledged = new Map(cursors);
+  expect(await consume(one.url, acknowledged, true)).toEqual(['a LANE_NOT_FOUND']);
+  expect(await consume(one.url, acknowledged)).toEqual([]);
+  const deleted = new Map([['*', cursors.get('*')!]]);
+  expect(await consume(one.url, deleted)).toEqual([]);
+  add('a', 'two', 'new');
+  expect(await consume(one.url, deleted)).toEqual(['a new']);
+  expect((await readLines(one.url, '*', cursors))[0]).toMatchObject({ lane: 'a', resume: { height: 0 } });
+});
+
+test.each([
+  { before: [], after: [], isProven: true },
+  { before: ['old'], after: [], isProven: true },
+  { before: ['old'], after: ['new'], isProven: true },
+  { before: ['old'], after: ['new', 'newer'], isProven: false },
+])('feed: a purge after a restore to $before, then $after → the loss is proven: $isProven', async (row) => {
+  const { one, add, purge, lane, backUp } = await startFleet();
+  add('a', 'one', ...row.before);
+  const restore = backUp();
+  pushItems(lane('a'), 'lost');
+  const cursors = new Map<string, string>();
+  await consume(one.url, cursors);
+  restore();
+  for (const text of row.after) pushItems(lane('a'), text);
+  await purge('a');
+  const [{ error }] = await readLines(one.url, '*', cursors);
+  expect(error.code).toBe('LANE_REMOVED');
+  expect(error.why).toMatch(row.isProven ? /^a recovery or a restore has lost/ : /unknown .* a restore/);
 });
 
 test('feed: purged lanes → complete only if the cursor proves that no item is unread', async () => {

@@ -64,5 +64,9 @@ test.skipIf(!hasPostgres)(
     expect(await keysIn('lane_items_lost')).toEqual(['lost 1', 'lost 2', 'lost 3', 'lost 4']);
     expect(errors).toContain('kept: CURSOR_LOST');
     expect(errors).not.toContain('LANE_REMOVED');
+    expect(errors).toContain('LANES_FORGOTTEN');
+
+    await sequencer.submit('kept', 'new 3');
+    expect(await consumeUntil(['old', 'new 1', 'new 2', 'new 3', 'only'])).toBe('');
   },
 );

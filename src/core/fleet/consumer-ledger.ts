@@ -43,12 +43,14 @@ interface ConsumerProgress {
   /** The lanes whose cursor is `done`. */
   finished: ReadonlySet<string>;
   isStuck(lane: string): boolean;
+  /** Whether this feed has completed the lane. A posted `done` may also mean that the consumer has given it up. */
+  wasDelivered(lane: string): boolean;
   /** The cluster's generation, once all cursors are known to be on its chains. */
   generation: number | undefined;
 }
 
 export class ConsumerLedger {
-  /** Set by `resume`. The checkpoint does not change while there is a doubt. */
+  /** Set by `resume`. Nothing is folded while there is a doubt. */
   doubt: CheckpointDoubt | undefined;
   /** What the consumer has posted, or was last sent. */
   #saved: RemovalCheckpoint;
@@ -107,9 +109,16 @@ export class ConsumerLedger {
       this.#inherited.clear();
       forget = folded?.forget.filter((name) => finished.has(name)) ?? [];
     }
-    this.#saved = { ...this.#saved, recent: this.#listRecent(finished, new Set(forget)), generation };
+    this.#saved = { ...this.#saved, recent: this.#listRecent(progress, new Set(forget)), generation };
     const cursor = formatCheckpoint(this.#saved);
     return cursor === before && forget.length === 0 ? undefined : { cursor, forget };
+  }
+
+  /** A checkpoint that lists the removed ones of `lanes` before they are finished. Undefined if nothing changes. */
+  listInAdvance(lanes: readonly string[]): string | undefined {
+    const recent = this.#listRecent({ finished: new Set(lanes), wasDelivered: () => false }, new Set());
+    const cursor = formatCheckpoint({ ...this.#saved, recent });
+    return cursor === formatCheckpoint(this.#saved) ? undefined : cursor;
   }
 
   *#inherit(): Interruptible<void> {
@@ -160,13 +169,16 @@ export class ConsumerLedger {
     return { skips: [...skips].sort(), restarts: [...restarts].sort(), accepted: formatCheckpoint(accepted) };
   }
 
-  #listRecent(finished: ReadonlySet<string>, forgotten: ReadonlySet<string>): FinishedLane[] {
+  #listRecent(
+    { finished, wasDelivered }: Pick<ConsumerProgress, 'finished' | 'wasDelivered'>,
+    forgotten: ReadonlySet<string>,
+  ): FinishedLane[] {
     const { log, hasCursor } = this.context;
     const recent = new Map(this.#saved.recent.filter(({ name }) => hasCursor(name)).map((lane) => [lane.name, lane]));
     for (const name of finished) {
       const entry = log.get(name);
       const { height = 0, hashPrefix = '' } = entry?.finalBlock ?? {};
-      if (entry) recent.set(name, { name, height, hashPrefix });
+      if (entry && !recent.has(name)) recent.set(name, { name, height: wasDelivered(name) ? height : 0, hashPrefix });
     }
     return [...recent.values()].filter(({ name }) => !forgotten.has(name)).slice(-MAX_RECENT);
   }

@@ -39,6 +39,7 @@ export interface Coverage {
 /** A removed lane whose cursor is `done`, with its final block. That is 0 and '' if it is unknown. */
 export interface FinishedLane {
   name: string;
+  /** Also 0 if it is unknown how far the consumer has read. */
   height: number;
   hashPrefix: string;
 }

@@ -26,3 +26,11 @@ export function hasEveryItem({ position, hasAdvanced }: FollowedLane, { finalBlo
   if (last === null || isAbove) return hasAdvanced;
   return position.hash.startsWith(last.hashPrefix) && (position.kind === 'block' || position.index >= last.index);
 }
+
+/** Whether the consumer's last item is provably not in the lane's final chain. */
+export function hasLostItem({ position }: FollowedLane, { finalBlock }: LaneEntry): boolean {
+  if (position.kind !== 'item' || finalBlock === undefined) return false;
+  const { lastItem: last = finalBlock } = finalBlock;
+  if (last === null || position.height > last.height) return true;
+  return position.height === last.height && !position.hash.startsWith(last.hashPrefix);
+}

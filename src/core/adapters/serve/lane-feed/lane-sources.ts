@@ -95,7 +95,7 @@ export class LaneSources implements LaneListener {
     const entry = fleet.removals.get(lane.name) ?? directory.entries?.()?.get(lane.name);
     if (entry?.state === 'removed' && hasEveryBlock(lane, entry)) return listener.onComplete(lane);
     if (entry?.purge !== undefined && hasEveryItem(lane, entry)) return listener.onComplete(lane);
-    const problem = findEntryProblem(lane.name, entry);
+    const problem = findEntryProblem(lane, entry);
     if (problem || !entry) return this.#pause(lane, problem!);
     if (entry.state === 'removed' && this.#openRemoved.size >= MAX_OPEN_REMOVED)
       return void this.#queuedRemoved.add(lane);

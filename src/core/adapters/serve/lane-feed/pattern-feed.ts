@@ -13,12 +13,14 @@ import {
   type LanePosition,
 } from '../../../format/lane-position.js';
 import { LIST_WAS_LOST } from '../../../format/process-lane.js';
+import { formatCheckpoint } from '../../../format/removal-checkpoint.js';
 import { unavailable } from '../../../routing/envelope.js';
 import { FollowedLane, type LaneFailure, type LaneListener } from './followed-lane.js';
 import { LaneSources, type SourceOptions } from './lane-sources.js';
 import {
   acknowledgementOf,
   doubtLine,
+  erasedLane,
   lostRegistry,
   outOfScope,
   problemLine,
@@ -69,6 +71,8 @@ export class PatternFeed implements LaneListener {
   start(): void {
     const { request, fits, scopes, ledger, output } = this.options;
     if (!includesPattern(scopes, request.pattern)) output.writeLine(scopeNotice(scopes));
+    // This must precede any new DONE, which the next feed would otherwise take for the one that a restore has undone.
+    if (request.isCheckpointStale) this.#writeCheckpoint({ cursor: formatCheckpoint(request.checkpoint), forget: [] });
     for (const [name, position] of request.cursors) {
       if (position !== DONE && 'hash' in position) this.#unproven.add(name);
       if (position === DONE) {
@@ -79,9 +83,15 @@ export class PatternFeed implements LaneListener {
     }
     if (ledger.doubt) {
       for (const name of [...ledger.doubt.skips, ...ledger.doubt.restarts]) this.#withheld.add(name);
+      // A checkpoint after the problem would overwrite its acknowledgement.
+      const lanes = [...this.#finished, ...this.#lanes.keys(), ...ledger.unfinished()];
+      const cursor = ledger.listInAdvance(lanes.filter((name) => !this.#withheld.has(name)));
+      if (cursor !== undefined) this.#writeCheckpoint({ cursor, forget: [] });
       output.writeLine(doubtLine(ledger.doubt));
     }
     this.#addListed();
+    for (const { name } of request.checkpoint.recent)
+      if (fits(name) && !this.#entryOf(name)) output.writeLine(problemLine(name, erasedLane(name), GIVEN_UP));
     const skipped = [...this.#finished].filter((name) => this.#entryOf(name)?.state === 'open');
     if (skipped.length > 0) output.writeLine(skippedNotice(skipped));
     for (const name of ledger.unfinished()) this.#add(name);
@@ -137,7 +147,7 @@ export class PatternFeed implements LaneListener {
     if (isOutage && position.isWaiting) return;
     const acknowledge = isOutage ? formatWaiting(position) : acknowledgementOf(failure, position);
     const isReopened = this.#reopened.has(name);
-    const reported = isReopened && failure.code === 'CURSOR_LOST' ? { ...failure, ...reopenedLane(name) } : failure;
+    const reported = isReopened && failure.code === 'CURSOR_LOST' ? { ...failure, ...reopenedLane(lane) } : failure;
     output.writeLine(problemLine(name, reported, isReopened && acknowledge === DONE ? GIVEN_UP : acknowledge));
   }
 
@@ -190,14 +200,19 @@ export class PatternFeed implements LaneListener {
   }
 
   #fold(): void {
-    const { directory, ledger, output } = this.options;
+    const { directory, ledger, request } = this.options;
     this.#isFoldDue = false;
     const isStuck = (name: string): boolean => this.#lanes.get(name)?.reported !== undefined;
+    const wasDelivered = (name: string): boolean => request.cursors.get(name) !== DONE;
     const isProven = this.#lanes.size > 0 && this.#unproven.size === 0;
     const generation = isProven ? generationOf(directory.status().cluster) : undefined;
-    const folded = ledger.fold({ finished: this.#finished, isStuck, generation }, Date.now());
+    const folded = ledger.fold({ finished: this.#finished, isStuck, wasDelivered, generation }, Date.now());
     if (folded === undefined) return;
     for (const name of folded.forget) this.#finished.delete(name);
-    output.writeLine({ type: 'checkpoint', lane: CHECKPOINT_KEY, ...folded });
+    this.#writeCheckpoint(folded);
+  }
+
+  #writeCheckpoint(checkpoint: { cursor: string; forget: string[] }): void {
+    this.options.output.writeLine({ type: 'checkpoint', lane: CHECKPOINT_KEY, ...checkpoint });
   }
 }

@@ -11,7 +11,8 @@ import {
   type LanePosition,
 } from '../../../format/lane-position.js';
 import { envelope, type HttpFailure } from '../../../routing/envelope.js';
-import type { LaneFailure } from './followed-lane.js';
+import type { FollowedLane, LaneFailure } from './followed-lane.js';
+import { hasLostItem } from './lane-end.js';
 
 /** Consumers of release 0.7.0 see only a problem's text, so that has more names than usual. */
 const MAX_NAMES_IN_TEXT = 100;
@@ -42,14 +43,29 @@ export function acknowledgementOf({ code, facts }: HttpFailure, position: LanePo
 }
 
 /** The reason that no source needs to be asked for, if there is one. */
-export function findEntryProblem(lane: string, entry: LaneEntry | undefined): HttpFailure | undefined {
+export function findEntryProblem(followed: FollowedLane, entry: LaneEntry | undefined): HttpFailure | undefined {
+  const { name: lane } = followed;
   if (entry === undefined) {
     const why = 'the cursor belongs to another cluster, or a recovery or a restore has lost the lane';
     return problem('LANE_NOT_FOUND', `lane ${lane} is not in the lane registry`, why, true);
   }
   if (entry.state === 'newer') return problem('FORMAT_NEWER', `lane ${lane} cannot be read`, whyNewerEntry(lane), true);
-  if (entry.purge === undefined) return undefined;
-  return problem('LANE_REMOVED', `lane ${lane} was purged`, 'its blocks are deleted, and may have had unread items');
+  return entry.purge === undefined ? undefined : purgedLane(followed, entry);
+}
+
+function purgedLane(lane: FollowedLane, entry: LaneEntry): HttpFailure {
+  if (hasLostItem(lane, entry))
+    return problem(
+      'LANE_REMOVED',
+      `lane ${lane.name} was purged, and its chain did not have the last item that the consumer received`,
+      'a recovery or a restore has lost delivered items, or the cursor belongs to another cluster; ' +
+        'the lane may also have had unread items',
+    );
+  const isUnverified = 'hash' in lane.position && !lane.hasAdvanced;
+  const why = isUnverified
+    ? 'its blocks are deleted, so it is unknown which items were unread, and whether a restore lost delivered ones'
+    : 'its blocks are deleted, and may have had unread items';
+  return problem('LANE_REMOVED', `lane ${lane.name} was purged`, why);
 }
 
 /** What to report once every source has failed. A lane is lost for good only if no source may still have it. */
@@ -103,18 +119,31 @@ function listLanes(names: readonly string[]): string {
   return `${countText(names.length, 'lane')} (${shown.join(', ')})`;
 }
 
-export function reopenedLane(lane: string): HttpFailure {
-  return problem(
+/** A lane of which the consumer is not known to have any block starts over. */
+export function reopenedLane({ name, position }: FollowedLane): LaneFailure {
+  const failure = problem(
     'CURSOR_LOST',
-    `lane ${lane} was complete, but may have new items`,
+    `lane ${name} was finished, but may have new items`,
     'a recovery or a restore has undone its removal',
   );
+  if (position.kind !== 'block' || position.height > 1) return failure;
+  return { ...failure, resume: { height: 0, cursor: formatPosition({ kind: 'height', height: 1 }) } };
+}
+
+export function erasedLane(lane: string): HttpFailure {
+  const failure = problem(
+    'LANE_NOT_FOUND',
+    `lane ${lane} was finished, but is no longer in the lane registry`,
+    'a recovery or a restore has lost the lane, or the cursor belongs to another cluster',
+  );
+  return { ...failure, next: ["undo what your application did with the lane's items, then delete its cursor"] };
 }
 
 export function lostRegistry(): HttpFailure {
-  return problem(
+  const failure = problem(
     'LANES_FORGOTTEN',
     'the lane registry was lost, so it is unknown whether this feed has every lane',
-    'a lane that no node, store or cursor remembers cannot be listed',
+    'a lane that no node, store or cursor remembers cannot be listed, such as one that was added after a restored backup',
   );
+  return { ...failure, next: ['acknowledge this report, which gives up no lane'] };
 }

@@ -12,6 +12,8 @@ export interface FeedRequest {
   matches(lane: string): boolean;
   cursors: ReadonlyMap<string, LanePosition | typeof DONE>;
   checkpoint: RemovalCheckpoint;
+  /** The posted checkpoint lists finished lanes whose cursor is no longer DONE. `checkpoint` omits them. */
+  isCheckpointStale: boolean;
   /** For the lanes without a cursor. */
   start: LanePosition;
   follow: boolean;
@@ -54,7 +56,7 @@ function parsePattern(pattern: string): FeedRequest['matches'] {
   }
 }
 
-function parseCursors(given: unknown): Pick<FeedRequest, 'cursors' | 'checkpoint'> {
+function parseCursors(given: unknown): Pick<FeedRequest, 'cursors' | 'checkpoint' | 'isCheckpointStale'> {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw invalid('cursors', 'an object with a cursor for each lane');
   const cursors = new Map<string, LanePosition | typeof DONE>();
@@ -73,7 +75,11 @@ function parseCursors(given: unknown): Pick<FeedRequest, 'cursors' | 'checkpoint
   if (checkpoint === undefined) throw invalidCursor(CHECKPOINT_KEY);
   // Any other cursor shows that the consumer has dealt with the lane since.
   const recent = checkpoint.recent.filter(({ name }) => doneLanes.has(name));
-  return { cursors, checkpoint: { ...checkpoint, recent } };
+  return {
+    cursors,
+    checkpoint: { ...checkpoint, recent },
+    isCheckpointStale: recent.length < checkpoint.recent.length,
+  };
 }
 
 function parseStart(from: unknown, since: unknown): LanePosition {
