@@ -66,7 +66,7 @@ async function lead(lane: Lane, quorum: number, as: 'follower' | 'cold' | 'curre
     genesisHash(CLUSTER, ''),
     () => ({ retainBlocks: 1000, retainBytes: 2 ** 28 }),
     () => 0,
-    (_, hash) => (!cold && left?.hash === hash ? left : undefined),
+    { seen: (_, hash) => (!cold && left?.hash === hash ? left : undefined) },
   );
   const probedAt = performance.now();
   const { votes } = votesOf(await probe(lane.nodes, quorum, LIMIT_MS, systemClock), lane.nodes, 'bench');

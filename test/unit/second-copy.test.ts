@@ -72,7 +72,8 @@ test('a long tail is inherited, and then copied → it is measured and released 
 
 test('a busy lane fills the cap and rests → it makes room for a quiet lane, and the sum stays within the cap', () => {
   const budget = budgetOf(160, true);
-  const [busy, quiet] = [lane(budget), lane(budget)];
+  const busy = lane(budget);
+  const quiet = lane(budget);
   busy.append(1000);
   for (let i = 0; i < 12; i++) {
     quiet.append(5);

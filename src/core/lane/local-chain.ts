@@ -5,7 +5,7 @@
 import type { Limits } from '../base/config.js';
 import type { ChainStore } from '../base/ports.js';
 import type { LocalChain } from '../protocol/term-state.js';
-import type { Block, Height } from '../protocol/types.js';
+import type { Height } from '../protocol/types.js';
 
 /** Lowers the floor of the ordinary retention. */
 export interface ExtraRetention {
@@ -22,8 +22,7 @@ export function localChain(
   genesis: string,
   limits: () => Pick<Limits, 'retainBlocks' | 'retainBytes'>,
   synced: () => number,
-  seen?: (height: number, hash: string) => Block | undefined,
-  copies?: ExtraRetention,
+  { seen, copies }: { seen?: LocalChain['seen']; copies?: ExtraRetention | undefined } = {},
 ): LocalChain {
   // The block below the first one of a trimmed store is known as a parent.
   const hashAt = (height: number) =>

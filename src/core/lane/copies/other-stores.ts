@@ -72,7 +72,8 @@ function storeIn(views: readonly NodeView[], id: string, before: OtherStore | un
   const startOf = (one: Presence): number => factOf(one, 'startedAtMs') ?? 0;
   const [record] = records.sort((a, b) => startOf(b) - startOf(a) || b.height - a.height);
   if (record !== undefined) {
-    const [state, backupId] = [stateOf(record), factOf(record, 'backupId')];
+    const state = stateOf(record);
+    const backupId = factOf(record, 'backupId');
     return { id, height: record.height, state, seenAtMs: nowMs, backupId, isFleet: runsManyLanes(record) };
   }
   const entries = views.flatMap(({ absent = [] }) => absent.filter((one) => one.id === id));
