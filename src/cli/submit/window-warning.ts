@@ -19,7 +19,8 @@ export function windowWarning(
   if (isCovered) return undefined;
   const reach = `the de-duplication window reaches back only ${duration(window.lengthMs)}`;
   return isResumed
-    ? `${reach}, so any line after line ${items} that the earlier run committed without a receipt may be sequenced twice`
+    ? `${reach}, so any line after line ${items} that the earlier run committed ` +
+        `without a receipt may be sequenced twice`
     : `this input was submitted before, but ${reach}, so lines whose keys are forgotten are sequenced again; ` +
         '--resume sends only the lines without a receipt';
 }

@@ -83,7 +83,10 @@ function diskAdvice({ isShort, stops, keep, isLimitKnown, lacksBackup }: DiskSta
   if (stops) return isShort ? makeSpace : 'nothing to do; the disk has enough space';
   const caution = lacksBackup ? '; set up --backup first, or the deleted blocks are gone for good' : '';
   if (keep === undefined)
-    return `${isShort ? `${makeSpace}; ` : ''}to limit the store, start the sequencer with --keep (docs/DISK.md)${caution}`;
+    return (
+      `${isShort ? `${makeSpace}; ` : ''}` +
+      `to limit the store, start the sequencer with --keep (docs/DISK.md)${caution}`
+    );
   if (!isShort && !isLimitKnown)
     return `nothing to do yet; the store is too new to tell the size that --keep ${keep} needs`;
   return `--keep ${keep} may not trim the store before the disk is full, so lower it, or ${makeSpace}${caution}`;

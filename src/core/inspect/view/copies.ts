@@ -67,7 +67,8 @@ function describeLanes(lanes: readonly LaneCopies[]): [stores: string, backup: s
   const share = (count: number): string =>
     count === lanes.length ? 'every lane' : `${count} of ${lanes.length} lanes`;
   const fewest = lanes.reduce((min, { stores }) => Math.min(min, stores.length), Infinity);
-  const stores = `${countText(fewest, 'store')} in ${share(lanes.filter((one) => one.stores.length === fewest).length)}`;
+  const withFewest = lanes.filter((one) => one.stores.length === fewest);
+  const stores = `${countText(fewest, 'store')} in ${share(withFewest.length)}`;
   if (lanes.every(({ backup }) => backup === 'none')) return [stores, 'none'];
   const states = lanes.map(({ backup }) =>
     typeof backup === 'string' ? backup : backup.fault || (backup.saved ? backup.ageMs : 'range unknown'),

@@ -193,7 +193,8 @@ export class Eligibility {
       this.margin === 'outside'
         ? `this store ends at height ${mine}, but the nodes have trimmed blocks up to ${heads.floor}; the missing ` +
           'blocks must come from a peer'
-        : `this store is ${heads.head - mine} blocks behind; after ${mine - heads.floor + spareBlocks} more commits, the ` +
+        : `this store is ${heads.head - mine} blocks behind; ` +
+          `after ${mine - heads.floor + spareBlocks} more commits, the ` +
           'nodes will trim the next block that it needs';
     this.options.emit({
       type: 'alarm',

@@ -143,7 +143,8 @@ export function lostRegistry(): HttpFailure {
   const failure = problem(
     'LANES_FORGOTTEN',
     'the lane registry was lost, so it is unknown whether this feed has every lane',
-    'a lane that no node, store or cursor remembers cannot be listed, such as one that was added after a restored backup',
+    'a lane that no node, store or cursor remembers cannot be listed, ' +
+      'such as one that was added after a restored backup',
   );
   return { ...failure, next: ['acknowledge this report, which gives up no lane'] };
 }

@@ -172,7 +172,8 @@ const FINDINGS = {
         'if the other sequencers have trimmed the blocks too, restart the follower with a --backup that holds them',
         "if no backup has the missing blocks, save the follower's blocks with `seq backup create TARGET " +
           '--store DIR`, and restart the follower with --keep',
-        'if no sequencer can lead because the only store with those blocks is lost, run `seq cluster recover --dry-run`',
+        'if no sequencer can lead because the only store with those blocks ' +
+          'is lost, run `seq cluster recover --dry-run`',
         'if you give the follower an empty store and automatic recovery is on, run `seq store forget`, ' +
           "so that automatic recovery no longer waits for the follower's old store",
       ],
