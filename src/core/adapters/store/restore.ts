@@ -186,17 +186,23 @@ async function* transactionsOf(
 ): AsyncGenerator<{ lane: string; block: CommittedBlock }[]> {
   let some: { lane: string; block: CommittedBlock }[] = [];
   let bytes = 0;
-  for await (const { lane, blocks } of parts)
-    for (const block of blocks) {
-      // A copy, so that the file of a whole round is not kept for one block of it.
-      const isSmallPart = blocks.length * block.data.length < block.data.buffer.byteLength / 8;
-      some.push({ lane, block: isSmallPart ? { ...block, data: Buffer.from(block.data) } : block });
-      bytes += block.data.length + BLOCK_BYTES;
-      if (bytes < BYTES_AT_ONCE) continue;
-      yield some;
-      some = [];
-      bytes = 0;
-    }
+  try {
+    for await (const { lane, blocks } of parts)
+      for (const block of blocks) {
+        // A copy, so that the file of a whole round is not kept for one block of it.
+        const isSmallPart = blocks.length * block.data.length < block.data.buffer.byteLength / 8;
+        some.push({ lane, block: isSmallPart ? { ...block, data: Buffer.from(block.data) } : block });
+        bytes += block.data.length + BLOCK_BYTES;
+        if (bytes < BYTES_AT_ONCE) continue;
+        yield some;
+        some = [];
+        bytes = 0;
+      }
+  } catch (error) {
+    // The draft keeps what was read before the source failed, so that a repeat does not read it again.
+    yield some;
+    throw error;
+  }
   yield some;
 }
 
