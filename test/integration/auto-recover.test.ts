@@ -10,7 +10,7 @@ import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { heightKey } from '../../src/core/adapters/store/records.js';
 import { laneNames } from '../../src/lab/plan.js';
 import { withLab, type Lab } from '../support/lab.js';
-import { until } from '../support/patience.js';
+import { eventually, until } from '../support/patience.js';
 import { allOnRoster, cutPower, LaneLoad, powerCuts, powerOn } from '../support/power-cuts.js';
 import { schemaProblems } from '../support/schemas.js';
 import { startSequencer } from '../support/sequencer-process.js';
@@ -159,8 +159,10 @@ test(
       await lab.startProcess('seq-b');
       await statusWith(lab, /seq-b now runs with a different store/);
       const before = load.count;
-      const { stores } = (await seq(lab, 'store', 'forget', '--dry-run')).data;
-      expect(stores.map(({ state }: { state: string }) => state).sort()).toEqual(['absent', 'running', 'running']);
+      await eventually(async () => {
+        const { stores } = (await seq(lab, 'store', 'forget', '--dry-run')).data;
+        expect(stores.map(({ state }: { state: string }) => state).sort()).toEqual(['absent', 'running', 'running']);
+      });
       expect((await seq(lab, 'store', 'forget', 'seq-b', '--yes')).error.code).toBe('NO_QUORUM');
       const listed = lab.nodeFlags.flatMap((node) => ['--node', node]);
       const dryRun = await runSeq(home, ['store', 'forget', 'seq-b', '--dry-run', '--node-timeout', '1s', ...listed]);
