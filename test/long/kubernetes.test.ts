@@ -167,6 +167,7 @@ async function upgradeFromRelease(site: Site, lanes: string): Promise<void> {
   site.useToken('secrets');
   if (lanes !== '') await site.run(`kubectl exec seq-prod-0 -- seqctl lane add ${lanes} --timeout 1m`);
   const nodes = await site.podIds(NODES);
+  await site.run(/kubectl delete job [^`]+/.exec(readFileSync(join(root, 'docs/UPGRADING.md'), 'utf8'))![0]);
   await site.underLoad('upgrade', () => site.run(block('Upgrade') + block('Run commands')));
   expect(await site.podIds(NODES)).toBe(nodes);
 

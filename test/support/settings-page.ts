@@ -42,8 +42,8 @@ function section(group: string): string {
 
 const OUTCOMES: Record<Rule['refused'], string> = {
   always: 'refused',
-  'with --http': 'refused with `--http` or as a flag',
-  'as a flag': 'refused as a flag',
+  'with --http': 'refused if `--http` is set, or if the first setting is given as a flag',
+  'as a flag': 'refused only if the first setting is given as a flag',
   never: 'warning',
 };
 
@@ -53,7 +53,8 @@ function combinations(): string {
     const [relation, other] = 'needs' in rule ? ['without', rule.needs] : ['with', rule.excludes];
     return `| ${flag(rule.setting, rule.value)} ${relation} ${flag(other, rule.otherValue)} | ${OUTCOMES[rule.refused]} |`;
   });
-  return ['## Combinations\n', '| From any source | Outcome |', '|---|---|', ...rows, ''].join('\n');
+  const introduction = 'These rules apply whether a setting comes from a flag, a variable or the config file.\n';
+  return ['## Combinations\n', introduction, '| Combination | Outcome |', '|---|---|', ...rows, ''].join('\n');
 }
 
 export const settingsPage = (): string =>

@@ -61,7 +61,8 @@ const FINDINGS = {
   SETTING_DROPPED: {
     kind: 'notice',
     explanation: {
-      meaning: 'A sequencer lacks a guard, an address, a bound, a group or a child process that an earlier start had.',
+      meaning:
+        'A sequencer was restarted without its token file, a TLS file, an address, --keep, --group or its child.',
       causes: ['a flag was forgotten at a restart'],
       todo: ['restart it with that flag', 'or restart it with `--intended NAME`'],
     },
