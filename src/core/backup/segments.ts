@@ -2,6 +2,7 @@
 // timestamp (8 bytes), epoch (8), size (4) and payload. A block's hash follows from these.
 import type { CommittedBlock } from '../base/ports.js';
 import { blockHash } from '../format/block.js';
+import { readU64, writeU64 } from '../format/u64.js';
 import type { Hash, Height } from '../protocol/types.js';
 import { SEGMENT_BYTES, digestOf, digits, fileOf, pack, segmentsFrom, shortHash, unpack } from './files.js';
 import type { NewFile, SegmentFile } from './files.js';
@@ -53,8 +54,8 @@ export class BlockRun {
       larger.set(this.plain);
       this.buffer = larger;
     }
-    let at = this.buffer.writeBigUInt64BE(BigInt(timestamp), this.length);
-    at = this.buffer.writeBigUInt64BE(BigInt(epoch), at);
+    let at = writeU64(this.buffer, timestamp, this.length);
+    at = writeU64(this.buffer, epoch, at);
     at = this.buffer.writeUInt32BE(data.length, at);
     this.buffer.set(data, at);
     this.length = length;
@@ -78,8 +79,8 @@ export function decodeBlocks({ from, to, ends }: Range & { ends?: string }, plai
   let parent = plain.toString('hex', 0, PARENT_BYTES);
   for (let at = PARENT_BYTES; at + RECORD_BYTES <= plain.length;) {
     const height = from + blocks.length;
-    const timestamp = Number(plain.readBigUInt64BE(at));
-    const epoch = Number(plain.readBigUInt64BE(at + 8));
+    const timestamp = readU64(plain, at);
+    const epoch = readU64(plain, at + 8);
     const end = at + RECORD_BYTES + plain.readUInt32BE(at + 16);
     const data = plain.subarray(at + RECORD_BYTES, end);
     const hash = blockHash({ height, parent, timestamp, data });

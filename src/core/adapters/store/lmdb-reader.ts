@@ -9,6 +9,7 @@ import type { StoreFolder, StoreReader, StoreReadOptions } from '../../base/stor
 import { BlockTrimmed } from '../../base/trimmed.js';
 import { provenanceOf } from '../../protocol/provenance.js';
 import type { Hash, Height } from '../../protocol/types.js';
+import { readChunk } from './block-range.js';
 import {
   META,
   isMarker,
@@ -229,12 +230,20 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
     *range(from, to = head().height) {
       // The head is read before the blocks and the first height after them, because both may rise meanwhile.
       const held = fresh(topHeight);
-      for (let height = Math.max(1, from); height <= to; height++) {
+      for (let height = Math.max(1, from), limit = 1; height <= to; ) {
+        const last = Math.min(to, height + limit - 1);
+        const chunk = fresh(() => (height >= readFirst(file) ? readChunk(file, height, last) : []));
+        // Chunks grow by doubling, because many callers take only one block, and few large blocks fill a chunk.
+        limit = Math.max(1, 2 * chunk.length);
+        height += chunk.length;
+        yield* chunk;
+        if (chunk.length > 0) continue;
         const block = get(height);
         if (block === undefined && height < first()) throw new BlockTrimmed(height, first(), `the store ${dir}`);
         if (block === undefined && height <= held) throw damagedBlock(height, dir, "the block's record is missing");
         if (block === undefined) return;
         yield block;
+        height++;
       }
     },
   };

@@ -41,6 +41,12 @@ interface Leaf {
   isBig: boolean;
 }
 
+interface Cursor {
+  step: 1 | -1;
+  /** Returns false to end the walk. */
+  visit(leaf: Leaf): boolean;
+}
+
 const numberAt = (bytes: Buffer, at: number): number => Number(bytes.readBigUInt64LE(at));
 
 /** The state after one transaction. What it gives counts only if `PageReader` finds it unchanged afterwards. */
@@ -60,10 +66,8 @@ class Snapshot {
     this.pageSize = meta.readUInt32LE(META.pageSize);
   }
 
-  /** The records of a table, from `start` on or back. */
-  *leaves(table: string, { start, reverse = false }: KeyRange): Generator<Leaf> {
-    const root = this.rootOf(table);
-    if (root !== NO_ROOT) yield* this.walk(Number(root), start, reverse ? -1 : 1, DEEPEST);
+  leaves(table: string, range: KeyRange): Leaf[] {
+    return this.leavesUnder(this.rootOf(table), range);
   }
 
   valueOf({ data, size, isBig }: Leaf): Buffer {
@@ -80,14 +84,28 @@ class Snapshot {
     const main = this.meta.readBigUInt64LE(META.mainRoot);
     // The name is stored with the zero that ends a string in C.
     const name = Buffer.from(`${table}\0`);
-    const [head] = main === NO_ROOT ? [] : this.walk(Number(main), name, 1, DEEPEST);
+    const [head] = this.leavesUnder(main, { start: name, limit: 1 });
     if (head?.key.equals(name) !== true) throw new Error(`the database has no table '${table}'`);
     root = head.data.readBigUInt64LE(TREE_ROOT);
     this.roots.set(table, root);
     return root;
   }
 
-  private *walk(number: number, start: Buffer | undefined, step: 1 | -1, levels: number): Generator<Leaf> {
+  private leavesUnder(root: bigint, { start, end, exclusiveStart, reverse, limit = Infinity }: KeyRange): Leaf[] {
+    const found: Leaf[] = [];
+    const step = reverse ? -1 : 1;
+    const visit = (leaf: Leaf): boolean => {
+      if (end !== undefined && step * compareKeys(leaf.key, end) >= 0) return false;
+      if (exclusiveStart && found.length === 0 && start?.equals(leaf.key)) return true;
+      return found.push(leaf) < limit;
+    };
+    if (root !== NO_ROOT) this.walk(Number(root), start, { step, visit }, DEEPEST);
+    return found;
+  }
+
+  /** Returns false once the cursor has ended the walk. */
+  private walk(number: number, start: Buffer | undefined, cursor: Cursor, levels: number): boolean {
+    const { step, visit } = cursor;
     const page = this.page(number);
     const kind = page.readUInt16LE(PAGE.flags) & (BRANCH | LEAF);
     if (levels === 0 || (kind !== BRANCH && kind !== LEAF)) throw new Error(`page ${number} is not a B-tree page`);
@@ -100,10 +118,12 @@ class Snapshot {
     }
     for (let from = start; at >= 0 && at < count; at += step) {
       const node = nodeAt(page, at);
-      if (kind === LEAF) yield leafOf(page, node);
-      else yield* this.walk(page.readUIntLE(node, 6), from, step, levels - 1);
+      const wantsMore =
+        kind === LEAF ? visit(leafOf(page, node)) : this.walk(page.readUIntLE(node, 6), from, cursor, levels - 1);
+      if (!wantsMore) return false;
       from = undefined;
     }
+    return true;
   }
 
   private page(number: number): Buffer {
@@ -146,13 +166,19 @@ function leafOf(page: Buffer, node: number): Leaf {
   return { key, size, isBig, data: page.subarray(from, from + (isBig ? BIG_REFERENCE_BYTES : size)) };
 }
 
+/** Keys are short, so this loop is faster than the native call of `Buffer.compare`. */
+function compareKeys(a: Buffer, b: Buffer): number {
+  for (let at = 0; at < a.length && at < b.length; at++) if (a[at] !== b[at]) return a[at]! - b[at]!;
+  return a.length - b.length;
+}
+
 /** The last node whose key is not above `key`. One below `first` if there is none. */
 function lastUpTo(page: Buffer, key: Buffer, first: number, count: number): number {
   let low = first;
   let high = count;
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (keyOf(page, nodeAt(page, middle)).compare(key) <= 0) low = middle + 1;
+    if (compareKeys(keyOf(page, nodeAt(page, middle)), key) <= 0) low = middle + 1;
     else high = middle;
   }
   return low - 1;
@@ -189,6 +215,7 @@ export class PageReader {
     this.isStale = true;
   }
 
+  /** The results of a range are views of cached pages, and must not be changed. */
   table(name: string): {
     get(key: Buffer): Buffer | undefined;
     getKeys(range: KeyRange): Buffer[];
@@ -196,15 +223,14 @@ export class PageReader {
   } {
     const get = (key: Buffer): Buffer | undefined => this.get(name, key);
     const getLeaves = (range: KeyRange): Leaf[] =>
-      this.read((snapshot) => leavesIn(snapshot.leaves(name, range), range));
+      this.read((snapshot) => snapshot.leaves(name, range));
     return {
       get,
       getKeys: (range) => getLeaves(range).map(({ key }) => key),
       getRange: (range) =>
-        getLeaves(range).flatMap(({ key, data, isBig }) => {
-          const value = isBig ? get(key) : Buffer.from(data);
-          return value === undefined ? [] : [{ key, value }];
-        }),
+        getLeaves(range)
+          .map(({ key, data, isBig }) => ({ key, value: isBig ? get(key) : data }))
+          .filter((entry): entry is { key: Buffer; value: Buffer } => entry.value !== undefined),
     };
   }
 
@@ -215,7 +241,7 @@ export class PageReader {
   private get(table: string, key: Buffer): Buffer | undefined {
     let earlier: { place: Buffer; value: Buffer } | undefined;
     return this.read((snapshot) => {
-      const [leaf] = snapshot.leaves(table, { start: key });
+      const [leaf] = snapshot.leaves(table, { start: key, limit: 1 });
       if (leaf?.key.equals(key) !== true) return undefined;
       if (!leaf.isBig) return snapshot.valueOf(leaf);
       if (earlier?.place.equals(leaf.data) === true) return earlier.value;
@@ -261,15 +287,4 @@ export class PageReader {
     if (this.fd === undefined) throw new Error('the store is closed');
     return bytesAt(this.fd, page * this.pageSize, META.bytes);
   }
-}
-
-function leavesIn(leaves: Iterable<Leaf>, { start, end, exclusiveStart, reverse, limit = Infinity }: KeyRange): Leaf[] {
-  const found: Leaf[] = [];
-  for (const leaf of leaves) {
-    const { key } = leaf;
-    if (end !== undefined && (reverse ? key.compare(end) <= 0 : key.compare(end) >= 0)) break;
-    if (exclusiveStart && start?.equals(key)) continue;
-    if (found.push({ ...leaf, key: Buffer.from(key) }) >= limit) break;
-  }
-  return found;
 }

@@ -1,6 +1,7 @@
 // The layout of the store's small records on disk: header, receipt, window. Widths are fixed and big-endian: keys sort
 // by height, and a record of another length is damaged. Nothing here reads or writes the disk.
 import type { CommittedBlock, Receipt } from '../../base/ports.js';
+import { readU64, writeU64 } from '../../format/u64.js';
 import type { Height } from '../../protocol/types.js';
 
 /** A chain that begins at block 1. Every release reads it. */
@@ -46,20 +47,20 @@ export function headerOf(
 
 export function heightKey(height: Height): Buffer {
   const key = Buffer.allocUnsafe(8);
-  key.writeBigUInt64BE(BigInt(height));
+  writeU64(key, height, 0);
   return key;
 }
 
-export function heightOfKey(key: Uint8Array): Height {
-  return Number(Buffer.from(key.buffer, key.byteOffset, key.byteLength).readBigUInt64BE());
+export function heightOfKey(key: Buffer): Height {
+  return readU64(key, 0);
 }
 
 export function encodeHeader(header: StoredHeader): Buffer {
   const out = Buffer.allocUnsafe(HEADER_BYTES);
   out.write(header.hash, 0, 32, 'hex');
   out.write(header.parent, 32, 32, 'hex');
-  out.writeBigUInt64BE(BigInt(header.timestamp), 64);
-  out.writeBigUInt64BE(BigInt(header.epoch), 72);
+  writeU64(out, header.timestamp, 64);
+  writeU64(out, header.epoch, 72);
   out.writeUInt32BE(header.size, 80);
   out.writeUInt32BE(header.keyed, 84);
   return out;
@@ -72,8 +73,8 @@ export function decodeHeader(height: Height, bytes: Buffer): StoredHeader | unde
     height,
     hash: bytes.toString('hex', 0, 32),
     parent: bytes.toString('hex', 32, 64),
-    timestamp: Number(bytes.readBigUInt64BE(64)),
-    epoch: Number(bytes.readBigUInt64BE(72)),
+    timestamp: readU64(bytes, 64),
+    epoch: readU64(bytes, 72),
     size: bytes.readUInt32BE(80),
     keyed: bytes.readUInt32BE(84),
   };

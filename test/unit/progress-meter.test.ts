@@ -1,0 +1,19 @@
+import { expect, test } from 'vitest';
+import { formatProgress, ProgressMeter } from '../../src/core/base/progress.js';
+
+const slowingDown = Array.from({ length: 100 }, (_, second) => Math.min(100 * second, 4950 + second));
+
+test.each([
+  ['the first second', [50], 0.5, '50 of 10000 blocks (0 %)'],
+  ['steady work', [0, 100, 200], 2, '200 of 10000 blocks (2 %), 100/s, 98 s left'],
+  ['resumed work', [9000, 9100], 1, '9100 of 10000 blocks (91 %), 100/s, 9 s left'],
+  ['a repeated part', [0, 400, 10], 2, '400 of 10000 blocks (4 %), 200/s, 48 s left'],
+  ['no advance', [70, 70, 70], 2, '70 of 10000 blocks (0 %), 0/s'],
+  ['a stall without updates', [0, 100], 200, '100 of 10000 blocks (1 %), 0.5/s, 6 h left'],
+  ['a change of speed', slowingDown, 99, '5049 of 10000 blocks (50 %), 1/s, 83 min left'],
+  ['more than the total', [0, 12_000], 1, '12000 of 12000 blocks (100 %), 12000/s'],
+])('progress: %s', (_name, doneBySecond, readAtS, text) => {
+  const meter = new ProgressMeter();
+  doneBySecond.forEach((done, second) => meter.update(done, 10_000, 1000 * second));
+  expect(formatProgress(meter.read(1000 * readAtS), 'blocks')).toBe(text);
+});
