@@ -138,6 +138,7 @@ export default class ClusterRecover extends ChangeCommand<'cluster.recover'> {
       peers: [...new Set([...(flags.peer ?? []), ...found.settings.sequencers])],
       http: await this.callerAccess(),
       command,
+      beginPhase: (what, unit) => this.longReading(what, unit).at,
       insteadOf: (why, lane) => insteadOfRecovery(why, lane, command),
       abandon: { lanes: abandonedLanes, exportBlocks: (gap) => this.exportBlocks(gap, found, request.access) },
     };

@@ -1,6 +1,8 @@
 // Estimates the rate of long work and the time left, and formats them. Pure: the caller supplies the time.
 import { duration } from './duration.js';
 
+/** How often a log gets a line about work in progress. */
+export const PROGRESS_LINE_INTERVAL_MS = 10_000;
 const SAMPLE_INTERVAL_MS = 1000;
 /** The rate covers about half a minute, so it follows a change of speed but not every hiccup. */
 const MAX_SAMPLES = 30;
@@ -12,6 +14,29 @@ export interface Progress {
   perSecond?: number | undefined;
   /** Undefined while the rate is unknown or zero. */
   leftMs?: number | undefined;
+}
+
+export type ReportProgress = (done: number, total: number) => void;
+
+/** Begins one phase of long work, such as `('recovered', 'lanes')`. */
+export type BeginPhase = (what: string, unit: string) => ReportProgress;
+
+/** Adds up the parts of one phase, which may run concurrently. */
+export class ProgressCounter {
+  private done = 0;
+  private total = 0;
+
+  constructor(private readonly report: ReportProgress | undefined) {}
+
+  expect(count: number): void {
+    this.total += count;
+    this.advance(0);
+  }
+
+  advance(count: number): void {
+    this.done += count;
+    this.report?.(this.done, this.total);
+  }
 }
 
 /** Measures one piece of work. What the first update reports was done earlier, and does not count for the rate. */
@@ -44,9 +69,13 @@ export class ProgressMeter {
 }
 
 /** `500 of 2000 blocks (25 %), 100/s, 15 s left` */
-export function formatProgress({ done, total, perSecond, leftMs }: Progress, unit: string): string {
-  const parts = [`${done} of ${total} ${unit} (${Math.floor((100 * done) / Math.max(1, total))} %)`];
-  if (perSecond !== undefined) parts.push(`${perSecond}/s`);
-  if (leftMs !== undefined && done < total) parts.push(`${duration(Math.max(1000, leftMs))} left`);
-  return parts.join(', ');
+export function formatProgress(progress: Progress, unit: string): string {
+  const { done, total } = progress;
+  return `${done} of ${total} ${unit} (${Math.floor((100 * done) / Math.max(1, total))} %)${formatPace(progress)}`;
+}
+
+/** `, 100/s, 15 s left`, to follow a count. It is '' while the rate is unknown. */
+export function formatPace({ done, total, perSecond, leftMs }: Progress): string {
+  if (perSecond === undefined) return '';
+  return `, ${perSecond}/s${leftMs !== undefined && done < total ? `, ${duration(Math.max(1000, leftMs))} left` : ''}`;
 }

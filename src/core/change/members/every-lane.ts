@@ -6,6 +6,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { distinct, inLane, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { namesText } from '../../base/names-text.js';
+import { ProgressCounter, type BeginPhase } from '../../base/progress.js';
 import { inTurns } from '../../nodes/in-turns.js';
 import { findLane, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
@@ -60,6 +61,7 @@ export interface EveryLaneOptions<Result = unknown> extends LaneScope {
   again: NextStep;
   signal: AbortSignal;
   step(doing: string): void;
+  beginPhase?: BeginPhase | undefined;
 }
 
 export interface EveryLaneDone<Result = unknown> {
@@ -120,8 +122,21 @@ async function changeLateLanes<Result>(
 export async function planLanes<Result>(options: EveryLaneOptions<Result>): Promise<LaneOutcome<Result>[]> {
   const { names, home, step } = options;
   if (names.length > 0) step(`planning ${names.length} lanes and the default lane`);
-  const others = await inTurns(names, LANES_AT_ONCE, (lane) => planLane(options, lane, []));
+  const counter = countLanes(options, 'planned', names.length);
+  const others = await inTurns(names, LANES_AT_ONCE, (lane) =>
+    planLane(options, lane, []).finally(() => counter.advance(1)),
+  );
   return [...others, heldBack(await planLane(options, home, others), others, options)];
+}
+
+function countLanes(
+  { beginPhase }: Pick<EveryLaneOptions, 'beginPhase'>,
+  what: string,
+  lanes: number,
+): ProgressCounter {
+  const counter = new ProgressCounter(lanes > 1 ? beginPhase?.(what, 'lanes') : undefined);
+  counter.expect(lanes);
+  return counter;
 }
 
 /** Carries out what is `planned`, as a rule the home lane last. A lane that fails is `refused`, with its error. */
@@ -134,6 +149,7 @@ export async function applyLanes<Result>(
   setMaxListeners(0, signal);
   const planned = plan.filter(({ state }) => state === 'planned').length;
   const warnings = new Set<string>();
+  const counter = countLanes(options, 'finished', planned);
   let ended = 0;
   let failed = 0;
   const make = async (one: LaneOutcome<Result>): Promise<LaneOutcome<Result>> => {
@@ -145,6 +161,7 @@ export async function applyLanes<Result>(
       const { warnings: own, ...made } = await change.make(await findLane(access, one.lane), one);
       for (const text of own) warnings.add(text);
       ended += 1;
+      counter.advance(1);
       return { ...one, ...made, state: 'changed' };
     } catch (error) {
       failed += 1;

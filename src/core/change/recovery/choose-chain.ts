@@ -123,6 +123,7 @@ export function chooseChain(all: readonly Candidate[]): Chosen | null {
     below === undefined
       ? best.chain
       : {
+          ...best.chain,
           floor: below.chain.floor,
           floorHash: below.chain.floorHash,
           links: [...below.chain.links.filter((link) => link.height <= floor), ...links],

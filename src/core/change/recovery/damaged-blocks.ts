@@ -15,25 +15,29 @@ const NODE_TIMEOUT_MS = 10_000;
 /** For each store. Replacements are held in memory, because the recovery may empty the node that supplied one. */
 const MAX_REPLACED_BYTES = 128 * 1024 * 1024;
 
-/** Every store and node that a recovery has read, with the `preferred` ids first. */
+/** Every store and node that a recovery has read, with the `preferred` ids first and running sequencers last. */
 export function recoverySource(
   blocks: StoreBlocks,
   nodes: readonly NodePort[],
   preferred: readonly string[] = [],
 ): BlockSource {
-  const stores = [...blocks].map(([id, store]): BlockCopy & { id: string } => ({
-    id,
-    name: `the store of ${id}`,
-    *read(from, to) {
-      for (let height = from; height <= to; height++) {
-        const block = store.get(height);
-        if (block === undefined) return;
-        yield block;
-      }
-    },
-  }));
+  const stores = [...blocks]
+    .filter(([, { get }]) => get !== undefined)
+    .map(([id, store]): BlockCopy & { id: string } => ({
+      id,
+      name: `the store of ${id}`,
+      *read(from, to) {
+        for (let height = from; height <= to; height++) {
+          const block = store.get?.(height);
+          if (block === undefined) return;
+          yield block;
+        }
+      },
+    }));
   const copies = [...stores, ...nodes.map((node) => ({ id: node.id, ...nodeCopy(node, NODE_TIMEOUT_MS) }))];
-  return new BlockSource(copies.sort((a, b) => Number(preferred.includes(b.id)) - Number(preferred.includes(a.id))));
+  copies.sort((a, b) => Number(preferred.includes(b.id)) - Number(preferred.includes(a.id)));
+  const running = [...blocks].flatMap(([id, { fetch }]) => (fetch ? { name: `the store of ${id}`, read: fetch } : []));
+  return new BlockSource([...copies, ...running]);
 }
 
 /**
@@ -75,7 +79,7 @@ export async function replaceDamagedBlocks(
     }
   }
   const own = blocks.get(store.id);
-  blocks.set(store.id, { get: (height) => replacements.get(height) ?? own?.get(height) });
+  blocks.set(store.id, { ...own, get: (height) => replacements.get(height) ?? own?.get?.(height) });
   const chain = chainFrom(descending.reverse());
   return { ...store, chain, damaged, why: chain ? '' : `its ${blocksAre(damaged)} damaged` };
 }

@@ -29,6 +29,8 @@ export interface Chain {
   floor: Height;
   floorHash: Hash;
   links: readonly Link[];
+  /** Of single blocks below the floor. The store that has supplied them is trusted for the links in between. */
+  olderHashes?: ReadonlyMap<Height, Hash> | undefined;
 }
 
 export interface NodeEvidence {
@@ -157,6 +159,7 @@ function linkAt(chain: Chain, height: Height): Link | undefined {
 }
 
 export function hashAt(chain: Chain, height: Height): Hash | undefined {
+  if (height < chain.floor) return chain.olderHashes?.get(height);
   return height === chain.floor ? chain.floorHash : linkAt(chain, height)?.hash;
 }
 

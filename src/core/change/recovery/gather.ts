@@ -2,6 +2,7 @@
 // holds. It only reads.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { NodePort } from '../../base/ports.js';
+import { ProgressCounter, type BeginPhase } from '../../base/progress.js';
 import { memberOf, newest } from '../../protocol/configuration.js';
 import type { Presence } from '../../protocol/types.js';
 import { recoverySource, replaceDamagedBlocks } from './damaged-blocks.js';
@@ -12,6 +13,7 @@ import {
   evidenceAtHand,
   headOf,
   storeEvidence,
+  withOlderHashes,
   type StoreAtHand,
   type StoreBlocks,
   type StoreReading,
@@ -28,6 +30,7 @@ export interface GatherOptions extends NodeReading, StoreReading {
   /** Stores that were not given. */
   known?: readonly KnownStore[] | undefined;
   readHere?: ReadHere | undefined;
+  beginPhase?: BeginPhase | undefined;
 }
 
 export interface Gathered extends Evidence {
@@ -36,14 +39,16 @@ export interface Gathered extends Evidence {
 
 export async function gather(options: GatherOptions): Promise<Gathered> {
   const { reported, stores: given = [], lane = DEFAULT_LANE } = options;
-  const nodes = await gatherNodes(options);
+  const counterFor = (unit: string): ProgressCounter => new ProgressCounter(options.beginPhase?.('read', unit));
+  const nodes = await gatherNodes({ ...options, counter: counterFor('blocks on nodes') });
   const records = reported ? [] : nodes.flatMap(({ view }) => view?.sequencers ?? []);
   const known = withAnnounced(options.known ?? [], records, options.readHere);
   const retention = options.retention ?? leastRetention(known, records);
   const tops = nodes.flatMap((node) => (node.chain === null ? [] : [topOf(node.chain).height]));
   const lowest = tops.length === 0 ? null : Math.min(...tops);
   const blocks: StoreBlocks = new Map();
-  const asked = await askStores(urlsToAsk(options, records, known), lowest, blocks, options);
+  const asking = { ...options, retention, counter: counterFor('blocks in stores') };
+  const asked = await askStores(urlsToAsk(options, records, known), lowest, blocks, asking);
   const isSame = ({ folder }: KnownStore, { url }: StoreAtHand): boolean => url === folder?.chainOf(lane)?.url;
   const isGiven = (one: KnownStore): boolean => given.some((store) => isSame(one, store));
   const unasked = known.filter(
@@ -73,9 +78,12 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
   const distinct = stores.filter((store, at) => stores.findIndex((other) => other.id === store.id) === at);
   const holding = options.readers.filter(({ id }) => nodes.some((node) => node.id === id && node.view?.length));
   const source = recoverySource(blocks, holding);
+  const repaired = await Promise.all(distinct.map((store) => replaceDamagedBlocks(store, blocks, source)));
+  const heads = [...tops, ...repaired.flatMap(({ chain }) => (chain ? topOf(chain).height : []))];
+  const compared = { heads, lowestNodeHead: lowest ?? Infinity };
   return {
     nodes,
-    stores: await Promise.all(distinct.map((store) => replaceDamagedBlocks(store, blocks, source))),
+    stores: await Promise.all(repaired.map((store) => withOlderHashes(store, compared, blocks))),
     without: shown.flatMap(({ store, evidence }) => (evidence === null ? store.seat.name : [])),
     retention,
     blocks,

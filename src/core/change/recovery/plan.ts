@@ -1,29 +1,13 @@
 // Decides whether and how a lane that has lost its quorum is recovered (docs/PROTOCOL.md section 8). The plan says
 // which node keeps, fills or refills its stream, and lists the doubts. Pure: evidence in, plan out. Without doubts, the
 // plan explains everything that was shown.
-import { advice, type NextStep } from '../../base/steps.js';
-import { forkText, seatText } from '../../nodes/roster-posts.js';
-import { familyOf, losslessSince, replaces } from '../../format/generation.js';
-import { factOf } from '../../format/presence.js';
-import { displaced, memberOf, type Configuration } from '../../protocol/configuration.js';
-import { isEarlier } from '../../protocol/provenance.js';
-import type { Seat } from '../../protocol/roster.js';
-import {
-  MAX_EPOCH_LEAP,
-  MAX_NUMBER,
-  reached,
-  recoveryExpectation,
-  type Epoch,
-  type Hash,
-  type HeadFacts,
-  type Height,
-} from '../../protocol/types.js';
+import { familyOf, losslessSince } from '../../format/generation.js';
+import type { Configuration } from '../../protocol/configuration.js';
+import type { Epoch, Hash, Height } from '../../protocol/types.js';
 import {
   candidatesOf,
   chooseChain,
   chosenSide,
-  isAbandoned,
-  outdoing,
   retained,
   roomOn,
   type Candidate,
@@ -31,18 +15,10 @@ import {
 } from './choose-chain.js';
 import { damageDoubts, describeDamage } from './damaged-blocks.js';
 import { digestOfPlan } from './digest.js';
-import { doubt, passStore, riskOf, type Doubt } from './doubts.js';
-import {
-  blockText,
-  hashAt,
-  topOf,
-  type AnsweringNode,
-  type Chain,
-  type Evidence,
-  type NodeEvidence,
-} from './evidence.js';
-import { blocksText, findGap, storesOnChain, type Gap } from './gap.js';
-import { isBeingFilled, judgeNode, judgeStore, type JudgedNode, type Yardstick } from './judge-chains.js';
+import { doubt, riskOf, type Doubt } from './doubts.js';
+import { hashAt, topOf, type Chain, type Evidence } from './evidence.js';
+import { storesOnChain, type Gap } from './gap.js';
+import type { Yardstick } from './judge-chains.js';
 import {
   lastGeneration,
   lastSettings,
@@ -52,10 +28,24 @@ import {
   nextGeneration,
   withLosslessFrom,
 } from './next-generation.js';
+import { findStores, planNodes, type NodePlan, type StoreFinding } from './node-plans.js';
+import { abandonedBlocks, copiedStores, damagedJournals, forkDoubts, unasked } from './plan-doubts.js';
+import {
+  impossible,
+  movedNode,
+  notNeeded,
+  nothingToDecide,
+  outdoneByRunning,
+  replacedChain,
+  stillLed,
+  strayEpoch,
+  tooManyStandIns,
+  type Impossible,
+  type NotNeeded,
+} from './preconditions.js';
 import { addressWarnings, unlistedMembers } from './remembered-members.js';
 import { rosterDoubts, unreadStores } from './roster-evidence.js';
 import { sceneOf, type Scene } from './scene.js';
-import { whyStandIn } from './stand-ins.js';
 import { twoChainsOf, type TwoChains } from './two-chains.js';
 import {
   afterDumps,
@@ -65,21 +55,7 @@ import {
   riskFloorOf,
   unreadSequencers,
 } from './unseen-blocks.js';
-import { droppedCommits, votingQuorum } from './voting-quorum.js';
-
-export interface NodePlan {
-  id: string;
-  url: string;
-  action: 'keep' | 'fill' | 'refill' | 'left-out';
-  /** One sentence: its blocks, and how they relate to the chain. */
-  finding: string;
-  /** What recover_node compares; '' when left out. */
-  expect: string;
-  facts: HeadFacts;
-  fillFrom: Height;
-  /** Its old stream is not kept aside: the chain has all that counts of it, and its memory is limited. */
-  drops?: boolean;
-}
+import { droppedCommits } from './voting-quorum.js';
 
 export interface RecoveryPlan {
   /** The next generation, `<id>.<g+1>`. */
@@ -92,7 +68,7 @@ export interface RecoveryPlan {
   chain: Chain;
   source: Chosen['source'];
   nodes: NodePlan[];
-  stores: { id: string; url: string; finding: string }[];
+  stores: StoreFinding[];
   /** Those of them that showed a chain. */
   storesRead: string[];
   /** Sentences that name the damaged blocks of the stores. */
@@ -133,38 +109,8 @@ export interface RecoveryPlan {
   digest: string;
 }
 
-export type RecoveryDecision =
-  /** A quorum is admitted. The leader fills the nodes of an older generation. */
-  | {
-      outcome: 'not-needed';
-      cluster: string;
-      admitted: string[];
-      settings?: Configuration['settings'] | undefined;
-      rejoin: { id: string; url: string; expect: string; epoch: Epoch }[];
-      /** No sequencer can lead although a quorum votes. */
-      gap?: Gap | undefined;
-    }
-  | {
-      outcome: 'impossible';
-      code:
-        'NO_QUORUM' | 'NOT_INITIALISED' | 'NODE_MOVED' | 'NOTHING_TO_RECOVER_FROM' | 'OLD_SERVER_SILENT' | 'STILL_LED';
-      why: string;
-      /** With OLD_SERVER_SILENT: the nodes that need the operator's confirmation. */
-      nodes?: string[];
-      /** The address of a node whose epoch key must be deleted first. */
-      strayAt?: string;
-      /** Running stores that hold more than any that can be read from here. */
-      outdoneBy?: Seat[];
-      /** The one step that helps, in place of the usual steps for the code. */
-      remedy?: NextStep | undefined;
-      /** Nodes that must first let go of a chain in whose place the lane was made anew. */
-      replacedOn?: AnsweringNode[];
-    }
-  | { outcome: 'plan'; plan: RecoveryPlan };
+export type RecoveryDecision = NotNeeded | Impossible | { outcome: 'plan'; plan: RecoveryPlan };
 
-type Impossible = Extract<RecoveryDecision, { outcome: 'impossible' }>;
-/** Of one node or store. `other`: its chain, if that is not the plan's. */
-type Findings = { doubt?: Doubt | undefined; other?: Candidate | undefined };
 type Start = Chosen & Pick<RecoveryPlan, 'emptyChain' | 'gap'>;
 
 /** `named`: the cluster's name on nodes or in the configuration. '' when every record is gone; then stores name it. */
@@ -208,136 +154,6 @@ function planBelowGap(scene: Scene, gap: Gap, genesis: Hash): RecoveryDecision {
   return { outcome: 'plan', plan: planOf(scene, start, candidatesOf(scene.ours, scene.stores)) };
 }
 
-/** A store that runs can be had, so no confirmation goes on without its blocks. Other lanes are recovered meanwhile. */
-function outdoneByRunning(candidates: readonly Candidate[], best: Chosen | null): Impossible | null {
-  const running = outdoing(candidates, best).filter(({ seat }) => seat?.isRunning !== false);
-  if (running.length === 0) return null;
-  const heads = running.map(({ id, chain }) => `the store of ${id} ends in ${blockText(topOf(chain!))}`);
-  const [rival] = candidates
-    .filter((one) => one.store && !one.store.isHeadOnly && isAbandoned(one, candidates))
-    .filter((one) => running.every((store) => !isEarlier(one.provenance, store.provenance)));
-  const why = rival
-    ? `there may be two chains: ${heads.join(', ')}, ` +
-      `and the store of ${rival.id} ends in ${blockText(topOf(rival.chain))}`
-    : `${heads.join(', ')}, which is higher than any chain that this command can read`;
-  return { ...impossible('NOTHING_TO_RECOVER_FROM', why), outdoneBy: running.flatMap(({ seat }) => seat ?? []) };
-}
-
-function impossible(code: Impossible['code'], why: string): Impossible {
-  return { outcome: 'impossible', code, why };
-}
-
-function movedNode({ nodes, ours, oldGone, configuration }: Scene): Impossible | null {
-  const [elsewhere] = displaced(
-    nodes.map((node) => ({
-      ...node,
-      view: node.view && { config: ours.some(({ id }) => id === node.id) ? node.view.config : '' },
-    })),
-    configuration,
-  ).filter(({ id }) => !oldGone.includes(id));
-  if (elsewhere === undefined) return null;
-  return impossible(
-    'NODE_MOVED',
-    `${elsewhere.id} was moved from ${elsewhere.url} to ${elsewhere.to}; use its new address`,
-  );
-}
-
-/** The chain goes on, on other servers than these. No confirmation by an operator may start a second one. */
-function stillLed({ cluster, stores }: Scene): Impossible | null {
-  const leader = stores.find(
-    (store) => store.leads && (cluster === '' || familyOf(store.cluster) === familyOf(cluster)),
-  );
-  if (leader === undefined) return null;
-  return impossible(
-    'STILL_LED',
-    `${leader.id} (${leader.url}) is still the leader, with a quorum of nodes that this command cannot reach`,
-  );
-}
-
-/** Dumps have brought back a chain that was given up. To recover it would drop all that its successor acknowledged. */
-function replacedChain({ cluster, seen, ours, stores }: Scene): Impossible | null {
-  const holders = [...stores, ...seen.map(({ id, view }) => ({ id, cluster: view.cluster }))];
-  const replacedOn = ours.filter(({ view }) => view.cluster !== '');
-  const names = [cluster, ...holders.map((one) => one.cluster).filter((one) => familyOf(one) === familyOf(cluster))];
-  const successor = holders.find((one) => names.every((name) => replaces(one.cluster, name)));
-  if (successor === undefined || replacedOn.length === 0) return null;
-  const why =
-    `the chain on ${replacedOn.map(({ id }) => id).join(', ')} (${cluster}) is obsolete, ` +
-    `because the lane was re-created as ${successor.cluster}, which ${successor.id} holds`;
-  return { ...impossible('NOTHING_TO_RECOVER_FROM', why), replacedOn };
-}
-
-/** The next generation begins above every epoch, and could never come down from this one. */
-function strayEpoch({ ours }: Scene): Impossible | null {
-  // A leap below the epochs that give no vote (`isNearEnd`): the first terms of the generation must not reach them.
-  const most = MAX_NUMBER / 2 - MAX_EPOCH_LEAP;
-  const stray = ours.find(({ view }) => reached(view.epoch) > Math.max(most, view.headEpoch + MAX_EPOCH_LEAP));
-  if (stray === undefined) return null;
-  const why =
-    `${stray.id} has epoch ${stray.view.epoch}, which is higher than any leader's epoch; delete its ` +
-    'epoch key first';
-  return { ...impossible('NO_QUORUM', why), strayAt: stray.url };
-}
-
-/** The marks must reach a quorum of the servers that counted. */
-function tooManyStandIns(scene: Scene): Impossible | null {
-  const { ours, quorum, oldGone, configuration, announcedOn = [], homeRunsOn = [] } = scene;
-  // The default lane may run on other servers than this lane did, so the stores must name the same address.
-  const hearsProcess = ({ id, url }: AnsweringNode): boolean =>
-    announcedOn.includes(id) || (homeRunsOn.includes(id) && memberOf(lastSettings(scene), id)?.url === url);
-  const unsure = ours
-    .map((node) => ({
-      id: node.id,
-      why: whyStandIn({ ...node, hearsProcess: hearsProcess(node) }, configuration),
-    }))
-    .filter(({ id, why }) => why !== '' && !oldGone.includes(id));
-  if (ours.length - unsure.length >= quorum) return null;
-  const reasons = unsure.map((one) => one.why).join('; ');
-  const why = `${reasons}; if the old servers still run, a recovery would fork the chain`;
-  return { ...impossible('OLD_SERVER_SILENT', why), nodes: unsure.map(({ id }) => id) };
-}
-
-/** A quorum of the newest generation is admitted: the cluster goes on by itself. */
-function notNeeded(scene: Scene): Extract<RecoveryDecision, { outcome: 'not-needed' }> | null {
-  const { cluster, newest, ours, roster, configuration } = scene;
-  if (newest <= (roster?.givenUp ?? -1)) return null;
-  const current = `${familyOf(cluster)}.${newest}`;
-  const admitted = votingQuorum(scene);
-  if (admitted.length === 0) return null;
-  const behind = ours.filter((node) => node.view.cluster !== '' && node.view.cluster !== current);
-  return {
-    outcome: 'not-needed',
-    cluster: current,
-    admitted: admitted.map((node) => node.id),
-    settings: configuration?.settings,
-    rejoin: behind.map(({ id, url, view }) => ({ id, url, expect: recoveryExpectation(view), epoch: view.epoch })),
-    gap: findGap(scene),
-  };
-}
-
-/** Too few nodes answered, or there is no cluster yet. */
-function nothingToDecide(scene: Scene): Impossible | null {
-  const { cluster, nodes, seen, ours, stores, quorum, emptyChain } = scene;
-  const silent = nodes.flatMap(({ id, view, why }) => (view === null ? [`; ${id}: ${why}`] : [])).join('');
-  if (ours.length < quorum)
-    return impossible(
-      'NO_QUORUM',
-      `a recovery needs ${quorum} nodes of this cluster, and only ${ours.length} of ${nodes.length} responded${silent}`,
-    );
-  const empty =
-    ours.length === seen.length &&
-    seen.every((node) => node.view.admission === 'pristine') &&
-    stores.every((store) => store.chain === null);
-  if (emptyChain !== undefined || (cluster !== '' && !empty)) return null;
-  // A sequencer that runs with blocks, or cannot be asked, may hold the chain.
-  if (seen.some(({ view }) => view.sequencers.some(({ height }) => height > 0))) return null;
-  const unread = stores.flatMap(({ id, chain, why }) => (chain === null ? [`; ${id}: ${why}`] : [])).join('');
-  return impossible(
-    'NOT_INITIALISED',
-    `every node that responded is empty, and no store that was read holds a chain${unread}`,
-  );
-}
-
 function fromGenesis({ emptyChain }: Scene): Start | null {
   return emptyChain === undefined ? null : { ...emptyStart(emptyChain.genesis), emptyChain };
 }
@@ -346,69 +162,12 @@ function emptyStart(genesis: Hash): Chosen {
   return { chain: { floor: 0, floorHash: genesis, links: [] }, source: { node: '', store: '' } };
 }
 
-function abandonedBlocks({ storedHeight, head }: Gap): Doubt {
-  const holder = { name: 'the abandoned chain', aboveHeight: storedHeight };
-  return doubt('contradiction', `the plan abandons ${blocksText(storedHeight + 1, head)}`, { holder });
-}
-
 /** A store that comes straight from a backup has no owner yet. */
 function backupHeightOf({ restoredAtMs, stores }: Scene): Height | undefined {
   const heights = stores.flatMap(({ isGiven, owner, chain }) =>
     isGiven && !owner && chain ? topOf(chain).height : [],
   );
   return restoredAtMs && heights.length > 0 ? Math.max(...heights) : undefined;
-}
-
-/** The chain that the plan does not continue has acknowledged items of its own. */
-function forkDoubts({ roster }: Scene, chain: Chain): Doubt[] {
-  const fork = roster?.fork;
-  if (fork === undefined) return [];
-  const keepsStore = hashAt(chain, fork.head.height) === fork.head.hash;
-  const name = keepsStore ? `the chain of generation ${fork.generation} on the nodes` : seatText(fork.store);
-  const holder = {
-    name,
-    ...(!keepsStore && { owner: fork.store.name }),
-    aboveHeight: fork.isExact ? fork.height - 1 : 0,
-    isSideOfFork: true,
-  };
-  return [doubt('contradiction', `the lane has forked: ${forkText(fork)}`, { holder })];
-}
-
-/** Nothing shows whether a copy was taken before its sequencer stopped. */
-function copiedStores({ roster }: Scene): Doubt[] {
-  return (roster?.copies ?? []).map((store) =>
-    doubt('unread', `only a copy of ${store} was read, not the original`, {
-      holder: { name: `the original of ${store}` },
-    }),
-  );
-}
-
-function damagedJournals({ stores }: Scene): Doubt[] {
-  return stores
-    .filter(({ isLossAccepted }) => isLossAccepted === true)
-    .map(({ id }) =>
-      doubt('unread', `the store of ${id} has a damaged journal, so its last acknowledged blocks may be missing`, {
-        holder: { name: `the damaged journal of ${id}` },
-      }),
-    );
-}
-
-/** Sequencers that announce blocks above `height`, and whose stores could not be read. */
-function unasked({ ours, stores }: Scene, height: Height): Doubt[] {
-  const ahead = ours.flatMap(({ view }) => view.sequencers).filter((one) => one.height > height);
-  return [...new Map(ahead.map((one) => [one.id, one])).values()].flatMap((record) => {
-    const { id, url, height: own } = record;
-    const store = stores.find((one) => one.id === id || one.url === url);
-    if (store?.chain) return [];
-    const host = factOf(record, 'host');
-    const dir = factOf(record, 'store');
-    const remedy =
-      host && dir
-        ? passStore({ name: id, host, dir })
-        : advice(`run this command on the host of ${id}, and pass its store with --store`);
-    const text = `${id} is running and has ${own} blocks, but cannot be queried (${store?.why ?? 'it has no --http'})`;
-    return doubt('unread', text, { holder: { name: `the store of ${id}` }, remedy });
-  });
 }
 
 function planOf(
@@ -493,83 +252,4 @@ function yardstickOf(scene: Scene, chain: Chain, candidates: readonly Candidate[
     lastGeneration: lastGeneration(scene),
     nodesHead: Math.max(0, ...candidates.flatMap((one) => (one.store ? [] : topOf(one.chain).height))),
   };
-}
-
-/** What becomes of each node, and what may be lost with that. `chain`: the retained range. */
-function planNodes(
-  scene: Scene,
-  chain: Chain,
-  { yardstick, candidates }: { yardstick: Yardstick; candidates: readonly Candidate[] },
-): ({ plan: NodePlan } & Findings)[] {
-  const { nodes, ours, quorum, roster } = scene;
-  // A committed block is on q nodes. While fewer than q nodes lost their data, another node still shows it.
-  const enoughRemember = ours.filter(({ view }) => isBeingFilled(view)).length <= nodes.length - quorum;
-  return nodes.map((asked) => {
-    const node = ours.find(({ id }) => id === asked.id);
-    if (node === undefined) return leftOut(asked);
-    const own = candidates.find(({ id, store }) => id === node.id && store === undefined);
-    const judged = judgeNode(node, own, yardstick);
-    const isHarmless = isBeingFilled(node.view) && enoughRemember && judged.doubt?.kind === 'gap';
-    // Filling it from its own head would overfill it.
-    const isTooLow = judged.action === 'fill' && topOf(own!.chain).height < chain.floor;
-    const plan = planNode(node, isTooLow ? { ...judged, action: 'refill' } : judged, chain);
-    const drops = (isTooLow || roster?.isVouched === true) && roomOn(node.view.info) < Infinity;
-    return {
-      plan: drops ? { ...plan, drops } : plan,
-      doubt: isHarmless ? undefined : judged.doubt && { ...judged.doubt, text: `${node.id} ${judged.doubt.text}` },
-      other: judged.isOtherChain ? own : undefined,
-    };
-  });
-}
-
-function leftOut({ id, url, view, why }: NodeEvidence): { plan: NodePlan; doubt: Doubt } {
-  const facts = { head: 0, headEpoch: 0, headHash: '', floor: 0, floorHash: '' };
-  const plan: NodePlan = { id, url, action: 'left-out', finding: why, expect: '', facts, fillFrom: 0 };
-  if (view === null)
-    return { plan, doubt: doubt('gap', `${id} did not respond (${why}), and may hold an acknowledged block`) };
-  return {
-    plan: { ...plan, finding: 'holds data of another node or cluster' },
-    doubt: doubt('contradiction', `${id} holds data of another node or cluster: ${view.admissionWhy || view.cluster}`, {
-      holder: { name: `node ${id}` },
-    }),
-  };
-}
-
-function planNode(node: AnsweringNode, { action, finding }: JudgedNode, chain: Chain): NodePlan {
-  const kept = action === 'refill' ? { ...chain, links: [] } : (node.chain as Chain);
-  const head = topOf(kept);
-  return {
-    id: node.id,
-    url: node.url,
-    action,
-    finding,
-    expect: recoveryExpectation(node.view),
-    facts: {
-      head: head.height,
-      headEpoch: head.epoch,
-      headHash: head.hash,
-      floor: kept.floor,
-      floorHash: kept.floorHash,
-    },
-    fillFrom: head.height + 1,
-  };
-}
-
-function findStores(
-  { stores }: Scene,
-  yardstick: Yardstick,
-  candidates: readonly Candidate[],
-): ({ found: RecoveryPlan['stores'][number] } & Findings)[] {
-  const ofNodes = candidates.filter(({ store }) => store === undefined);
-  return stores.map((store) => {
-    const { id, url } = store;
-    if (store.isReplaced) return { found: { id, url, finding: `${store.why}, from before the lane was re-created` } };
-    const own = candidates.find((one) => one.store === store);
-    const judged = judgeStore(store, own && { ...own, isOutrankedByNodes: isAbandoned(own, ofNodes) }, yardstick);
-    return {
-      found: { id, url, finding: judged.finding },
-      doubt: judged.doubt && { ...judged.doubt, text: `the store of ${id} ${judged.doubt.text}` },
-      other: judged.isOtherChain ? own : undefined,
-    };
-  });
 }

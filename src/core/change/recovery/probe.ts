@@ -38,7 +38,7 @@ export interface ProbeOptions extends Omit<LaneSearch, 'peers'>, Pick<Evidence, 
 export interface LaneToProbe
   extends
     Pick<Evidence, 'emptyChain' | 'announcedOn' | 'homeRunsOn' | 'roster' | 'unreadProcesses' | 'laneCount' | 'share'>,
-    Pick<GatherOptions, 'reported'> {
+    Pick<GatherOptions, 'reported' | 'beginPhase'> {
   lane: string;
   /** As the nodes or the operator name it; '' when nobody does. */
   cluster: string;
@@ -69,7 +69,7 @@ export async function withProbe<T>(
 ): Promise<T> {
   const { access, oldGone, fenceAbove, stores, known, readHere, http, signal } = options;
   const { limitMs, clock } = access;
-  const { lane, peers, emptyChain, announcedOn, roster, reported } = sought;
+  const { lane, peers, emptyChain, announcedOn, roster, reported, beginPhase } = sought;
   const { homeRunsOn, unreadProcesses, laneCount, share } = sought;
   const opened: NodePort[] = [];
   const openOne = async (cluster: string, node: NodeAt): Promise<NodePort> => {
@@ -94,7 +94,7 @@ export async function withProbe<T>(
       // The generation that the nodes are in, even when the context names another.
       const shown = commonCluster(replies);
       const now = sought.cluster === '' || familyOf(shown) === familyOf(sought.cluster) ? shown : sought.cluster;
-      const asking = { limitMs, clock, peers, lane, http, signal, retention: options.vouched?.retention };
+      const asking = { limitMs, clock, peers, lane, http, signal, beginPhase, retention: options.vouched?.retention };
       const nodes = await open(now);
       const evidence = await gather({ ...asking, nodes, readers, stores: atHand, known, readHere, reported });
       return { replies, now, evidence };

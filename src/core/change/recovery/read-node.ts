@@ -1,14 +1,15 @@
 // Reads one node's stream for a recovery, and verifies it entry by entry. A node that does not answer proves nothing. A
 // stream with a damaged or unlinked entry is used only above that entry, or not at all.
 import type { Clock, NodePort } from '../../base/ports.js';
+import type { ProgressCounter } from '../../base/progress.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { describeReply } from '../../protocol/describe.js';
 import type { NodeView } from '../../protocol/types.js';
 import { linkOf, type Chain, type Link, type NodeEvidence } from './evidence.js';
 
 /** Entries of one read. Payloads are dropped at once, and only links are kept. */
-const PAGE = 64;
-/** A page may hold this many of the largest blocks. */
+const PAGE = { first: 8, max: 64, targetBytes: 2 * 1024 * 1024 };
+/** A page may consist of the largest blocks. */
 const PAGE_MS = 10_000;
 
 export interface NodeReading {
@@ -16,6 +17,8 @@ export interface NodeReading {
   readers: readonly NodePort[];
   limitMs: number;
   clock: Clock;
+  /** Counts the blocks that are read. */
+  counter?: ProgressCounter;
 }
 
 /** Closes the port. Null: no answer, or that of a replica. */
@@ -25,12 +28,15 @@ export async function runIdAt(port: NodePort, { limitMs, clock }: NodeReading): 
   return (reply.outcome === 'accepted' && reply.value.runId) || null;
 }
 
-export async function nodeEvidence(node: NodePort, { limitMs, clock, readers }: NodeReading): Promise<NodeEvidence> {
+export async function nodeEvidence(
+  node: NodePort,
+  { limitMs, clock, readers, counter }: NodeReading,
+): Promise<NodeEvidence> {
   const none = { id: node.id, url: node.url, view: null, chain: null };
   const reply = await bounded<NodeView>(node.call({ script: 'inspect' }, limitMs), limitMs, clock);
   if (reply.outcome !== 'accepted') return { ...none, why: describeReply(reply) };
   const view = reply.value;
-  const read = await readChain(readers.find((reader) => reader.id === node.id) as NodePort, view);
+  const read = await readChain(readers.find((reader) => reader.id === node.id) as NodePort, view, counter);
   if (typeof read === 'string') return { ...none, view, why: read };
   // Blocks that could not be read are not gone. A plan must not take the node for empty, and set them aside.
   if ('unread' in read) return { ...none, view: view.length === 0 ? view : null, why: read.unread };
@@ -38,11 +44,17 @@ export async function nodeEvidence(node: NodePort, { limitMs, clock, readers }: 
 }
 
 /** The whole stream with its hashes recomputed, or why it cannot be used, or why it could not be read. */
-async function readChain(node: NodePort, view: NodeView): Promise<Chain | string | { unread: string }> {
+async function readChain(
+  node: NodePort,
+  view: NodeView,
+  counter: ProgressCounter | undefined,
+): Promise<Chain | string | { unread: string }> {
   let links: Link[] = [];
   let from = 0;
-  for (;;) {
-    const reply = await node.read({ from, to: Number.MAX_SAFE_INTEGER, limit: PAGE, data: true }, PAGE_MS);
+  let maxBytes = 1;
+  counter?.expect(view.length);
+  for (let limit = PAGE.first; ;) {
+    const reply = await node.read({ from, to: Number.MAX_SAFE_INTEGER, limit, data: true }, PAGE_MS);
     if (reply.outcome !== 'accepted') return { unread: describeReply(reply) };
     const { entries, damaged } = reply.value;
     for (const entry of entries) {
@@ -50,12 +62,15 @@ async function readChain(node: NodePort, view: NodeView): Promise<Chain | string
       // The entries above a hole or a foreign entry are a chain of their own. The newest such chain counts.
       if (last !== undefined && (entry.height !== last.height + 1 || entry.parent !== last.hash)) links = [];
       links.push(linkOf(entry));
+      maxBytes = Math.max(maxBytes, entry.data?.byteLength ?? 0);
     }
+    counter?.advance(entries.length);
     const above = Math.max(-1, ...damaged.map((one) => one.height ?? 0));
     if (above >= (links.at(-1)?.height ?? 0) && damaged.length > 0)
       return `its newest entry is damaged: ${damaged.at(-1)?.why}`;
     const seen = Math.max(above, links.at(-1)?.height ?? 0);
-    if (entries.length + damaged.length < PAGE) break;
+    if (entries.length + damaged.length < limit) break;
+    limit = Math.min(PAGE.max, Math.max(2, Math.floor(PAGE.targetBytes / maxBytes)));
     from = seen + 1;
   }
   const first = links[0];

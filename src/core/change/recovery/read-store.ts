@@ -6,9 +6,11 @@ import { SeqError } from '../../base/errors.js';
 import type { SequencerError } from '../../base/http-answer.js';
 import { sendToRoute } from '../../nodes/call-route.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
+import type { ProgressCounter } from '../../base/progress.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
 import { blockHash } from '../../format/block.js';
 import { parseProvenance } from '../../format/roster-text.js';
+import type { BlockCopy } from '../../nodes/block-source.js';
 import { fetchFromPeer } from '../../nodes/peer-feed.js';
 import { askStoreStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
 import type { Provenance } from '../../protocol/provenance.js';
@@ -18,8 +20,8 @@ import { linkOf, topOf, type Link, type Retention, type StoreEvidence } from './
 /** A store is asked for blocks down to this far below the lowest node's head. */
 const STORE_DEPTH = 100;
 const HTTP_MS = 2000;
-/** Most blocks of a store on disk, so that a store far ahead of another one still fits into memory. */
-const MOST_AT_HAND = 10_000;
+/** No store is read further below its head, however far a node or another store is behind. */
+const MAX_DEPTH = 10_000;
 
 export interface StoreReading {
   /** The lane that is recovered; the default lane when absent. A sequencer of another lane does not count. */
@@ -31,10 +33,20 @@ export interface StoreReading {
   reported?: readonly StoreEvidence[] | undefined;
   /** What the nodes may be given. Absent: the sequencers say. */
   retention?: Retention | undefined;
+  /** Counts the blocks that are read. */
+  counter?: ProgressCounter;
 }
 
-/** The blocks of each store, by its id. */
-export type StoreBlocks = Map<string, { get(height: number): CommittedBlock | undefined }>;
+/** Where the payloads of one store's blocks are read again. Together they may be larger than the memory. */
+interface StorePayloads {
+  /** From this machine's disk or memory. */
+  get?(height: number): CommittedBlock | undefined;
+  /** From the store's sequencer, which may exit as soon as the recovery marks a node. */
+  fetch?: BlockCopy['read'];
+}
+
+/** By the id of the store. */
+export type StoreBlocks = Map<string, StorePayloads>;
 
 /** A store that can be read without its sequencer. */
 export interface StoreAtHand {
@@ -101,12 +113,16 @@ export async function storeEvidence(
   if (options.reported) return null;
   const shown = { id, owner: id, url, cluster, config, provenance: parseProvenance(answer.status.provenance) };
   if (height === 0) return { ...shown, chain: { floor: 0, floorHash: hash, links: [] }, why: '' };
-  const from = Math.max(firstHeight, Math.min(lowest ?? height, height) - STORE_DEPTH);
+  const from = Math.max(firstHeight, height - depthFor(height - Math.min(lowest ?? height, height), options.retention));
   try {
-    const own = await fetchIntactBlocks(url, from, height, options);
-    const read = chainOf(own.values(), from, { height, hash });
-    blocks.set(id, own);
-    return { ...shown, ...read };
+    const read = new StoreLinks(from, { height, hash });
+    options.counter?.expect(height - from + 1);
+    for await (const block of fetchIntactBlocks(url, from, height, options)) {
+      read.add(block);
+      options.counter?.advance(1);
+    }
+    blocks.set(id, { fetch: (first, last) => fetchIntactBlocks(url, first, Math.min(last, height), options) });
+    return { ...shown, ...read.evidence() };
   } catch (error) {
     return {
       id,
@@ -118,6 +134,37 @@ export async function storeEvidence(
   }
 }
 
+/** A node that lags too far is refilled with the retained range, and `withOlderHashes` checks its head. */
+function depthFor(nodeLag: number, retention: Retention | undefined): number {
+  const blocks = nodeLag > MAX_DEPTH ? (retention?.retainBlocks ?? MAX_DEPTH) : nodeLag;
+  return Math.min(blocks, MAX_DEPTH) + STORE_DEPTH;
+}
+
+/**
+ * Asks a running store for its blocks at those `heads` of nodes and stores that its chain does not reach. A head whose
+ * block the store cannot supply is not compared, and the plan says so.
+ */
+export async function withOlderHashes(
+  store: StoreEvidence,
+  { heads, lowestNodeHead }: { heads: readonly number[]; lowestNodeHead: number },
+  blocks: StoreBlocks,
+): Promise<StoreEvidence> {
+  const { chain } = store;
+  const fetch = blocks.get(store.id)?.fetch;
+  if (chain === null || fetch === undefined) return store;
+  const olderHashes = new Map<number, Hash>();
+  for (const head of new Set(heads)) {
+    if (head > chain.floor || head < lowestNodeHead - STORE_DEPTH) continue;
+    try {
+      for await (const { height, hash, parent } of fetch(Math.max(1, head), Math.max(1, head)))
+        olderHashes.set(height, hash).set(height - 1, parent);
+    } catch (error) {
+      if (!(error instanceof SeqError)) throw error;
+    }
+  }
+  return olderHashes.size === 0 ? store : { ...store, chain: { ...chain, olderHashes } };
+}
+
 /** A leader answers only after a quorum of its own nodes has confirmed its term. Its disk may hang. */
 async function confirmsHead(url: string, access: SequencerAccess, signal: AbortSignal): Promise<boolean> {
   const call = { url, ...access, query: { synced: false }, timeoutMs: HTTP_MS, sliding: true, signal };
@@ -126,25 +173,25 @@ async function confirmsHead(url: string, access: SequencerAccess, signal: AbortS
 }
 
 /** A sequencer ends its feed at a damaged block, so the feed is opened again above that block. */
-async function fetchIntactBlocks(
+async function* fetchIntactBlocks(
   url: string,
   from: number,
   to: number,
   { http, signal }: StoreReading,
-): Promise<Map<number, CommittedBlock>> {
-  const blocks = new Map<number, CommittedBlock>();
+): AsyncGenerator<CommittedBlock> {
   for (let next = from; next <= to; next++) {
     let isDamaged = false;
     const onRefusal = ({ code }: SequencerError): void => void (isDamaged = code === 'STORE_DAMAGED');
     const after = { height: next - 1, hash: null };
     try {
-      for await (const block of fetchFromPeer({ url, after, to, signal, onRefusal, isReplication: true, ...http }))
-        blocks.set(next++, block);
+      for await (const block of fetchFromPeer({ url, after, to, signal, onRefusal, isReplication: true, ...http })) {
+        next++;
+        yield block;
+      }
     } catch (error) {
       if (!isDamaged) throw error;
     }
   }
-  return blocks;
 }
 
 function* readIntactBlocks(store: StoreAtHand, from: number, to: number): Generator<CommittedBlock> {
@@ -161,26 +208,37 @@ function* readIntactBlocks(store: StoreAtHand, from: number, to: number): Genera
   }
 }
 
-/** Each height from `from` to the head that is missing in `intact` gets a placeholder. */
-function chainOf(
-  intact: Iterable<CommittedBlock>,
-  from: number,
-  head: { height: number; hash: Hash },
-): Pick<StoreEvidence, 'chain' | 'why' | 'timeMs'> {
-  const links = Array.from({ length: head.height - from + 1 }, (_, at): Link => {
-    const height = from + at;
-    return { height, hash: height === head.height ? head.hash : '', parent: '', epoch: 0, isDamaged: true };
-  });
-  let timeMs = 0;
-  for (const block of intact) {
-    const previous = links[block.height - from - 1];
-    if (previous && !previous.isDamaged && previous.hash !== block.parent)
-      return { chain: null, why: `its block ${block.height} does not link to block ${previous.height}` };
-    links[block.height - from] = linkOf(block);
-    timeMs = block.timestamp;
+/** Collects the links from `from` to a store's head. A height whose block is not added keeps a placeholder. */
+class StoreLinks {
+  private readonly links: Link[];
+  private timeMs = 0;
+  private brokenLink: string | undefined;
+
+  constructor(
+    private readonly from: number,
+    head: { height: number; hash: Hash },
+  ) {
+    this.links = Array.from({ length: head.height - from + 1 }, (_, at): Link => {
+      const height = from + at;
+      return { height, hash: height === head.height ? head.hash : '', parent: '', epoch: 0, isDamaged: true };
+    });
   }
-  if (links.length === 0) return { chain: null, why: 'it has missing blocks' };
-  return { chain: { floor: from - 1, floorHash: links[0]!.parent, links }, why: '', timeMs };
+
+  /** Takes intact blocks in ascending order. */
+  add(block: CommittedBlock): void {
+    const previous = this.links[block.height - this.from - 1];
+    if (previous && !previous.isDamaged && previous.hash !== block.parent)
+      this.brokenLink ??= `its block ${block.height} does not link to block ${previous.height}`;
+    this.links[block.height - this.from] = linkOf(block);
+    this.timeMs = block.timestamp;
+  }
+
+  evidence(): Pick<StoreEvidence, 'chain' | 'why' | 'timeMs'> {
+    const { from, links, timeMs, brokenLink } = this;
+    if (brokenLink !== undefined) return { chain: null, why: brokenLink };
+    if (links.length === 0) return { chain: null, why: 'it has missing blocks' };
+    return { chain: { floor: from - 1, floorHash: links[0]!.parent, links }, why: '', timeMs };
+  }
 }
 
 /** Infinity if the head cannot be read, because the chain may end anywhere. `evidenceAtHand` reports the error. */
@@ -238,11 +296,11 @@ export function evidenceAtHand(
     const provenance = store.provenance?.();
     if (height === 0) return { ...none, provenance, chain: { floor: 0, floorHash: hash, links: [] }, why: '' };
     const wanted = Math.min(Math.min(lowest, height) - STORE_DEPTH, neededByLaggards(store, height, options));
-    const from = Math.max(store.first?.() ?? 1, height - MOST_AT_HAND, wanted);
-    const read = chainOf(readIntactBlocks(store, from, height), from, { height, hash });
-    // The payloads are read again when the nodes are filled: together they may be larger than the memory.
+    const from = Math.max(store.first?.() ?? 1, height - MAX_DEPTH, wanted);
+    const read = new StoreLinks(from, { height, hash });
+    for (const block of readIntactBlocks(store, from, height)) read.add(block);
     blocks.set(id, { get: (at) => blockAt(store, at) });
-    return { ...none, ...read, provenance };
+    return { ...none, ...read.evidence(), provenance };
   } catch (error) {
     const detail = error instanceof SeqError ? ` (${error.why})` : '';
     return { ...none, why: `its blocks could not be read: ${(error as Error).message}${detail}` };

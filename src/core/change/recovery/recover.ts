@@ -6,16 +6,18 @@ import { asDryRun } from '../../base/given-step.js';
 import type { GivenStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { Clock, NodePort, Random } from '../../base/ports.js';
+import { ProgressCounter, type BeginPhase } from '../../base/progress.js';
 import { configurationText } from '../../protocol/configuration.js';
 import { describeReply } from '../../protocol/describe.js';
 import type { Block, NodeCall, NodeReply, NodeView, ReplyTo } from '../../protocol/types.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { BlockUnavailable, type BlockSource } from '../../nodes/block-source.js';
 import { rejectIfDenied } from '../../nodes/denied-write.js';
-import { recoverySource } from './damaged-blocks.js';
 import type { Link } from './evidence.js';
+import { prepareFillSource } from './fill-source.js';
 import type { Gathered } from './gather.js';
-import type { NodePlan, RecoveryDecision, RecoveryPlan } from './plan.js';
+import type { NodePlan } from './node-plans.js';
+import type { RecoveryDecision, RecoveryPlan } from './plan.js';
 import { RECOVERY_NONCE } from './stand-ins.js';
 
 const BATCH = 32;
@@ -37,6 +39,7 @@ export interface RecoverOptions {
   /** An operator's hold that the nodes may have forgotten. `lifted`: they may have one from an old dump. */
   hold?: { by: string; reason: string; ttlMs: number } | 'lifted' | undefined;
   step(doing: string): void;
+  beginPhase?: BeginPhase | undefined;
   /** Called with the nodes known to be changed. */
   changed(nodes: string[]): void;
 }
@@ -64,6 +67,12 @@ export async function carryOut(
     })),
   });
 
+  const readers = options.readers.filter(({ id }) => named.has(id));
+  const fetched = new ProgressCounter(options.beginPhase?.('fetched', 'blocks'));
+  const source = await prepareFillSource(plan, gathered.blocks, readers, fetched).catch((error: unknown) => {
+    throw error instanceof BlockUnavailable ? brokenOff(options, [describeUnavailable(error)], true) : error;
+  });
+
   step('writing the new cluster id (generation) to every node');
   await everywhere(work, options, 'marked', async ({ one, node }) => {
     const reply = await once(
@@ -83,12 +92,12 @@ export async function carryOut(
     return reply;
   });
 
-  const readers = options.readers.filter(({ id }) => named.has(id));
-  const source = recoverySource(gathered.blocks, readers, [plan.source.store, plan.source.node]);
+  const filled = new ProgressCounter(options.beginPhase?.('wrote', 'blocks'));
+  for (const { one } of work) filled.expect(plan.top.height - one.fillFrom + 1);
   for (const { one, node } of work) {
     if (one.action === 'keep') continue;
     step(`filling ${one.id}`);
-    await fill({ one, node, by: { ...by, ...challenges.get(one.id) } }, { plan, source, options });
+    await fill({ one, node, by: { ...by, ...challenges.get(one.id) } }, { plan, source, options }, filled);
   }
   step('admitting every node');
   const { height: head, hash: headHash } = plan.top;
@@ -171,6 +180,7 @@ async function fill(
     by,
   }: { one: NodePlan; node: NodePort; by: { owner: string; epoch: number; nonce: string; challenge?: string } },
   { plan, source, options }: { plan: RecoveryPlan; source: BlockSource; options: RecoverOptions },
+  filled: ProgressCounter,
 ): Promise<void> {
   for (let from = one.fillFrom; from <= plan.top.height;) {
     const blocks = await blocksFrom(from, plan, source, options);
@@ -178,6 +188,7 @@ async function fill(
     const bad = replies.find((reply) => reply.outcome !== 'accepted');
     if (bad) throw brokenOff(options, [`${one.id} could not be backfilled at height ${from}: ${describeReply(bad)}`]);
     from += blocks.length;
+    filled.advance(blocks.length);
   }
 }
 
@@ -204,9 +215,13 @@ async function blocksFrom(
     }
   } catch (error) {
     if (!(error instanceof BlockUnavailable)) throw error;
-    throw brokenOff(options, [`block ${error.height} can no longer be read from any node or store (${error.message})`]);
+    throw brokenOff(options, [describeUnavailable(error)]);
   }
   return batch;
+}
+
+function describeUnavailable({ height, message }: BlockUnavailable): string {
+  return `block ${height} can no longer be read from any node or store (${message})`;
 }
 
 async function everywhere<W extends { node: NodePort }>(

@@ -27,6 +27,7 @@ import { askToReread, type RegistryNodes } from '../../fleet/registry.js';
 import { clusterIdOf, familyOf } from '../../format/generation.js';
 import { auditChange, type Operator } from '../../nodes/audit-record.js';
 import type { NodePort, Random } from '../../base/ports.js';
+import type { BeginPhase } from '../../base/progress.js';
 import { settingsText } from '../../protocol/configuration.js';
 import { forgettingWarnings, resolveForks, rosterAfterRecovery } from '../edit-roster.js';
 import { dataLossOf, type DataLoss } from './data-loss.js';
@@ -71,6 +72,8 @@ export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> 
   operator: Operator;
   reason: string;
   step(doing: string): void;
+  /** Counts the lanes, and the blocks of the home lane. */
+  beginPhase?: BeginPhase | undefined;
   /** Called before a write, and with the nodes that are known to be changed. */
   changing(state: 'unknown' | 'some', nodes: string[]): void;
 }
@@ -327,6 +330,7 @@ async function laneOptions(
         cluster,
         listed,
         members: request.access.nodes,
+        beginPhase: request.beginPhase,
         emptyChain,
         announcedOn: knownLanes.announcedOn,
         homeRunsOn: lane === DEFAULT_LANE ? [] : knownLanes.homeRunsOn,
@@ -416,6 +420,7 @@ async function recoverLane(
     random,
     command,
     step: (doing: string) => (confirmed.lane === request.home ? request.step(doing) : undefined),
+    beginPhase: confirmed.lane === request.home ? request.beginPhase : undefined,
     changed: (nodes: string[]) => changing('some', nodes),
   };
   changing('unknown', []);

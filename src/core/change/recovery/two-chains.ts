@@ -34,7 +34,8 @@ export function firstDifference(own: Chain, chain: Chain): Difference | undefine
     ({ height, hash }) => height > 0 && (hashAt(chain, height) ?? hash) !== hash,
   );
   if (first === undefined) return undefined;
-  return { heightFrom: first.height, isExact: first.height === 1 || first.height > Math.max(own.floor, chain.floor) };
+  const agreesBelow = first.height > own.floor && hashAt(chain, first.height - 1) !== undefined;
+  return { heightFrom: first.height, isExact: first.height === 1 || agreesBelow };
 }
 
 /** One entry for each chain among `others`, which are the candidates that are not on `chain`. */

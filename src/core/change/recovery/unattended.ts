@@ -21,7 +21,7 @@ import { blockAt, type StoreAtHand, type FolderAtHand } from './read-store.js';
 const COMMAND = given('cluster recover');
 const HTTP_MS = 2000;
 
-export interface VouchedOptions {
+export interface VouchedOptions extends Pick<RecoveryRequest, 'beginPhase'> {
   /** Its id. */
   cluster: string;
   /** Those that this store is to recover. */
@@ -163,6 +163,7 @@ function requestOf(options: VouchedOptions, access: RecoveryRequest['access']): 
     wanted: () => true,
     leavesLanes: true,
     step: () => undefined,
+    beginPhase: options.beginPhase,
     changing: () => undefined,
     operator: { by, host: own.roster.stores.get(own.id)?.host ?? '', command: 'seq run' },
     reason: 'automatic recovery, after every registered store had responded',

@@ -1,0 +1,66 @@
+// The doubts of a recovery that do not come from comparing two chains (docs/PROTOCOL.md section 8). Pure.
+import { advice } from '../../base/steps.js';
+import { factOf } from '../../format/presence.js';
+import { forkText, seatText } from '../../nodes/roster-posts.js';
+import type { Height } from '../../protocol/types.js';
+import { doubt, passStore, type Doubt } from './doubts.js';
+import { hashAt, type Chain } from './evidence.js';
+import { blocksText, type Gap } from './gap.js';
+import type { Scene } from './scene.js';
+
+export function abandonedBlocks({ storedHeight, head }: Gap): Doubt {
+  const holder = { name: 'the abandoned chain', aboveHeight: storedHeight };
+  return doubt('contradiction', `the plan abandons ${blocksText(storedHeight + 1, head)}`, { holder });
+}
+
+/** The chain that the plan does not continue has acknowledged items of its own. */
+export function forkDoubts({ roster }: Scene, chain: Chain): Doubt[] {
+  const fork = roster?.fork;
+  if (fork === undefined) return [];
+  const keepsStore = hashAt(chain, fork.head.height) === fork.head.hash;
+  const name = keepsStore ? `the chain of generation ${fork.generation} on the nodes` : seatText(fork.store);
+  const holder = {
+    name,
+    ...(!keepsStore && { owner: fork.store.name }),
+    aboveHeight: fork.isExact ? fork.height - 1 : 0,
+    isSideOfFork: true,
+  };
+  return [doubt('contradiction', `the lane has forked: ${forkText(fork)}`, { holder })];
+}
+
+/** Nothing shows whether a copy was taken before its sequencer stopped. */
+export function copiedStores({ roster }: Scene): Doubt[] {
+  return (roster?.copies ?? []).map((store) =>
+    doubt('unread', `only a copy of ${store} was read, not the original`, {
+      holder: { name: `the original of ${store}` },
+    }),
+  );
+}
+
+export function damagedJournals({ stores }: Scene): Doubt[] {
+  return stores
+    .filter(({ isLossAccepted }) => isLossAccepted === true)
+    .map(({ id }) =>
+      doubt('unread', `the store of ${id} has a damaged journal, so its last acknowledged blocks may be missing`, {
+        holder: { name: `the damaged journal of ${id}` },
+      }),
+    );
+}
+
+/** Sequencers that announce blocks above `height`, and whose stores could not be read. */
+export function unasked({ ours, stores }: Scene, height: Height): Doubt[] {
+  const ahead = ours.flatMap(({ view }) => view.sequencers).filter((one) => one.height > height);
+  return [...new Map(ahead.map((one) => [one.id, one])).values()].flatMap((record) => {
+    const { id, url, height: own } = record;
+    const store = stores.find((one) => one.id === id || one.url === url);
+    if (store?.chain) return [];
+    const host = factOf(record, 'host');
+    const dir = factOf(record, 'store');
+    const remedy =
+      host && dir
+        ? passStore({ name: id, host, dir })
+        : advice(`run this command on the host of ${id}, and pass its store with --store`);
+    const text = `${id} is running and has ${own} blocks, but cannot be queried (${store?.why ?? 'it has no --http'})`;
+    return doubt('unread', text, { holder: { name: `the store of ${id}` }, remedy });
+  });
+}
