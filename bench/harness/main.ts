@@ -44,6 +44,7 @@ const ORDER = [
   'store',
   'disk',
   'backup',
+  'history',
   'half-alive',
   'readmission',
   'copies',

@@ -1,24 +1,31 @@
 // Three Redis servers with a cluster that continues an aged store. It does not need vitest, so benchmarks use it too.
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { Redis } from 'ioredis';
 import { freePort } from '../../src/lab/free-port.js';
 import { waitUntil } from '../../src/lab/processes.js';
-import { generateAgedStore, type AgedShape } from './aged-store.js';
+import { generateAgedStore, type AgedOptions, type AgedShape } from './aged-store.js';
 import { startRedis, type RedisServer } from './redis-server.js';
 
 const CURRENT_BIN = resolve('bin/run.js');
 const TIMEOUT_MS = 3_600_000;
 
+interface AgedClusterShape extends AgedShape {
+  /** r3 has been down since this height. */
+  staleNodeAt?: number;
+}
+
 export interface AgedSequencer {
   pid: number;
   url: string;
   log(): string;
-  /** Waits until a path such as `/leader` or `/readyz` responds with 200. Rejects if the process exits. */
-  waitFor(path: string): Promise<void>;
+  /** Waits until a path such as `/leader` or `/readyz` responds with `status` (200). Rejects if the process exits. */
+  waitFor(path: string, status?: number): Promise<void>;
   stop(signal?: NodeJS.Signals): Promise<void>;
 }
 
@@ -37,15 +44,34 @@ export class AgedCluster {
   }
 
   /** The aged store belongs to the sequencer `a`, which is not started yet. `bin` may be that of release 0.7.0. */
-  static async create(shape: AgedShape, bin: string = CURRENT_BIN): Promise<AgedCluster> {
-    const cluster = new AgedCluster([await startRedis(), await startRedis(), await startRedis()], bin);
-    const store = cluster.storeOf('a');
-    await generateAgedStore(store, { ...shape, nodeUrls: cluster.servers.map(({ url }) => url) });
-    if (bin !== CURRENT_BIN) await cluster.command(['store', 'downgrade', '--store', store, '--to', '0.7.0'], CURRENT_BIN);
-    const recover = ['cluster', 'recover', '--store', store, '--old-server-is-gone', 'r1,r2,r3', '-o', 'json'];
-    const plan = JSON.parse(await cluster.command([...recover, '--dry-run'])) as { data: { digest: string } };
-    await cluster.command([...recover, '--accept-possible-loss', '--confirm', plan.data.digest]);
+  static async create(shape: AgedClusterShape, bin: string = CURRENT_BIN): Promise<AgedCluster> {
+    const servers = [await startRedis(), await startRedis(), await startRedis()];
+    const cluster = new AgedCluster(servers, bin);
+    const options = { ...shape, cluster: randomBytes(8).toString('hex'), nodeUrls: servers.map(({ url }) => url) };
+    if (shape.staleNodeAt !== undefined) {
+      await cluster.continueFrom({ ...options, stopAt: shape.staleNodeAt });
+      await saveAndKill(servers[2]!);
+      for (const server of servers.slice(0, 2)) await server.restart();
+    }
+    await cluster.continueFrom(options);
     return cluster;
+  }
+
+  /** Restarts r2 from a current dump, and r3 from the dump of `staleNodeAt`. Resolves when `leader` follows. */
+  async loseQuorum(leader: AgedSequencer): Promise<void> {
+    await saveAndKill(this.servers[1]!);
+    await leader.waitFor('/leader', 503);
+    for (const server of this.servers.slice(1)) await server.restart();
+  }
+
+  private async continueFrom(options: AgedOptions): Promise<void> {
+    const store = this.storeOf('a');
+    await generateAgedStore(store, options);
+    if (this.bin !== CURRENT_BIN)
+      await this.command(['store', 'downgrade', '--store', store, '--to', '0.7.0'], CURRENT_BIN);
+    const recover = ['cluster', 'recover', '--store', store, '--old-server-is-gone', 'r1,r2,r3', '-o', 'json'];
+    const plan = JSON.parse(await this.command([...recover, '--dry-run'])) as { data: { digest: string } };
+    await this.command([...recover, '--accept-possible-loss', '--confirm', plan.data.digest]);
   }
 
   storeOf(id: string): string {
@@ -67,12 +93,12 @@ export class AgedCluster {
     closeSync(fd);
     this.processes.push(child);
     const log = (): string => readFileSync(logPath, 'utf8');
-    const waitFor = async (path: string): Promise<void> => {
+    const waitFor = async (path: string, status = 200): Promise<void> => {
       await waitUntil({ what: `${path} of ${id}`, timeoutMs: TIMEOUT_MS, everyMs: 50 }, async () => {
         if ((child.exitCode ?? child.signalCode) !== null) throw new Error(`${id} has exited: ${log().slice(-2000)}`);
         const response = await fetch(url + path).catch(() => undefined);
         await response?.arrayBuffer();
-        return response?.status === 200 || undefined;
+        return response?.status === status || undefined;
       });
     };
     return { pid: child.pid!, url, log, waitFor, stop: (signal = 'SIGTERM') => stopProcess(child, signal) };
@@ -89,6 +115,12 @@ export class AgedCluster {
     for (const child of this.processes) child.kill('SIGKILL');
     rmSync(this.home, { recursive: true, force: true, maxRetries: 10 });
   };
+}
+
+async function saveAndKill(server: RedisServer): Promise<void> {
+  const client = new Redis(server.port, '127.0.0.1', { protocol: 2 });
+  await client.save().finally(() => client.disconnect());
+  await server.kill();
 }
 
 async function stopProcess(child: ChildProcess, signal: NodeJS.Signals): Promise<void> {

@@ -18,27 +18,31 @@ export interface AgedShape {
   itemBytes?: number;
   /** The default is `counter`, which gives `k-HEIGHT-INDEX`. */
   keys?: 'counter' | 'uuid' | 'none';
+  /** The default is `on`. */
+  autoRecover?: 'on' | 'off';
 }
 
 export interface AgedOptions extends AgedShape {
   cluster?: string;
   lane?: string;
+  /** Stops at this height. A later call with the same `cluster` adds the rest. */
+  stopAt?: number;
   /** Of the members r1, r2 and so on. Without them the store has no settings, and its backup has the first layout. */
   nodeUrls?: readonly string[];
 }
 
 /** Release 0.7.0 opens the store too. It first rebuilds the key index, unless `seq store downgrade` has run. */
 export async function generateAgedStore(dir: string, options: AgedOptions): Promise<void> {
-  const { blocks, cluster = randomBytes(8).toString('hex'), lane = '', nodeUrls } = options;
+  const { blocks, stopAt = blocks, cluster = randomBytes(8).toString('hex'), lane = '', nodeUrls } = options;
   const store = await openStore({ dir, cluster, lane, generation: 1, journal: false });
   try {
-    if (nodeUrls) store.keepSettings(configurationOf(cluster, nodeUrls));
-    const maker = new ChainMaker(cluster, lane);
+    if (nodeUrls) store.keepSettings(configurationOf(cluster, nodeUrls, options));
+    const maker = Object.assign(new ChainMaker(cluster, lane), store.head());
     const startMs = Date.now() - 1000 * (blocks + 1);
-    while (maker.height < blocks) {
+    while (maker.height < stopAt) {
       const appends: Promise<void>[] = [];
-      const last = Math.min(blocks, maker.height + MAX_TRANSACTION.blocks);
-      for (let bytes = 0; maker.height < last && bytes < MAX_TRANSACTION.bytes; ) {
+      const last = Math.min(stopAt, maker.height + MAX_TRANSACTION.blocks);
+      for (let bytes = 0; maker.height < last && bytes < MAX_TRANSACTION.bytes;) {
         const height = maker.height + 1;
         const epoch = Math.ceil(height / BLOCKS_PER_TERM);
         if (height % BLOCKS_PER_TERM === 1) store.noteLeader(epoch, { id: 'a', height });
@@ -63,8 +67,14 @@ function itemsAt(height: number, { itemsEvery = 50, itemBytes = 200, keys = 'cou
   }));
 }
 
-function configurationOf(cluster: string, nodeUrls: readonly string[]): Configuration {
+function configurationOf(
+  cluster: string,
+  nodeUrls: readonly string[],
+  { autoRecover = 'on' }: AgedShape,
+): Configuration {
   const settings = 'dedup-ms=86400000 dedup-items=1000000 max-block=1048576 producer=batch:seq/items/1';
   const members = nodeUrls.map((url, at) => `r${at + 1}=${cluster}.0000000${at + 1}@${url}`);
-  return parseConfiguration(`1.0 ${settings} format=${FORMAT_LEVEL} auto-recover=on | ${members.join(' ')}`)!;
+  return parseConfiguration(
+    `1.0 ${settings} format=${FORMAT_LEVEL}${autoRecover === 'on' ? ' auto-recover=on' : ''} | ${members.join(' ')}`,
+  )!;
 }
