@@ -68,6 +68,7 @@ export default class Trace extends SeqCommand<'trace'> {
       access,
       wanted,
       search: flags.search,
+      searchProgress: this.longReading('searched', 'blocks').at,
       lane: lane ?? null,
       limitMs: LIMIT_MS,
       wall: Date.now,

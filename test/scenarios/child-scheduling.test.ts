@@ -59,7 +59,19 @@ test('100 lanes load for 600 ms each → ready after their sum, with progress an
   await clock.runUntil(200_000, isReady);
   expect([clock.now(), failures]).toEqual([60_000, []]);
   await clock.runUntil(200_000);
-  expect([progress[0], progress.at(-1)]).toMatchObject([{ ready: 8, total: 100 }, { ready: 100 }]);
+  expect([progress[0], progress.at(-1)]).toMatchObject([
+    { ready: 8, total: 100, pace: ', 1.6/s, 58 s left' },
+    { ready: 100 },
+  ]);
+});
+
+test('a child replays a long chain → its readiness has the rate and the time left', async () => {
+  const { clock, lanes } = fleet(2, { open: 0, committed: 100 }, 600);
+  await clock.runUntil(20_001);
+  expect(lanes[1]!.ready()).toEqual({
+    ready: false,
+    why: 'the producer has applied block 200 of 600, 10/s, 40 s left',
+  });
 });
 
 test.each<[string, Times, number, number]>([

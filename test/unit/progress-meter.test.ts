@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { formatProgress, ProgressMeter } from '../../src/core/base/progress.js';
+import { ProgressLog } from '../../src/core/base/progress-log.js';
+import { ManualClock } from '../support/manual-clock.js';
 
 const slowingDown = Array.from({ length: 100 }, (_, second) => Math.min(100 * second, 4950 + second));
 
@@ -16,4 +18,24 @@ test.each([
   const meter = new ProgressMeter();
   doneBySecond.forEach((done, second) => meter.update(done, 10_000, 1000 * second));
   expect(formatProgress(meter.read(1000 * readAtS), 'blocks')).toBe(text);
+});
+
+test('log: only long work gets lines, a stall lowers its rate, and its end clears the status', async () => {
+  const clock = new ManualClock();
+  const lines: string[] = [];
+  const log = new ProgressLog('backup', { clock, log: { line: (_level, message) => void lines.push(message) } });
+  log.beginPhase('saved', 'blocks')(5, 5);
+  await clock.advance(60_000);
+  const report = log.beginPhase('saved', 'blocks');
+  report(0, 1000);
+  report(200, 1000);
+  await clock.advance(20_000);
+  expect(log.latest).toBe('saved 200 of 1000 blocks (20 %), 10/s, 80 s left');
+  log.end();
+  await clock.advance(60_000);
+  expect([log.latest, lines.length, lines[0]]).toEqual([
+    undefined,
+    2,
+    'backup: saved 200 of 1000 blocks (20 %), 20/s, 40 s left',
+  ]);
 });

@@ -5,6 +5,7 @@ import type { BackupTarget, Watcher } from '../../core/backup/target.js';
 import { openTarget } from '../compose/backups.js';
 import { SeqCommand } from './base-command.js';
 import { completes } from '../support/completes.js';
+import { exitWithSupervisor, isSupervised, reportToSupervisor, sendToSupervisor } from '../support/supervisor.js';
 import type { Kind } from '../output/outputs.js';
 
 export const TARGET_ARG = {
@@ -24,6 +25,10 @@ export abstract class BackupCommand<K extends Kind> extends SeqCommand<K> {
   static override deadline = false;
 
   protected async openTarget(name: string): Promise<BackupTarget> {
+    if (isSupervised()) {
+      exitWithSupervisor();
+      this.onClose(() => sendToSupervisor('ended'));
+    }
     this.step('listing the backup');
     const target = await openTarget(name, this.signal, (close) => this.onClose(close));
     // After the SDK is loaded: code that was compiled and cached under other flags is not used.
@@ -32,6 +37,7 @@ export abstract class BackupCommand<K extends Kind> extends SeqCommand<K> {
   }
 
   protected watcher(what: string, unit: string): Watcher {
-    return { signal: this.signal, progress: this.longReading(what, unit).at };
+    const progress = isSupervised() ? reportToSupervisor(what, unit) : this.longReading(what, unit).at;
+    return { signal: this.signal, progress };
   }
 }

@@ -1,4 +1,5 @@
 // Opens a store or a backup for `seq replay` (core/adapters/produce/replay-lanes.ts).
+import { readingAhead } from '../../core/base/state-history.js';
 import type { ReplayRequest, Source } from '../../core/replay/replay-lanes.js';
 import { childSpawner, type ChildCommand } from '../../core/adapters/produce/child-process.js';
 import { scratchFolder } from '../../core/adapters/snapshot/scratch.js';
@@ -58,7 +59,8 @@ async function storeSource(dir: string, lane: string, onClose: Place['onClose'])
     trustedFrom: reader.history.mark().trustedFrom,
     snapshots: snapshotFolder(dir, { cluster: reader.cluster, lane: reader.lane }),
     async *read(from, to) {
-      for (const block of reader.range(from, to)) yield { block, record: reader.history.get(block.height) };
+      const recordAt = readingAhead(reader.history, to);
+      for (const block of reader.range(from, to)) yield { block, record: recordAt(block.height) };
     },
   };
 }

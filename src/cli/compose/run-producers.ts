@@ -9,6 +9,7 @@ import { ChildChain } from '../../core/lane/older-blocks.js';
 import type { RunSettings } from '../run/settings.js';
 import type { RunMachine } from './run-machine.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { formatProgress, type Progress } from '../../core/base/progress.js';
 
 /** The child ends when the last of its producers is closed. `own`: of the lane that the cluster was opened for. */
 export async function producersOf(
@@ -36,9 +37,9 @@ export async function producersOf(
     // Each lane agrees on its own size, also one that is added later.
     maxBlockBytes: manyLanes ? LARGEST_BLOCK_BYTES : own.maxBlockBytes,
     warn: (text) => log.line('warn', text, { event: 'producer' }),
-    progress: ({ ready, total, elapsedMs }) => {
+    progress: ({ ready, total, elapsedMs, pace }) => {
       const text = `the child process has loaded ${ready} of ${total} lanes in ${Math.round(elapsedMs / 1000)} s`;
-      log.line('info', text, { event: 'loading', ready, total });
+      log.line('info', text + pace, { event: 'loading', ready, total });
     },
   });
   const replay = { store: resolve(storeDir), command: shownCommand([exec.command, ...exec.args]) };
@@ -50,6 +51,10 @@ export async function producersOf(
     const { lane } = identity;
     const warn = (text: string): void => log.line('warn', text, { event: 'producer', lane }, `results of ${lane}`);
     const warnOfBackup = (text: string): void => log.line('warn', text, { event: 'backup', lane }, 'backed history');
+    const onReplaying = (progress: Progress): void => {
+      const text = `the child process has applied ${formatProgress(progress, 'blocks')}`;
+      log.line('info', text, { event: 'replaying', lane, ...progress }, manyLanes ? 'replaying' : undefined);
+    };
     // With --trust-state, the operator has said that this build is meant to differ.
     const comparing = trustsState ? undefined : { clock, warn: warnOfBackup };
     const options = {
@@ -58,6 +63,7 @@ export async function producersOf(
       maxBlockBytes,
       maxAckMs,
       onRestarted,
+      onReplaying,
       warn,
       rests,
       replay,

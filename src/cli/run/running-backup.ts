@@ -11,6 +11,8 @@ import { SELF } from '../../lab/plan.js';
 import { BackupReader } from '../../core/backup/backed-blocks.js';
 import { laneName } from '../../core/backup/errors.js';
 import type { ClusterIdentity } from '../../core/base/ports.js';
+import { ProgressLog } from '../../core/base/progress-log.js';
+import type { ReportProgress } from '../../core/base/progress.js';
 import type { BackedBlocks, BackupReport } from '../../core/base/trimmed.js';
 import type { BackupTarget } from '../../core/backup/target.js';
 import { PruneSchedule } from '../../core/backup/prune-schedule.js';
@@ -19,6 +21,7 @@ import { acceptLoss, afterRound, NOTHING_SAVED, type SavedRanges } from '../../c
 import { formatSize } from '../../core/base/units.js';
 import { EARLY_ROUND_SIGNAL } from '../support/early-round.js';
 import { shortBackupAgeWarning } from '../support/short-age.js';
+import { SUPERVISED_VARIABLE, type ProgressMessage, type SupervisedMessage } from '../support/supervisor.js';
 import { BackupMark } from './backup-mark.js';
 import type { BackupSettings } from './settings.js';
 
@@ -101,12 +104,16 @@ export class RunningBackup {
       this.stopped.signal.addEventListener('abort', close),
     ),
   );
+  private readonly progress: ProgressLog;
+  /** Of the current round, by unit. */
+  private readonly phases = new Map<string, ReportProgress>();
   private readonly timers: NodeJS.Timeout[];
 
   constructor(
     private readonly settings: BackupSettings,
     private readonly host: BackupHost,
   ) {
+    this.progress = new ProgressLog('backup', { clock: systemClock, log: host.log });
     this.mark = new BackupMark(host.dir, settings.target);
     const marked = this.mark.read();
     this.asOfMs = Math.min(marked?.asOfMs ?? Infinity, this.startedAtMs);
@@ -154,27 +161,43 @@ export class RunningBackup {
     if (this.child !== undefined || this.stopped.signal.aborted) return;
     const { target, everyMs } = this.settings;
     const flags = [`--store=${this.host.dir}`, '--in-turns', '--watch', `--interval=${everyMs}ms`];
-    // The child ends by itself when its output is closed, so it does not outlive a sequencer that was killed.
     const child = startCommand(['create', ...flags], target, (round: Round) => this.take(round));
     this.child = child;
     this.earlyRoundAt = Infinity;
+    child.on('message', (message: SupervisedMessage) =>
+      message === 'ended' ? this.endProgress() : this.noteProgress(message),
+    );
     child.on('error', (error) =>
       this.failed('BACKUP_UNREACHABLE', `could not start the backup process: ${error.message}`),
     );
     child.once('close', (_code, signal) => {
       this.child = undefined;
+      this.endProgress();
       if (signal !== null && !this.stopped.signal.aborted)
         this.failed('BACKUP_UNREACHABLE', `the backup process was terminated by ${signal}`);
     });
   }
 
+  private noteProgress({ what, unit, done, total }: ProgressMessage): void {
+    if (this.stopped.signal.aborted) return;
+    if (!this.phases.has(unit)) this.phases.set(unit, this.progress.beginPhase(what, unit));
+    this.phases.get(unit)!(done, total);
+  }
+
+  private endProgress(): void {
+    this.phases.clear();
+    this.progress.end();
+  }
+
   /** An interrupted write leaves no damage, so the child is not waited for. */
   stop(): void {
     this.stopped.abort();
+    this.endProgress();
     for (const timer of this.timers) clearInterval(timer);
     for (const child of [this.child, this.pruner]) {
       child?.kill('SIGKILL');
       child?.stdout?.destroy();
+      child?.channel?.unref();
       child?.unref();
     }
   }
@@ -308,10 +331,11 @@ function startCommand<Data>(
   answered: (envelope: Envelope<Data>) => void,
 ): ChildProcess {
   const child = spawn(process.execPath, [SELF, 'backup', ...words, '-o', 'ndjson', '-q', '--', target], {
-    stdio: ['ignore', 'pipe', 'ignore'],
+    stdio: ['ignore', 'pipe', 'ignore', 'ipc'],
+    env: { ...process.env, [SUPERVISED_VARIABLE]: '1' },
   });
   child.once('spawn', () => lowerPriority(child.pid!));
-  createInterface({ input: child.stdout }).on('line', (line) => answered(parseObject(Buffer.from(line)) ?? {}));
+  createInterface({ input: child.stdout! }).on('line', (line) => answered(parseObject(Buffer.from(line)) ?? {}));
   return child;
 }
 

@@ -1,12 +1,13 @@
 // Shows how far a long read is, on stderr after 300 ms: a bar on a terminal, otherwise one line every 10 s.
+import { formatPace, formatProgress, PROGRESS_LINE_INTERVAL_MS, ProgressMeter } from '../../core/base/progress.js';
 import { ProgressBar } from '../support/progress-bar.js';
 
 const SHOWN_AFTER_MS = 300;
-const LINE_EVERY_MS = 10_000;
 
 export class StreamProgress {
   private readonly startedAt = performance.now();
-  private saidAt = 0;
+  private readonly meter = new ProgressMeter();
+  private lineAt = this.startedAt;
   private ended = false;
   private bar: ProgressBar | undefined;
 
@@ -19,13 +20,15 @@ export class StreamProgress {
 
   readonly at = (done: number, total: number): void => {
     const now = performance.now();
+    this.meter.update(done, total, now);
     if (this.quiet || this.ended || now - this.startedAt < SHOWN_AFTER_MS) return;
     if (process.stderr.isTTY) {
-      this.bar ??= new ProgressBar(`${this.what} {bar} {percentage} % of {total} ${this.unit}`, 16);
-      this.bar.update(done, total);
-    } else if (now - this.saidAt >= LINE_EVERY_MS && now - this.startedAt >= LINE_EVERY_MS) {
-      this.saidAt = now;
-      this.say(`${this.what}: ${done} of ${total} ${this.unit} (${Math.floor((100 * done) / Math.max(1, total))} %)\n`);
+      const progress = this.meter.read(now);
+      this.bar ??= new ProgressBar(`${this.what} {bar} {percentage} % of {total} ${this.unit}{pace}`, 16);
+      this.bar.update(progress.done, progress.total, { pace: formatPace(progress) });
+    } else if (now - this.lineAt >= PROGRESS_LINE_INTERVAL_MS) {
+      this.lineAt = now;
+      this.say(`${this.what}: ${formatProgress(this.meter.read(now), this.unit)}\n`);
     }
   };
 

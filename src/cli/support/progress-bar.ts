@@ -5,6 +5,8 @@ import { beforeOutput } from './output.js';
 type Library = typeof import('cli-progress');
 
 export class ProgressBar {
+  /** All bars share one line, so a bar erases the one before it. */
+  private static drawnLast: ProgressBar | undefined;
   private library: Library | 'loading' | undefined;
   private bar: SingleBar | undefined;
   private latest: { done: number; total: number; payload: object } | undefined;
@@ -43,6 +45,8 @@ export class ProgressBar {
       this.bar.setTotal(total);
       return this.bar.update(done, payload);
     }
+    ProgressBar.drawnLast?.erase();
+    ProgressBar.drawnLast = this;
     const isPlain = process.env['TERM'] === 'dumb' || Boolean(process.env['NO_COLOR']);
     // With `linewrap`, the library cuts a long line. Without it, it switches off line wrapping in the terminal.
     const options = { format: this.format, barsize: this.barWidth, clearOnComplete: true, fps: 5, linewrap: true };

@@ -67,7 +67,7 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
     this.writer ??= new BackupWriter(systemClock, { repeats: flags.watch, takesTurns: flags['in-turns'] });
     const watcher = {
       ...this.watcher('saved', 'blocks'),
-      ofSnapshot: this.watcher('saved', 'bytes of a snapshot').progress,
+      ofSnapshot: this.watcher('saved', 'bytes of snapshots').progress,
     };
     const saved = await this.writer.save(target, { ...source, chains }, watcher, asOfMs);
     warnOfAcceptedLoss(flags.store, (text) => saved.warnings.push(text));

@@ -2,7 +2,7 @@
 // in the rounds. So a lane's own files are always below its parts of rounds. What fills a gap goes into its own files.
 import { BlockTrimmed } from '../base/trimmed.js';
 import { encodeHistoryRecord } from '../format/state-history.js';
-import type { HistoryReader } from '../base/state-history.js';
+import { readingAhead, type HistoryReader } from '../base/state-history.js';
 import type { Height } from '../protocol/types.js';
 import { floorOf } from './chain-state.js';
 import type { Pair } from './compare.js';
@@ -164,8 +164,9 @@ function entriesIn(
   { nowMs, withdraws }: { nowMs: number; withdraws: boolean },
 ): Buffer {
   const entries: HistoryEntry[] = [];
+  const recordAt = readingAhead(history, to);
   for (let height = from; height <= to; height++) {
-    const record = history.get(height);
+    const record = recordAt(height);
     if (record || withdraws)
       entries.push({ height, savedAtMs: nowMs, record: record ? encodeHistoryRecord(record) : Buffer.alloc(0) });
   }

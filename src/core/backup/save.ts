@@ -1,5 +1,6 @@
 // A round of a writer: it copies what a backup lacks from a sequencer's chains. Committed blocks never change, so a
 // sequencer may run meanwhile. An interrupted round leaves a shorter backup, never a gap.
+import { ProgressCounter } from '../base/progress.js';
 import { SeqError } from '../base/errors.js';
 import { namesText } from '../base/names-text.js';
 import type { Clock } from '../base/ports.js';
@@ -250,16 +251,22 @@ class Round {
 
   async copySnapshots(how: { isShared: boolean; isSurveyed: boolean }): Promise<void> {
     const { draft, watcher } = this;
-    const progress: Watcher['progress'] = (done, total) => {
-      watcher.signal.throwIfAborted();
-      watcher.ofSnapshot?.(done, total);
+    const counter = new ProgressCounter(watcher.ofSnapshot);
+    const countSnapshot = (): Watcher['progress'] => {
+      let counted: number | undefined;
+      return (done, total) => {
+        watcher.signal.throwIfAborted();
+        if (counted === undefined) counter.expect(total);
+        counter.advance(done - (counted ?? 0));
+        counted = done;
+      };
     };
     // The lanes of a fleet take their snapshots at about the same time, and no block is saved meanwhile.
     await eachAhead(this.sound(), Math.min(SNAPSHOTS_AT_ONCE, draft.catalog.target.atOnce), async (pair) => {
       try {
-        const added = await copySnapshot(pair, { ...how, draft }, progress);
+        const added = await copySnapshot(pair, { ...how, draft }, countSnapshot());
         if (added) this.snapshots.push(added);
-        const kept = how.isSurveyed && (await putBackKeptSnapshot(pair, draft.catalog.target, progress));
+        const kept = how.isSurveyed && (await putBackKeptSnapshot(pair, draft.catalog.target, countSnapshot()));
         if (kept) this.snapshots.push(kept);
       } catch (error) {
         watcher.signal.throwIfAborted();

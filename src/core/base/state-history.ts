@@ -4,7 +4,24 @@ import type { Height, Hash } from '../protocol/types.js';
 export interface HistoryReader {
   /** Undefined: the child said nothing of this block, the block is trimmed, or the record is in dispute. */
   get(height: Height): HistoryRecord | undefined;
+  /** The records of a range, by height. It is faster than `get` for each height. */
+  getRange?(from: Height, to: Height): Map<Height, HistoryRecord>;
   mark(): HistoryMark;
+}
+
+const READ_AHEAD_HEIGHTS = 1024;
+
+/** As `history.get`, for ascending heights up to `to`. */
+export function readingAhead(history: HistoryReader, to: Height): HistoryReader['get'] {
+  let records: Map<Height, HistoryRecord> | undefined;
+  let readTo = 0;
+  return (height) => {
+    if (height > readTo) {
+      readTo = Math.min(to, height + READ_AHEAD_HEIGHTS - 1);
+      records = history.getRange?.(height, readTo);
+    }
+    return records ? records.get(height) : history.get(height);
+  };
 }
 
 /**

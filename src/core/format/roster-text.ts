@@ -29,7 +29,7 @@ export function parsePost(text: string): { cluster: string; post: Post } | 'newe
   if (typeof said?.['format'] === 'number' && said['format'] > ROSTER_FORMAT) return 'newer';
   try {
     const { cluster, id, joined, round, roster, lost = [], call, answer, doubts = [] } = said ?? {};
-    const { failure, heads, lacks, runs } = said ?? {};
+    const { failure, progress, heads, lacks, runs } = said ?? {};
     const post: Post = {
       id: word(id),
       joined: joined === true,
@@ -41,6 +41,7 @@ export function parsePost(text: string): { cluster: string; post: Post } | 'newe
       answer: answer === undefined ? undefined : answerOf(answer),
       hasStopped: said?.['hasStopped'] === true || undefined,
       failure: optional(word)(failure),
+      progress: optional(word)(progress),
       heads: optional(headsOf)(heads),
       lacks: optional(words)(lacks),
       runs: optional((one) => shaped(one, { url: word, retainBlocks: whole, retainBytes: whole }))(runs),

@@ -4,6 +4,7 @@
 import type { ClusterIdentity, CommittedBlock, Producer, ProduceRequest } from '../base/ports.js';
 import type { ItemResult, QueryOutcome, StateMachine } from '../base/state-machine.js';
 import type { ChildFailure, ReplayPlan } from '../base/child-report.js';
+import type { Progress } from '../base/progress.js';
 import type { Applied } from '../base/state-history.js';
 import { describeUnavailable } from '../format/child-report.js';
 import type { Height } from '../protocol/types.js';
@@ -20,6 +21,7 @@ import { ChildResults } from './child-results.js';
 import { attributeFailure, workOf, type Work } from './child-work.js';
 import { LanePace } from './lane-pace.js';
 import type { DigestLane } from './late-digests.js';
+import { ReplayProgress } from './load-progress.js';
 import { Queries } from './queries.js';
 import { DEFAULT_TIMEOUTS, type Timeouts } from './timeouts.js';
 
@@ -32,6 +34,8 @@ export interface MachineOptions extends Partial<Timeouts>, RestartTimes {
   chain: FeedChain;
   /** The child was started again and has caught up. */
   onRestarted?: () => void;
+  /** Called at intervals while a child that has started catches up. */
+  onReplaying?: (progress: Progress) => void;
   /** A mistake of the child that does not end it. */
   warn?: (text: string) => void;
   /** The lane makes no empty blocks by itself. */
@@ -60,6 +64,8 @@ export class ChildMachine implements StateMachine {
   private state: Phase = { phase: 'starting' };
   /** The last block that the present child has applied. Skipped blocks count as applied. */
   private acked: Height = 0;
+  /** From when the child has opened the lane until it has caught up. */
+  private replaying: ReplayProgress | undefined;
   private readonly waiters: BlockWaiters;
   private readonly reads: ChildReads;
   private cancelDelayCheck = (): void => {};
@@ -194,6 +200,7 @@ export class ChildMachine implements StateMachine {
       snapshot: this.replica.offered?.height,
       applied: this.acked,
       target: this.feed.target,
+      pace: this.replaying?.pace ?? '',
       delay: this.delay,
       failure: this.failure,
     });
@@ -400,6 +407,7 @@ export class ChildMachine implements StateMachine {
       );
     this.feed.told = height;
     this.reads.onOpened(height);
+    this.replaying = new ReplayProgress(this.options.clock, this.options.onReplaying);
     this.state = { phase: 'catching-up' };
     this.replica.wished(wakeAt, false);
     this.replica.opened(height, state);
@@ -443,9 +451,11 @@ export class ChildMachine implements StateMachine {
     this.pace.advanced(this.feed.applied);
     const before = this.acked;
     this.acked = this.feed.applied;
+    this.replaying?.update(this.acked, this.feed.target);
     if (this.state.phase === 'catching-up' && this.acked >= this.feed.target && !this.delay) {
       // From now on the child can lead while it keeps acknowledging. Whether it should is for `lag` to say.
       this.state = { phase: 'up' };
+      this.replaying = undefined;
       this.options.host.caughtUp(this.session);
       this.failure &&= { ...this.failure, isOver: true };
       if (this.restarts.hasRestarted) this.options.onRestarted?.();

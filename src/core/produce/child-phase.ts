@@ -25,13 +25,15 @@ interface Progress {
   snapshot: Height | undefined;
   applied: Height;
   target: Height;
+  /** See `formatPace`. */
+  pace?: string;
   /** What the child is busy with, while a request of the lane is overdue. */
   delay: string | undefined;
   failure: ChildFailure | undefined;
 }
 
 export function whyNotUp(state: Exclude<Phase, { phase: 'up' }>, progress: Progress): string {
-  const { snapshot, applied, target, delay, failure } = progress;
+  const { snapshot, applied, target, pace = '', delay, failure } = progress;
   // A child that fails at every start is starting most of the time, so its failure is told then, too.
   const before = failure?.isOver === false ? `, after it failed: ${failure.why}` : '';
   const notYet = (doing: string): string => `the producer ${doing}${before}`;
@@ -42,7 +44,7 @@ export function whyNotUp(state: Exclude<Phase, { phase: 'up' }>, progress: Progr
       if (snapshot !== undefined) return notYet(`is loading the snapshot at height ${snapshot}`);
       return notYet(`has not ${state.step === 'loading' ? 'opened the lane' : 'said hello'} yet`);
     case 'catching-up':
-      return delay ?? notYet(`has applied block ${applied} of ${target}`);
+      return delay ?? notYet(`has applied block ${applied} of ${target}${pace}`);
     case 'down':
       return state.why;
     case 'closed':

@@ -129,6 +129,8 @@ export interface Post extends Membership {
   doubts: ReadonlyMap<string, string>;
   /** Why its last recovery was broken off, while lanes are still lost. */
   failure?: string | undefined;
+  /** How far its running recovery is, once that takes long. */
+  progress?: string | undefined;
   /** What it holds of the lost lanes, for an operator's plan. No round relies on it. Absent in release 0.2.0. */
   heads?: ReadonlyMap<string, Head> | undefined;
   /** The lanes in which it lacks blocks that a store that is gone may have acknowledged. */

@@ -26,7 +26,15 @@ export interface Archive extends BlockCopy {
   read(from: Height, to: Height, signal: AbortSignal | undefined): AsyncIterable<CommittedBlock>;
 }
 
+export interface CheckpointOptions {
+  /** Yields archived blocks before their chain has been followed up to the nodes (tail-checkpoints.ts). */
+  usesCheckpoints?: boolean;
+  /** Allows checkpoints for a range that begins far below its anchor. It is called before that range's first block. */
+  onDistantAnchor?: ((anchorHeight: Height) => void) | undefined;
+}
+
 const CHUNK_BYTES = 16 * 1024 * 1024;
+const DISTANT_ANCHOR_BLOCKS = 10_000;
 
 /**
  * Yields the first of `ranges` that the archives can supply together. If there is none, `toError` gets the failure
@@ -36,14 +44,17 @@ export async function* readArchives(
   archives: readonly Archive[],
   ranges: readonly AnchoredRange[],
   toError: (failure: BlockUnavailable) => SeqError,
-  options: BlockSourceOptions & { usesCheckpoints?: boolean },
+  options: BlockSourceOptions & CheckpointOptions,
 ): AsyncGenerator<CommittedBlock> {
   const source = new BlockSource(archives, options);
   for (const range of ranges) {
     let next = range.from;
+    const onDistantAnchor = range.to - range.from > DISTANT_ANCHOR_BLOCKS ? options.onDistantAnchor : undefined;
+    const isSplit = options.usesCheckpoints || onDistantAnchor !== undefined;
     try {
-      for await (const part of options.usesCheckpoints ? splitAtCheckpoints(source, range, options) : [range])
+      for await (const part of isSplit ? splitAtCheckpoints(source, range, options) : [range])
         for await (const block of source.readAnchored({ ...part, chunkBytes: CHUNK_BYTES })) {
+          if (next === range.from && part.to < range.to) onDistantAnchor?.(range.to);
           yield block;
           next += 1;
         }

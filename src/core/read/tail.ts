@@ -20,14 +20,14 @@ import {
   type BlockSourceOptions,
   type BlockUnavailable,
 } from '../nodes/block-source.js';
-import { belowFloor, readArchives, type Archive } from './tail-archive.js';
+import { belowFloor, readArchives, type Archive, type CheckpointOptions } from './tail-archive.js';
 import { followHead, type Followed } from './tail-follow.js';
 import { TailNodes } from './tail-nodes.js';
 import { readRetained, type RetainedNode } from './tail-retained.js';
 import { readArchiveTimestamp, readNodeTimestamp } from './tail-timestamps.js';
 
 export interface TailOptions
-  extends Omit<TailContext, 'configured' | 'configuration'>, Pick<BlockSourceOptions, 'onFailover'> {
+  extends Omit<TailContext, 'configured' | 'configuration'>, Pick<BlockSourceOptions, 'onFailover'>, CheckpointOptions {
   /** A height, the lowest that the nodes retain, or the newest committed one. */
   from: Height | 'floor' | 'head';
   /** Ends after this height. */
@@ -42,8 +42,6 @@ export interface TailOptions
   onWait?: (reason: string) => void;
   /** Called only for blocks that the nodes have trimmed or cannot return. */
   archives?: (view: ClusterView) => Promise<Archive[]>;
-  /** Yields archived blocks before their chain has been followed up to the nodes (tail-checkpoints.ts). */
-  usesCheckpoints?: boolean;
 }
 
 const RETRY_MS = 200;

@@ -38,7 +38,7 @@ import { readRecentRecords } from './recent-records.js';
 import { RegistryRecords } from './registry-records.js';
 import { readNodeList, readRosterRecord } from './roster-record.js';
 import { damagedBlock, noSuchLane, readFailed, twoChains, unreadable } from './store-errors.js';
-import { readMark, readRecord, type BlockAt } from './stored-history.js';
+import { readMark, readRecord, readRecords, type BlockAt } from './stored-history.js';
 
 export type { StoreFolder, StoreReader };
 
@@ -214,6 +214,7 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
     isLossAccepted: exists(acceptLossPath(dir)),
     history: {
       get: (height) => fresh(() => readRecord(file, height, readMark(file), blockAt, recentAt)),
+      getRange: (from, to) => fresh(() => readRecords(file, { from, to }, blockAt, recentAt)),
       mark: () => fresh(() => readMark(file)),
     },
     provenance: () =>
@@ -230,7 +231,7 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
     *range(from, to = head().height) {
       // The head is read before the blocks and the first height after them, because both may rise meanwhile.
       const held = fresh(topHeight);
-      for (let height = Math.max(1, from), limit = 1; height <= to; ) {
+      for (let height = Math.max(1, from), limit = 1; height <= to;) {
         const last = Math.min(to, height + limit - 1);
         const chunk = fresh(() => (height >= readFirst(file) ? readChunk(file, height, last) : []));
         // Chunks grow by doubling, because many callers take only one block, and few large blocks fill a chunk.

@@ -222,8 +222,7 @@ export class PageReader {
     getRange(range: KeyRange): { key: Buffer; value: Buffer }[];
   } {
     const get = (key: Buffer): Buffer | undefined => this.get(name, key);
-    const getLeaves = (range: KeyRange): Leaf[] =>
-      this.read((snapshot) => snapshot.leaves(name, range));
+    const getLeaves = (range: KeyRange): Leaf[] => this.read((snapshot) => snapshot.leaves(name, range));
     return {
       get,
       getKeys: (range) => getLeaves(range).map(({ key }) => key),

@@ -16,6 +16,8 @@ const PREFIX = Buffer.from('~history ');
 const QUIET_MS = 1200;
 /** Records that wait in memory, and that one transaction removes. */
 const AT_ONCE = 4096;
+/** Records of one read. It is small, because a quiet lane has few records in a range. */
+const CURSOR_STEP = 64;
 
 const keyOf = (height: Height): Buffer => Buffer.concat([PREFIX, heightKey(height)]);
 const isRecordKey = (key: Buffer): boolean => PREFIX.equals(key.subarray(0, -8));
@@ -40,6 +42,32 @@ export function readRecord(
   const bytes = file.meta.get(keyOf(height)) ?? (height > mark.agreed ? recent?.(height) : undefined);
   const block = bytes && height >= readFirst(file) ? blockAt(height) : undefined;
   return bytes && block && decodeHistoryRecord(block, bytes);
+}
+
+/** As `readRecord` for each height, with one cursor instead of a lookup for each. */
+export function readRecords(
+  file: ChainFile,
+  { from, to }: { from: Height; to: Height },
+  blockAt: BlockAt,
+  recent: (height: Height) => Buffer | undefined,
+): Map<Height, HistoryRecord> {
+  const mark = readMark(file);
+  const first = Math.max(from, readFirst(file));
+  const stored = new Map<Height, Buffer>();
+  for (let above = first - 1; above < to;) {
+    const entries = file.meta.entries(keyOf(above), CURSOR_STEP).filter(({ key }) => isRecordKey(key));
+    const before = above;
+    for (const { key, value } of entries) stored.set((above = heightOfKey(key.subarray(-8))), value);
+    if (above <= before) break;
+  }
+  const records = new Map<Height, HistoryRecord>();
+  for (let height = first; height <= to && !isDisputed(height, mark); height++) {
+    const bytes = stored.get(height) ?? (height > mark.agreed ? recent(height) : undefined);
+    const block = bytes && blockAt(height);
+    const record = block && decodeHistoryRecord(block, bytes);
+    if (record) records.set(height, record);
+  }
+  return records;
 }
 
 /** Gives LMDB the records that a killed writer has left behind. Throws STORE_WRITE_FAILED. */

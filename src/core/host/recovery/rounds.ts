@@ -4,6 +4,7 @@
 // `seq cluster recover` for it. Nothing here is remembered across a restart but what was given up.
 import { backoffMs } from '../../protocol/backoff.js';
 import { SeqError } from '../../base/errors.js';
+import { ProgressLog } from '../../base/progress-log.js';
 import { HOST_TIMES } from '../../base/times.js';
 import { withTombstones } from '../../base/tombstones.js';
 import type { FolderAtHand } from '../../change/recovery/read-store.js';
@@ -78,6 +79,7 @@ export class Rounds {
   private doubts = new Map<string, string>();
   private heads: Post['heads'];
   private failure: string | undefined;
+  private progress: ProgressLog | undefined;
   private working: Promise<void> | null = null;
   private surveyed = { key: '', nextAt: 0, isCalm: false };
   private calls = { count: 0, nextAt: 0 };
@@ -88,9 +90,9 @@ export class Rounds {
     private readonly parts: RoundsParts,
   ) {}
 
-  get post(): Pick<Post, 'lost' | 'call' | 'answer' | 'doubts' | 'heads' | 'failure'> {
+  get post(): Pick<Post, 'lost' | 'call' | 'answer' | 'doubts' | 'heads' | 'failure' | 'progress'> {
     const { lost, call, doubts, heads, failure } = this;
-    return { lost, call, answer: this.answered, doubts, heads, failure };
+    return { lost, call, answer: this.answered, doubts, heads, failure, progress: this.progress?.latest };
   }
 
   private get answered(): Answer | undefined {
@@ -186,6 +188,7 @@ export class Rounds {
     const mine = share.call.lanes.filter((lane) => recovererOf(lane, answers) === own.now.id);
     // A lane is tried again only while nothing was written for it: a generation is begun once.
     const lanes = share.answer.done ? [...this.doubts.keys()] : mine;
+    const progress = (this.progress = new ProgressLog('recovery', ports));
     const recovering = recoverVouched({
       cluster,
       lanes,
@@ -199,10 +202,11 @@ export class Rounds {
       retention: settings.retention,
       random: ports.random,
       signal: over,
+      beginPhase: progress.beginPhase,
       onDamage: (lane, text) =>
         ports.log.line('warn', `in ${lanesText([lane])}, ${text}`, { event: 'recovery', code: 'STORE_DAMAGED' }),
       http: { ...(ports.peerToken && { token: ports.peerToken() }), ...(ports.peerTls && { tls: ports.peerTls() }) },
-    });
+    }).finally(() => progress.end());
     const finish = ({ recovered, doubts, failure }: Awaited<typeof recovering>): void => {
       const fields = { event: 'recovery', generation: share.call.round };
       const text =

@@ -1,6 +1,7 @@
 // Searches the blocks below the de-duplication window for a key. No index covers them, so they are read from the
 // sequencers, in growing ranges from the newest to the oldest: a key that somebody asks about is usually recent.
 import { SeqError } from '../../base/errors.js';
+import { ProgressCounter, type ReportProgress } from '../../base/progress.js';
 import { keyNamesOf, keysOf } from '../../format/items.js';
 import { fetchFromPeer } from '../../nodes/peer-feed.js';
 import { askStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
@@ -14,6 +15,7 @@ export interface KeySearchOptions {
   to: Height | undefined;
   statusTimeoutMs: number;
   signal: AbortSignal;
+  progress?: ReportProgress | undefined;
 }
 
 export interface KeySearch {
@@ -32,6 +34,8 @@ export async function searchKey(options: KeySearchOptions): Promise<KeySearch> {
   const stores = answers.filter((one) => one.answered).sort((a, b) => b.status.height - a.status.height);
   let to = options.to ?? stores[0]?.status.height;
   if (to === undefined) return { unreadTo: undefined, failures };
+  const searched = new ProgressCounter(options.progress);
+  searched.expect(to + 1 - Math.min(to + 1, ...stores.map(({ status }) => status.firstHeight ?? 1)));
   for (const { url, status } of stores) {
     const { height, firstHeight = 1 } = status;
     try {
@@ -40,6 +44,7 @@ export async function searchKey(options: KeySearchOptions): Promise<KeySearch> {
         // A range arrives oldest first, and a forgotten key may have been used again.
         let position: KeySearch['position'];
         for await (const block of fetchFromPeer({ ...access, url, after: { height: below, hash: null }, to, signal })) {
+          searched.advance(1);
           if (!keyNamesOf(block.data).includes(key)) continue;
           const { index } = keysOf(block.data).find((item) => item.key === key)!;
           position = { height: block.height, index };

@@ -5,7 +5,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { callRoute } from '../../nodes/call-route.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import type { TraceAnswer, WantedItem } from '../../format/trace.js';
-import { searchKey } from './key-search.js';
+import { searchKey, type KeySearchOptions } from './key-search.js';
 
 export interface TraceOptions {
   /** Addresses of sequencers. One sequencer may have several. */
@@ -17,6 +17,7 @@ export interface TraceOptions {
   limitMs: number;
   /** Also reads the blocks whose keys are forgotten. */
   search?: boolean;
+  searchProgress?: KeySearchOptions['progress'];
   /** ms since 1970. */
   wall(): number;
   signal: AbortSignal;
@@ -72,6 +73,7 @@ export async function traceItem(options: TraceOptions): Promise<ItemTrace> {
     key: wanted.key,
     to: trace.uncheckedTo,
     statusTimeoutMs: limitMs,
+    progress: options.searchProgress,
     signal,
   });
   if (search.position) return { ...(await askSequencers({ ...options, wanted: search.position })), key: wanted.key };

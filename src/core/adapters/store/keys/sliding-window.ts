@@ -61,7 +61,8 @@ export class SlidingWindow {
       const isInside = keyed - oldest.keyed < dedupItems && !isTooOld;
       if (isInside && (oldest.keyed > 0 || ++keyless > MAX_KEYLESS_BLOCKS || readBytes > MAX_KEYLESS_BYTES)) break;
       // A flipped bit can make a stored header claim no keys. That is possible only if the window has older keys.
-      if (isInside && keyed > head.keyed && from <= this.chain.storedHeight()) {
+      // One flipped bit cannot make the size zero as well.
+      if (isInside && oldest.size > 0 && keyed > head.keyed && from <= this.chain.storedHeight()) {
         readBytes += oldest.size;
         this.oldest = { ...oldest, keyed: countKeys(this.chain.file, from) };
         if (this.oldest.keyed > 0) break;
