@@ -113,7 +113,12 @@ test('--peer names a drained process → its blocks come from the new leader', a
 test('a repair asks the store of a drained process → no answer, and never the block of another store', async () => {
   const { a, move } = await fleet();
   move();
-  const copies = await askStores([peerArchive('a', a.url, { limitMs: 60_000 })], [], [1], undefined);
+  const copies = await askStores(
+    [peerArchive('a', a.url, { limitMs: 60_000 })],
+    { sequencers: [], absent: [] },
+    [1],
+    undefined,
+  );
   expect(copies).toMatchObject([{ id: 'a', hash: null, answered: false }]);
 });
 

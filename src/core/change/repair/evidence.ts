@@ -179,7 +179,7 @@ async function withStores(evidence: RepairEvidence, options: EvidenceOptions): P
   if (evidence.contests.length === 0 || options.archives === undefined) return evidence;
   const archives = await options.archives(evidence.view);
   const heights = evidence.contests.slice(0, 8).map(({ height }) => height);
-  return { ...evidence, stores: await askStores(archives, evidence.view.absent, heights, options.signal) };
+  return { ...evidence, stores: await askStores(archives, evidence.view, heights, options.signal) };
 }
 
 /** Everything about a node that a plan depends on while nobody leads. */

@@ -6,7 +6,7 @@ import { shellWord } from '../../base/step-lines.js';
 import { withFlags } from '../../base/given-step.js';
 import { advice, type GivenStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
-import type { AbsentSequencer } from '../../inspect/view/presence.js';
+import type { AbsentSequencer, SequencerRow } from '../../inspect/view/presence.js';
 import { inWords } from '../../inspect/view/lease.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { NotReached } from '../../nodes/block-source.js';
@@ -36,12 +36,15 @@ export interface SilentStores {
 
 const STORE_MS = 2000;
 
-/**
- * `absent`: sequencers that no longer send heartbeats. The store of each is silent, unless an archive stands for it.
- */
+interface KnownSequencers {
+  sequencers: readonly Pick<SequencerRow, 'id' | 'alive'>[];
+  absent: readonly AbsentSequencer[];
+}
+
+/** The store of a sequencer that no longer sends heartbeats is silent, unless an archive stands for it. */
 export async function askStores(
   archives: readonly Archive[],
-  absent: readonly AbsentSequencer[],
+  { sequencers, absent }: KnownSequencers,
   heights: readonly Height[],
   signal: AbortSignal | undefined,
 ): Promise<StoreCopy[]> {
@@ -53,7 +56,10 @@ export async function askStores(
       const copy = { store: `the store of ${id}`, id, hash: null, why, answered: false, isAbsent: true as const };
       return heights.map((height) => ({ ...copy, height }));
     });
-  return [...(await Promise.all(asked)), ...unread];
+  // The last heartbeat of a stopped sequencer still names its address for a few seconds.
+  const isReadFromDisk = (id: string): boolean =>
+    sequencers.some((one) => one.id === id && !one.alive) && archives.some(({ owner }) => owner === id);
+  return [...(await Promise.all(asked)).filter(({ id, answered }) => answered || !isReadFromDisk(id)), ...unread];
 }
 
 async function askStore(archive: Archive, height: Height, signal: AbortSignal | undefined): Promise<StoreCopy> {

@@ -223,7 +223,7 @@ function refuseBuiltUpon(last: LastRepair, other: Block, evidence: RepairEvidenc
  */
 async function refuseInStore(last: LastRepair, evidence: RepairEvidence, options: RepairOptions): Promise<string[]> {
   const archives = (await options.archives?.(evidence.view)) ?? [];
-  const copies = await askStores(archives, evidence.view.absent, [last.height], options.signal);
+  const copies = await askStores(archives, evidence.view, [last.height], options.signal);
   const holder = copies.find(({ hash }) => hash === last.hash);
   if (holder !== undefined)
     throw refused(`${holder.store} holds ${last.hash.slice(0, 8)} at height ${last.height} as committed`);
