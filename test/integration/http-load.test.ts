@@ -253,13 +253,17 @@ test.each([
   ['moves for three times the limit', 1000, 'HTTP/1.1 200'],
   ['trickles', 1, 'HTTP/1.1 408'],
 ])('slow: a body that %s', async (_, bytes, answer) => {
-  const { port } = await serveLanes(new FakeSequencer(), { bounds: { requestMs: 400 } });
+  // The limit also applies to the headers, in real time, so a short one would fail on a busy machine.
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { port } = await serveLanes(new FakeSequencer(), { bounds: { requestMs: 30_000 } });
   const socket = call(port, 'POST /v1/submit HTTP/1.1\r\nHost: localhost\r\nContent-Length: 60000\r\n\r\n');
   const answered = once(socket, 'data');
-  // The pauses are the slow line. The server counts its own timers in this process, so a busy machine delays both.
   for (let sent = 0; sent < 60_000 && socket.bytesRead === 0; sent += bytes) {
     socket.write('x'.repeat(bytes));
+    // The server runs in this process, and reads the bytes during the pause.
     await sleep(20);
+    vi.advanceTimersByTime(1500);
   }
   expect(String((await answered)[0]).slice(0, 12)).toBe(answer);
 });

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { untilHeartbeatsExpire } from '../support/heartbeats.js';
 import { until } from '../support/patience.js';
 
 const PROGRAM = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
@@ -409,6 +410,7 @@ describe('lab: a recovery of the running cluster', () => {
     // A leader that runs admits the first wiped node before the second one is wiped.
     await data(seq, 'lab', 'pause', 'seq-a');
     for (const name of ['r1', 'r2']) await data(seq, 'lab', 'wipe', name);
+    await untilHeartbeatsExpire([(await rows(seq))['r3']!.url], ['seq-a', 'seq-b']);
     const planned = await data(seq, 'cluster', 'recover', '--dry-run', '-c', 'lab');
     const recovered = await seq(
       'cluster',

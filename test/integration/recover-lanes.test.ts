@@ -19,7 +19,7 @@ import {
 } from '../support/fleet-operator.js';
 import { until } from '../support/patience.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
-import { client, endAllAfterEach, flagsOf } from '../support/live-sequencers.js';
+import { client, endAllAfterEach, flagsOf, view } from '../support/live-sequencers.js';
 
 endAllAfterEach();
 
@@ -456,6 +456,9 @@ test(
     await confirmed('--store', first.store);
     const fleet = await run(nodes, ALL);
     await done(nodes, 'wait', '--for', 'leader', '--timeout', '1m');
+    // Only a heartbeat shows that these servers, which lack the lane, are not stand-ins for others.
+    for (const server of Object.values(nodes))
+      await until('the first heartbeat in the default lane', async () => (await view(server)).sequencers.length > 0);
     await confirmed('--store', late.store, '--lane', 'late');
     expect(await fleet.submit('late', 'k1')).toBe(height);
   },

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { recoveryExpectation } from '../../src/core/protocol/types.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { untilHeartbeatsArrive, untilHeartbeatsExpire } from '../support/heartbeats.js';
 import { clusterOf, meddle, probe, untilAdmitted, untilIdentical } from '../support/node-hands.js';
 import { readStreams, withLab, type Lab } from '../support/lab.js';
 import { eventually } from '../support/patience.js';
@@ -89,6 +90,10 @@ describe('recover', () => {
         for (const entries of (await readStreams(lab)).values())
           for (const entry of entries) heads.set(`${entry.height}`, heads.get(`${entry.height}`) ?? entry.hash);
 
+        await untilHeartbeatsArrive(
+          lab.nodes.map(({ name }) => lab.url(name)),
+          ['seq-a', 'seq-b'],
+        );
         const plan = await recover(lab, '--dry-run');
         expect(plan).toMatchObject({ code: 0, data: { result: 'planned', doubts: [] } });
         expect(await recover(lab, '--no-input')).toMatchObject({ code: 81, error: { code: 'CONFIRMATION_NEEDED' } });
@@ -191,6 +196,10 @@ describe('recover', () => {
         for (const { name } of lab.sequencers)
           await eventually(async () => expect(await lab.status(name)).toMatchObject({ role: 'follower' }));
         await Promise.all(lab.nodes.map(({ name }) => lab.startProcess(name)));
+        await untilHeartbeatsArrive(
+          lab.nodes.map(({ name }) => lab.url(name)),
+          ['seq-a', 'seq-b'],
+        );
         const plan = await recover(lab, '--dry-run');
         const args = [
           'cluster',
@@ -268,6 +277,7 @@ describe('recover', () => {
         rmSync(lab.dataDirectory('r2'), { recursive: true, force: true });
         await lab.startProcess('r1');
         await lab.startProcess('r2');
+        await untilHeartbeatsExpire([lab.url('r1')], [leader]);
         const plan = await recover(lab, '--dry-run');
         expect(plan.data.nodes.map(({ action }) => action)).toEqual(['keep', 'refill', 'left-out']);
         expect(plan.data.doubts.join('\n')).toMatch(/r2 holds no usable blocks .*\nr3 did not respond/);

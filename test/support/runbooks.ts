@@ -10,6 +10,7 @@ import { waitUntil } from '../../src/lab/processes.js';
 import { runBatch, type Answer } from './batch-seq.js';
 import { ChainWriter } from './chain-writer.js';
 import { shellWords } from './command-lines.js';
+import { untilHeartbeatsArrive } from './heartbeats.js';
 import { startRedis, type RedisServer } from './redis-server.js';
 import { starve } from './slowness.js';
 import { environment, newHome, root } from './spawn-seq.js';
@@ -222,7 +223,7 @@ export const STATES: Record<string, () => Promise<unknown>> = {
       'lab start r2',
       'lab start r3',
       ...SEQUENCERS.map((name) => `lab unpause ${name}`),
-    ),
+    ).then(async () => untilHeartbeatsArrive([(await rows()).get('r1')!.url], SEQUENCERS)),
   'A divergent node': () => onNode('r3', (redis) => redis.eval(EDIT, 1, 'seq:block:stream')),
   'A pending block': () => halfWritten().then(() => noLeader()),
   // No leader makes two blocks at one height under one epoch: somebody wrote this one by hand.

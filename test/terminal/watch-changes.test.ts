@@ -3,6 +3,7 @@
 // less, a later generation. What they say is what a new `seq status` says.
 import { spawn } from 'node:child_process';
 import { afterEach, expect, test } from 'vitest';
+import { untilHeartbeatsArrive } from '../support/heartbeats.js';
 import type { Lab } from '../support/lab.js';
 import { withLab } from '../support/lab.js';
 import { startRedis } from '../support/redis-server.js';
@@ -123,6 +124,10 @@ test('a power cut and `seq cluster recover` under it → the later generation is
     await screen.until('no node answers', (rows) => /^CRIT/.test(picture(rows)));
     await Promise.all(lab.nodes.map(({ name }) => lab.startProcess(name)));
     await screen.until('no node counts', (rows) => rows.some((row) => row.includes('seq cluster recover --dry-run')));
+    await untilHeartbeatsArrive(
+      lab.nodes.map(({ name }) => lab.url(name)),
+      ['seq-a', 'seq-b'],
+    );
     const { data } = await seq(lab, 'cluster', 'recover', '--dry-run');
     const done = await seq(lab, 'cluster', 'recover', '--confirm', String(data['digest']).slice(0, 8));
     expect(done.code, JSON.stringify(done.data)).toBe(0);
