@@ -90,8 +90,8 @@ class Shell {
       const command = replaced(text);
       expect(command, step.page).not.toMatch(EXAMPLE_PLACE);
       const output = await this.enter(command);
-      const headline = /^OK .*/.exec(shown)?.[0] ?? '';
-      expect(missingLines(replaced(headline), output), `$ ${command}\n${output}`).toEqual([]);
+      const expected = step.checksOutput ? shown : (/^OK .*/.exec(shown)?.[0] ?? '');
+      expect(missingLines(replaced(expected), output), `$ ${command}\n${output}`).toEqual([]);
       printed += output;
     }
     if (step.prints) expect(printed, `${step.page}: ${step.block}`).toMatch(step.prints);

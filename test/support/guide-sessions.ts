@@ -12,6 +12,8 @@ export interface BlockStep {
   skip?: RegExp;
   /** What the block's commands must print. */
   prints?: RegExp;
+  /** Each command must print every line that the page shows for it, and not only the `OK` line. */
+  checksOutput?: boolean;
 }
 
 /** A string is a command of the test's own, which prepares the next block or checks the effect of the last one. */
@@ -46,6 +48,9 @@ const wait = (condition: string, more = '') => `seq wait --for ${condition} --ti
 const retry = (command: string) => `until ${command}; do sleep 0.2; done`;
 const heightOfLastItem = (more = '') => `height=$(seq stream tail --items -o plain ${more} | tail -n 1 | cut -f 1)`;
 const STOP_JOBS = 'kill $(jobs -p) && wait';
+const recipe = (block: string): BlockStep => ({ page: 'docs/SCRIPTING.md', block, checksOutput: true });
+const recipeLine = (block: string): string => commandsOf(recipe(block))[0]!.text;
+const failingRecipe = (block: string): string => `! ${recipeLine(block)}`;
 
 export const SESSIONS: Session[] = [
   {
@@ -92,6 +97,30 @@ export const SESSIONS: Session[] = [
     ],
   },
   {
+    name: 'recipes with jq',
+    steps: [
+      'seq lab up && seq context use lab',
+      retry(recipeLine('.data.sequencers[]')),
+      wait('healthy'),
+      recipe('-er .data.leader.id'),
+      recipe('.data.sequencers[]'),
+      recipe('seq watch |'),
+      recipe('-er .data.to'),
+      retry(`cp $XDG_STATE_HOME/seq/lab/logs/seq-b.log seq.log && grep '"cause":"handover"' seq.log`),
+      recipe('fromjson?'),
+      'seq lab scenario diverged',
+      failingRecipe('-er .data.leader.id'),
+      recipe('.data.report.findings[]'),
+      recipe('.data.firstDivergence'),
+      recipe('plan.json'),
+      // The page says that this succeeds without a leader.
+      'seq repair verify',
+      recipe('result.json'),
+      'seq lab scenario epoch-drift',
+      recipe('seq epoch heal'),
+    ],
+  },
+  {
     name: 'a lab with a fleet',
     hasServers: true,
     steps: [
@@ -125,15 +154,22 @@ export const SESSIONS: Session[] = [
     steps: [
       {
         page: 'README.md',
-        block: 'seq cluster init',
+        block: 'seq context set',
         replace: {
           '10.0.0.1': '$R1',
           '10.0.0.2': '$R2',
           '10.0.0.3': '$R3',
-          '/var/lib/seq/a': 'a',
-          ':7070': ':0',
+          '--password-file /etc/seq/redis-password': '',
+          ...TOKEN,
+          ...BACKUP,
         },
       },
+      { page: 'README.md', block: 'seq cluster init' },
+      // test/long/own-servers runs the whole section, under systemd.
+      `seq run --id seq-a --store a ${ANY_PORT}`,
+      // SCRIPTING.md says that a lane is healthy without a standby.
+      wait('healthy'),
+      failingRecipe('.data.sequencers[]'),
       `echo 5 | seq submit && ${STOP_JOBS}`,
       { page: 'docs/DISK.md', block: '--keep 75GiB', replace: { ...BACKUP, '/var/lib/seq': 'a' } },
       `${retry('seq backup ls backup | grep default')} && ${STOP_JOBS}`,

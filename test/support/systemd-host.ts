@@ -13,7 +13,7 @@ import { root } from './spawn-seq.js';
 export const mayBoot = mayDeploy && existsSync('/usr/bin/systemd-nspawn');
 
 /** systemd manages the control groups below its own. So it gets a new one, below that of this process. */
-function ownGroups(): string[] {
+function ownGroups(hostName: string): string[] {
   const own = readFileSync('/proc/self/cgroup', 'utf8');
   const unified = existsSync('/sys/fs/cgroup/unified') ? 'unified' : '';
   const hierarchies = [
@@ -21,24 +21,28 @@ function ownGroups(): string[] {
     ['systemd', /name=systemd:(.*)$/m.exec(own)?.[1]],
   ];
   return hierarchies.flatMap(([name, path]) =>
-    path ? [join('/sys/fs/cgroup', name!, path, `seq-${process.pid}`)] : [],
+    path ? [join('/sys/fs/cgroup', name!, path, `seq-${process.pid}-${hostName}`)] : [],
   );
 }
 
 export class SystemdHost {
-  private readonly groups = ownGroups();
+  private readonly groups: string[];
   private readonly container: ChildProcess;
   private said = '';
 
-  constructor() {
+  /** With `neighbour`, which must have booted, both hosts share that host's private network. */
+  constructor(name: string = 'host', neighbour?: SystemdHost) {
+    this.groups = ownGroups(name);
+    const network = neighbour ? `--network-namespace-path=/proc/${neighbour.firstPid()}/ns/net` : '--private-network';
     const folder = mkdtempSync(join(tmpdir(), 'seq-boot-'));
     const script = [
       ...this.groups.map((group) => `mkdir ${group} && echo $$ > ${group}/cgroup.procs`),
       `mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs ${folder} && cd ${folder} && mkdir upper work root`,
       'mount -t overlay overlay -o lowerdir=/,upperdir=upper,workdir=work root',
       'rm -rf root/etc/systemd/system/* root/lib/systemd/system/timers.target.wants root/etc/seq root/etc/fstab',
+      `echo ${name} > root/etc/hostname`,
       `ln -sf ${PACKAGE}/bin/run.js root/usr/local/bin/seq`,
-      `exec systemd-nspawn -D root --register=no --keep-unit --private-network --bind-ro=${root}:${PACKAGE} ` +
+      `exec systemd-nspawn -D root --register=no --keep-unit ${network} --bind-ro=${root}:${PACKAGE} ` +
         '--link-journal=no --boot -- systemd.unit=basic.target systemd.firstboot=off',
     ];
     this.container = spawn('unshare', ['--mount', 'bash', '-ec', script.join('\n')]);
