@@ -48,6 +48,7 @@ const ORDER = [
   'half-alive',
   'readmission',
   'copies',
+  'standby',
   'resize',
   'data',
   'repair',

@@ -29,7 +29,7 @@ export class LoopDisk {
   }
 
   /** Kills the named processes, which must be all that use this disk, and drops what they have not synced. */
-  async cutPower(lab: Lab, names: readonly string[]): Promise<void> {
+  async cutPower(lab: Pick<Lab, 'pid' | 'kill'>, names: readonly string[]): Promise<void> {
     const pids = names.map((name) => lab.pid(name));
     for (const pid of pids) process.kill(pid, 'SIGSTOP');
     // The copy is not atomic, so a sync that is under way must end first.

@@ -4,6 +4,7 @@ import { blockHash, genesisHash } from '../../src/core/format/block.js';
 import { keysOf } from '../../src/core/format/items.js';
 import { invariant } from '../../src/core/base/errors.js';
 import type { ChainStore, Clock, CommittedBlock, KeyEviction, Receipt } from '../../src/core/base/ports.js';
+import type { BackfillState } from '../../src/core/base/store-backfill.js';
 import type { Height, StoredLogName } from '../../src/core/protocol/types.js';
 import { RetainedFloor } from '../../src/core/adapters/store/retained-floor.js';
 import { memoryHistory } from './memory-history.js';
@@ -21,6 +22,20 @@ export interface MemoryStoreOptions {
 
 export class MemoryStore implements ChainStore {
   readonly history = memoryHistory();
+  readonly backfill = {
+    state: undefined as BackfillState | undefined,
+    prepend: async (blocks: readonly CommittedBlock[]): Promise<void> => {
+      const { state } = this.backfill;
+      if (state === undefined || blocks.at(-1)!.hash !== this.blocks[0]!.parent) return;
+      this.blocks.unshift(...blocks);
+      this.keyed.unshift(...blocks.map(({ data }) => keysOf(data).length));
+      this.firstHeight -= blocks.length;
+      this.backfillTo(state.target);
+    },
+    suspend: async (): Promise<void> => void (this.backfill.state &&= { ...this.backfill.state, isSuspended: true }),
+    end: async (): Promise<void> => this.backfillTo(Infinity),
+  };
+  keysWholeAt = 0;
   private readonly logs: Record<StoredLogName, string> = { terms: '', events: '', standbys: '' };
   private blocks: CommittedBlock[] = [];
   private firstHeight = 1;
@@ -80,14 +95,21 @@ export class MemoryStore implements ChainStore {
       this.evictedBelow = { height: gone.height, timestamp: gone.timestamp, cause: this.evicted?.cause ?? 'unknown' };
     this.keyed.splice(0, count);
     this.firstHeight += count;
+    this.backfillTo(Infinity);
   }
 
-  async begin(block: CommittedBlock): Promise<void> {
+  async begin(block: CommittedBlock, keysWholeAt = 0, target = Infinity): Promise<void> {
     const { height } = this.head();
     invariant(block.height > height + 1, `I5: a store whose head is ${height} begins at ${block.height}`);
     this.firstHeight = this.synced = block.height;
     this.evictedBelow = { height: block.height - 1, timestamp: block.timestamp, cause: 'unknown' };
     this.refill([block]);
+    this.keysWholeAt = keysWholeAt;
+    this.backfillTo(target);
+  }
+
+  private backfillTo(target: Height): void {
+    this.backfill.state = target < this.firstHeight ? { target, isSuspended: false } : undefined;
   }
 
   syncedHeight(): Height {

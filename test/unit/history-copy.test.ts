@@ -4,22 +4,28 @@ import type { SeqEvent } from '../../src/core/base/events.js';
 import type { CommittedBlock, Producer } from '../../src/core/base/ports.js';
 import { BlockTrimmed, type BackedBlocks, type Bound } from '../../src/core/base/trimmed.js';
 import { BringUp, type BringUpOptions } from '../../src/core/lane/follow/bring-up.js';
-import { DiskBudget, estimateStoredBytes } from '../../src/core/lane/follow/disk-budget.js';
+import { BackfillBudget, estimateStoredBytes } from '../../src/core/lane/follow/backfill-budget.js';
+import { Backfill, type BackfillOptions } from '../../src/core/lane/backfill/backfill.js';
+import { ChunkReader } from '../../src/core/lane/backfill/chunk-reader.js';
+import { BlockSource } from '../../src/core/nodes/block-source.js';
+import { makeBlock } from '../../src/core/format/block.js';
 import { olderBlocks } from '../../src/core/lane/older-blocks.js';
 import { pause } from '../../src/core/nodes/pause.js';
 import { PeerBusy, PeerLacksLane } from '../../src/core/base/peer-port.js';
 import type { ProbeResult } from '../../src/core/nodes/probe.js';
 import { CHAIN } from '../support/block-copies.js';
+import { MemoryStore } from '../support/memory-store.js';
 import { ManualClock } from '../support/manual-clock.js';
 
 const FLOOR = CHAIN.length;
 const WINDOW_FROM = 15;
 const AFTER_SNAPSHOT = 18;
-const CHAIN_BYTES = CHAIN.reduce((sum, { data }) => sum + estimateStoredBytes(data.length), 0);
+const bytesOf = (blocks: readonly CommittedBlock[]) =>
+  blocks.reduce((sum, { data }) => sum + estimateStoredBytes(data.length), 0);
+const CHAIN_BYTES = bytesOf(CHAIN);
 
 /** In seconds. */
 type Period = [from: number, to: number];
-const ALWAYS: Period = [0, Infinity];
 
 interface Source {
   first?: number;
@@ -38,40 +44,46 @@ interface Scenario {
   isInTransit?: boolean;
   /** The store has the blocks up to here. */
   stored?: number;
-  diskBudget?: DiskBudget;
-  leaderless?: Period;
-  hold?: boolean;
+  /** In sizes of the chain. */
+  freeSpace?: number;
+  peerStoreBytes?: number;
   /** For each block. */
   readMs?: number;
-  writeMs?: number;
 }
 
-async function join(scenario: Scenario): Promise<{ blocks: CommittedBlock[]; events: SeqEvent[]; shown: string[] }> {
-  const { peers = [{}], backup, needed = AFTER_SNAPSHOT, stored = 0, readMs = 1000, writeMs = 0, hold } = scenario;
+async function join(scenario: Scenario) {
+  const { peers = [{}], backup, needed = AFTER_SNAPSHOT, stored = 0, readMs = 1000, freeSpace = 99 } = scenario;
+  const sent: number[] = [];
+  let requests = 0;
   const clock = new ManualClock();
   const during = ([from, to]: Period = [0, 0]): boolean => clock.now() >= from * 1000 && clock.now() < to * 1000;
   async function* read(source: Source, from: number, to: number): AsyncGenerator<CommittedBlock> {
     const { first = 1, damaged, down, busy } = source;
     const refusal = { code: 'PEER_UNREACHABLE' as const, message: '', why: '', changed: 'nothing' as const, next: [] };
+    requests++;
     if (during(busy)) throw new PeerBusy(refusal);
     if (source.former === 'lacks it') throw new PeerLacksLane(refusal);
     if (from < first) throw new BlockTrimmed(from, first, 'the source');
     for (const block of CHAIN.slice(from - 1, to)) {
       if (during(down) || block.height === damaged) throw new Error('the read failed');
       await pause(clock, readMs);
+      sent.push(block.height);
       yield block;
     }
   }
-  let blocks = CHAIN.slice(0, stored);
+  const store = new MemoryStore({ cluster: 'c1', lane: '', clock });
+  for (const block of CHAIN.slice(0, stored)) await store.append(block);
+  const blocks = () => CHAIN.flatMap(({ height }) => store.get(height) ?? []);
   const events: SeqEvent[] = [];
-  const options: BringUpOptions = {
+  const options: BringUpOptions & BackfillOptions = {
     ...scenario,
     id: 'new',
     url: '',
     clock,
     peers: [],
     schedule: { fleetUrls: () => Object.keys(peers), isInTransit: () => scenario.isInTransit === true },
-    store: { head: () => blocks.at(-1) ?? { height: 0, hash: CHAIN[0]!.parent } } as BringUpOptions['store'],
+    store,
+    backfillBudget: new BackfillBudget({ storeFreeBytes: freeSpace * CHAIN_BYTES }, () => bytesOf(blocks())),
     producer: { neededFrom: () => needed } as Producer,
     emit: (event) => void events.push(event),
     backup:
@@ -85,40 +97,40 @@ async function join(scenario: Scenario): Promise<{ blocks: CommittedBlock[]; eve
       },
     },
   };
+  const probe = async () => {
+    const extra = { storeBytes: String(scenario.peerStoreBytes ?? '') };
+    const sequencers = peers.flatMap(({ down, former }, at) =>
+      former || during(down) ? [] : { id: `${at}`, url: `${at}`, role: 'follower', height: FLOOR, extra },
+    );
+    const value = { admission: 'admitted', sequencers, floor: FLOOR, floorHash: CHAIN.at(-1)!.hash, head: FLOOR + 1 };
+    return { replies: [{ outcome: 'accepted', value }] } as unknown as ProbeResult;
+  };
+  const { signal: stopping } = new AbortController();
   const bringUp = new BringUp(
     options,
-    new AbortController().signal,
-    {
-      begin: async (block) => void (blocks = [block]),
-      follow: async (block, epoch) => {
-        blocks.push({ ...block, epoch });
-        await pause(clock, writeMs);
-      },
-    },
+    stopping,
+    { begin: store.begin.bind(store), follow: (block, epoch) => store.append({ ...block, epoch }) },
     expect.unreachable,
   );
+  const onFailure = (error: unknown) => expect.unreachable(String(error));
+  const backfill = new Backfill(options, store.backfill, { stopping, probe, onStateChanged() {}, onFailure });
   const shown: string[] = [];
-  while (blocks.at(-1)?.height !== FLOOR && during([0, 200])) {
-    const sequencers = peers.flatMap(({ down, former }, at) =>
-      former || during(down) ? [] : { id: `${at}`, url: `${at}`, role: 'follower', height: FLOOR, extra: {} },
-    );
-    const lock = during(scenario.leaderless) ? null : { owner: 'leader/1' };
-    const range = { floor: FLOOR, floorHash: CHAIN.at(-1)!.hash, head: FLOOR + 5 };
-    const value = { admission: 'admitted', sequencers, lock, hold, ...range };
-    void bringUp.from({ replies: [{ outcome: 'accepted', value }] } as unknown as ProbeResult, 1);
+  while ((store.head().height < FLOOR || store.backfill.state) && during([0, 200])) {
+    backfill.learn(await probe());
+    if (store.head().height < FLOOR) void bringUp.from(await probe());
+    else backfill.start();
     await clock.advance(500);
-    shown.push(bringUp.progress);
+    shown.push(bringUp.progress || backfill.progress);
   }
-  return { blocks, events, shown };
+  const causes = events.flatMap((event) => (event.type === 'store-begun' && event.cause) || []);
+  return { blocks: blocks(), events, causes, shown, sent, requests, state: store.backfill.state };
 }
 
-const diskFor = (chains: number): DiskBudget => new DiskBudget({ storeFreeBytes: chains * CHAIN_BYTES });
 const keep: Bound = { unit: 'ms', amount: 30 * 86_400_000, text: '30d' };
 const MOVE: Scenario = { keep, isInTransit: true };
 const moveKeeping = (unit: Bound['unit'], amount: number): Scenario => ({ ...MOVE, keep: { unit, amount, text: '' } });
 /** The age of block 8. The copy begins with the last block that is older. */
 const AGE_MS = CHAIN.at(-1)!.timestamp - CHAIN[7]!.timestamp;
-const ALONE: Scenario = { peers: [], backup: {}, leaderless: ALWAYS };
 
 test.each<[string, Scenario, first: number, cause?: string]>([
   ['a snapshot', {}, 1],
@@ -136,7 +148,7 @@ test.each<[string, Scenario, first: number, cause?: string]>([
   ['a move that keeps an age', { ...moveKeeping('ms', AGE_MS), peers: [{ first: 15 }], backup: {} }, 7],
   ['a move that keeps a size', { ...moveKeeping('bytes', 1e9), peers: [{ first: 15 }, { first: 2 }] }, 2],
   ['the same with a backup', { ...moveKeeping('bytes', 1e9), peers: [{ first: 15 }, { first: 2 }], backup: {} }, 2],
-  ['a move with too little space', { ...MOVE, diskBudget: diskFor(1) }, WINDOW_FROM, 'no-space'],
+  ['a move with too little space', { ...MOVE, freeSpace: 0.6 }, WINDOW_FROM, 'no-space'],
   ['--keep and no child', { keep, needed: Infinity, peers: [{ first: 9 }, { first: 4 }] }, 4],
   ['a restart during the copy', { stored: 5 }, 1],
   ['only the second peer has block 1', { peers: [{ first: 9 }, {}] }, 1],
@@ -147,55 +159,93 @@ test.each<[string, Scenario, first: number, cause?: string]>([
   ['the complete peer restarts', { peers: [{ down: [3, 25] }, { first: 9 }] }, 1],
   ['the complete peer is busy for long', { peers: [{ busy: [0, 100] }, { first: 9 }] }, 1],
   ['the complete peer dies', { peers: [{ down: [3, Infinity] }, { first: 9 }] }, 9, 'no-source'],
-  ['the only peer is away for long', { peers: [{ down: [3, 100] }], leaderless: [3, 105] }, 1],
-  ['the only copy of an old block is damaged', { peers: [{ damaged: 3 }] }, WINDOW_FROM, 'no-source'],
-  ['enough space', { diskBudget: diskFor(1.5) }, 1],
-  ['enough space, and a retry', { diskBudget: diskFor(1.5), peers: [{ down: [15, 17] }] }, 1],
-  ['too little space', { diskBudget: diskFor(1) }, WINDOW_FROM, 'no-space'],
-  ['too little space, and an old snapshot', { diskBudget: diskFor(1), needed: 7 }, 7, 'no-space'],
-  ['too little space, and no child', { diskBudget: diskFor(1), needed: Infinity }, WINDOW_FROM, 'no-space'],
-  ['too little space for an existing store', { diskBudget: diskFor(0.1), stored: 5 }, 1],
-  ['no leader', ALONE, WINDOW_FROM, 'no-leader'],
-  ['no leader, and a quick copy', { ...ALONE, readMs: 10 }, 1],
-  ['no leader, and no child', { ...ALONE, needed: Infinity }, 1],
-  ['no leader during a hold', { ...ALONE, hold: true }, 1],
-  ['a slow failover between others', { leaderless: [2, 9] }, 1],
-  ['a peer that never leads', { leaderless: ALWAYS }, WINDOW_FROM, 'no-leader'],
-  ['the leader dies during the writes', { ...ALONE, writeMs: 1000, leaderless: [24, 200] }, WINDOW_FROM, 'no-leader'],
-  ['the leader dies near the end', { ...ALONE, writeMs: 1000, leaderless: [35, 200] }, 1],
+  ['the only peer is away for long, before the newest blocks', { peers: [{ down: [3, 100] }] }, 1],
+  ['the only peer is away for long, after them', { peers: [{ down: [10, 100] }] }, 1, 'no-source'],
+  ['a complete peer appears later', { peers: [{ first: 9 }, { down: [0, 100] }] }, 1, 'no-source'],
+  ['the only copy of an old block is damaged', { peers: [{ damaged: 3 }] }, 4, 'no-source'],
+  ['enough space', { freeSpace: 1.5, peerStoreBytes: 1e9 }, 1],
+  ['enough space, and a retry', { freeSpace: 1.5, peers: [{ down: [15, 17] }] }, 1],
+  ['too little space', { freeSpace: 1, peerStoreBytes: CHAIN_BYTES }, WINDOW_FROM, 'no-space'],
+  ['too little space, and a history of unknown size', { freeSpace: 1 }, 7, 'no-space'],
+  ['too little space, and an old snapshot', { freeSpace: 0.5, needed: 7 }, 7, 'no-space'],
+  ['too little space for an existing store', { freeSpace: 0.1, stored: 5 }, 1],
+  ['--keep with a count, and no child', { keep: { ...keep, unit: 'blocks', amount: 12 }, needed: Infinity }, 9],
+  [
+    '--keep with a size, and no child',
+    { keep: { ...keep, unit: 'bytes', amount: bytesOf(CHAIN.slice(9)) }, needed: Infinity },
+    9,
+  ],
 ])('an empty store: %s', async (_, scenario, first, cause = undefined) => {
-  const { blocks, events } = await join(scenario);
+  const { blocks, causes, state } = await join(scenario);
   expect(blocks).toEqual(CHAIN.slice(first - 1));
-  const begun = events.flatMap((event) => (event.type === 'store-begun' ? [[event.height, event.cause]] : []));
-  expect(begun).toEqual(first === 1 ? [] : [[first, cause]]);
+  expect(causes).toEqual(cause ? [cause] : []);
+  expect(state).toEqual(cause === 'no-source' && first > 1 ? { target: 1, isSuspended: true } : undefined);
 });
 
-test('a process that never ran the lane is not waited for', async () => {
-  const { events } = await join({ peers: [{ first: 9 }, { former: 'lacks it' }], readMs: 1 });
-  expect(events).toMatchObject([{ type: 'store-begun', height: 9 }]);
+test('the key window arrives first, and every block is sent once', async () => {
+  const { sent } = await join({});
+  expect(sent.slice(0, 6)).toEqual([15, 16, 17, 18, 19, 20]);
+  expect(sent.toSorted((a, b) => a - b)).toEqual(CHAIN.map(({ height }) => height));
+});
+
+test('sources that lack the blocks are neither waited for nor asked again', async () => {
+  const { shown, requests } = await join({ peers: [{ first: 9 }, { former: 'lacks it' }], readMs: 1 });
+  expect(shown).not.toContainEqual(expect.stringContaining('waiting for a source'));
+  expect(requests).toBeLessThan(10);
 });
 
 test('a child needs more blocks than fit → an alarm, and the copy continues', async () => {
-  const { blocks, events } = await join({ diskBudget: diskFor(1), needed: 1 });
+  const { blocks, events } = await join({ freeSpace: 1, needed: 1 });
   expect(blocks).toEqual(CHAIN);
   expect(events.filter(({ type }) => type === 'alarm')).toMatchObject([{ code: 'DISK_LOW' }]);
 });
 
-test('two lanes share a disk with space for one history → one skips, whether they copy together or in turn', async () => {
-  const together = { diskBudget: diskFor(2) };
-  const inTurn = { diskBudget: diskFor(2) };
-  for (const lanes of [await Promise.all([join(together), join(together)]), [await join(inTurn), await join(inTurn)]])
-    expect(lanes.map(({ blocks }) => blocks[0]!.height).sort()).toEqual([1, WINDOW_FROM]);
+test('the writes of one lane count against the space of the others', async () => {
+  let usedBytes = 0;
+  const budget = new BackfillBudget({ storeFreeBytes: 1000 }, () => usedBytes);
+  const write = budget.reserveDuring(300, Promise.resolve());
+  expect(budget.availableBytes()).toBe(500);
+  usedBytes = 320;
+  await write;
+  expect(budget.availableBytes()).toBe(480);
 });
 
-test('a long copy shows the progress of both phases', async () => {
-  const { events, shown } = await join({ readMs: 500, writeMs: 500 });
-  expect(events.slice(0, 3)).toMatchObject([
-    { type: 'catch-up', phase: 'verifying', height: 10, to: FLOOR },
-    { type: 'catch-up', phase: 'verifying', height: 20 },
-    { type: 'catch-up', phase: 'copying', height: 11 },
-  ]);
-  expect(shown).toContain('copying block 10 of 20 (50%)');
+test('progress has a rate and the time left, and never goes backwards, also after a failed read', async () => {
+  const { events, shown } = await join({ peers: [{ down: [4, 6] }] });
+  const done = shown.filter(Boolean).map((text) => Number(/(\d+) of/.exec(text)![1]));
+  expect(done).toEqual(done.toSorted((a, b) => a - b));
+  expect(shown).toContainEqual(expect.stringMatching(/^copying 2 of 6 blocks .*\/s, .* left$/));
+  expect(shown).toContainEqual(expect.stringMatching(/^backfilling .* 14 of 20 blocks .*\/s, .* left$/));
+  expect(events.filter(({ type }) => type === 'store-backfill')).toMatchObject([{ height: 7 }, { height: 1, to: 1 }]);
+});
+
+test('large blocks below many empty ones → no chunk exceeds its memory', async () => {
+  const chain: CommittedBlock[] = [];
+  const large = Buffer.alloc(2 ** 20);
+  for (let height = 1; height <= 140; height++) {
+    const parent = chain.at(-1)?.hash ?? CHAIN[0]!.parent;
+    chain.push({
+      ...makeBlock({ height, parent, timestamp: 0, data: large.subarray(height > 40 ? large.length : 0) }),
+      epoch: 1,
+    });
+  }
+  const source = new BlockSource([{ name: '', read: (from, to) => chain.slice(from - 1, to) }]);
+  const reader = new ChunkReader();
+  for (let first = chain.at(-1)!; first.height > 1;) {
+    const chunk = await reader.readBelow(source, first, 1);
+    expect(chunk.at(-1)!.hash).toBe(first.parent);
+    expect(bytesOf(chunk)).toBeLessThan(24 * large.length);
+    first = chunk[0]!;
+  }
+});
+
+test.each([
+  [5, { target: 3, isSuspended: false }, { code: 'BLOCK_PENDING', retryable: true }],
+  [2, { target: 3, isSuspended: false }, { code: 'BLOCK_TRIMMED', firstHeight: 3 }],
+  [5, { target: 3, isSuspended: true }, { code: 'BLOCK_TRIMMED', firstHeight: 9 }],
+])('a reader of block %d during the backfill %j → %j', async (height, state, error) => {
+  const store = { first: () => 9, header: () => undefined, backfill: { state } as MemoryStore['backfill'] };
+  await expect(olderBlocks({ store }, height).next()).rejects.toMatchObject(error);
 });
 
 test.each([true, false])('BLOCK_TRIMMED names --keep only if the sequencer has it: %s', async (bounded) => {

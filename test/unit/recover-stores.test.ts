@@ -111,7 +111,7 @@ test('the floor of the nodes is below the first block of every store → an empt
     headHash: hashAt(HEAD),
   };
   const seen = { replies: [{ outcome: 'accepted', value }] } as unknown as ProbeResult;
-  await bringUp.from(seen, 1);
-  await bringUp.from(seen, 1);
+  await bringUp.from(seen);
+  await bringUp.from(seen);
   expect(taken).toEqual(BLOCKS.slice(first - 1));
 });

@@ -117,6 +117,7 @@ const BACKUP = { saved: { heightFrom: 1, heightTo: 50 }, ageMs: 12_000, fault: '
 test.each<[Partial<LaneCopies>[], string]>([
   [[{}], 'stores a, b; backup: blocks 1 to 50, 12 s old'],
   [[{ stores: [] }], 'unknown'],
+  [[{ partial: [{ id: 'b', heightFrom: 9 }], backup: 'none' }], 'stores a, b; b only from block 9; backup: none'],
   [[{ backup: { ...BACKUP, saved: null, fault: 'failing' } }], 'stores a, b; backup: failing, range unknown'],
   [[{}, {}], '2 stores in every lane; backup: at most 12 s old'],
   [
@@ -124,9 +125,9 @@ test.each<[Partial<LaneCopies>[], string]>([
     '1 store in 1 of 2 lanes; 7 extra blocks on the nodes, cap reached; backup: none in 1 of 2 lanes, otherwise at most 12 s old',
   ],
 ])('the line of status for %j', (lanes, text) => {
-  expect(copiesText(lanes.map((one) => ({ stores: ['a', 'b'], backup: BACKUP, waiting: undefined, ...one })))).toBe(
-    text,
-  );
+  expect(
+    copiesText(lanes.map((one) => ({ stores: ['a', 'b'], backup: BACKUP, partial: [], waiting: undefined, ...one }))),
+  ).toBe(text);
 });
 
 test.each([

@@ -82,6 +82,16 @@ export const DATA = {
     ],
     todo: ['fix the cause that `seq status` reports, or raise --keep (docs/DISK.md)'],
   },
+  BLOCK_PENDING: {
+    meaning:
+      'The block was committed, and this store does not have it yet. A new sequencer copies the newest blocks ' +
+      'first, and then backfills the older ones.',
+    causes: ['the backfill is still running', 'the sequencer was stopped before its backfill had ended'],
+    todo: [
+      'use another sequencer, its store or a backup',
+      'or let the sequencer run, and retry when `seq status` no longer shows the backfill',
+    ],
+  },
   BLOCK_TRIMMED: {
     meaning:
       'The block was committed, but this source does not have it. The error message gives the first block ' +

@@ -45,6 +45,7 @@ async function localArchives(options: Local): Promise<LocalArchive[]> {
       id: store,
       owner: folder.owner,
       first: () => reader.first(),
+      backfillTo: () => reader.backfillTo?.(),
       head: () => reader.head().height,
       async *read(from, to) {
         yield* reader.range(from, to);

@@ -17,7 +17,8 @@ import { SeqError } from '../../core/base/errors.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
 import type { SnapshotSource } from '../../core/base/snapshots.js';
 import type { HistoryRecord } from '../../core/base/state-history.js';
-import type { StoreFolder } from '../../core/base/store-folder.js';
+import type { StoreFolder, StoreReader } from '../../core/base/store-folder.js';
+import { parseEntry } from '../../core/fleet/entries.js';
 import { lanesOfOtherGroups } from '../../core/fleet/old-copies.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import type { Hash, Height } from '../../core/protocol/types.js';
@@ -48,13 +49,15 @@ export function folderSource(
     const { cluster, lane, generation, config, hasChild, earlierWindows, history } = chain;
     const note = { cluster, lane, generation, config };
     const snapshots = snapshotsOf({ cluster, lane });
-    const { first, head, ...failure } = rangeOf(chain);
+    const { first, head, isBackfilling, ...failure } = rangeOf(chain);
     // A trim since then was made for a later head.
     const keysWholeAt = (from: Height) => Math.max(chain.keysWholeAt(), from === first ? head : chain.head().height);
     return {
       note,
       first,
       head,
+      // Nothing continues the backfill of a removed lane.
+      isBackfilling: isBackfilling && !isRemoved(folder, lane),
       keysWholeAt,
       read: chain.range,
       hasChild,
@@ -72,12 +75,18 @@ export function folderSource(
   };
 }
 
-function rangeOf(chain: {
-  first(): Height;
-  head(): { height: Height };
-}): Pick<SourceChain, 'first' | 'head' | 'unreadable'> {
+function isRemoved({ registry }: StoreFolder, lane: string): boolean {
+  return registry?.entries.some((one) => one.name === lane && parseEntry(one)?.state === 'removed') ?? false;
+}
+
+function rangeOf(
+  chain: Pick<StoreReader, 'first' | 'head' | 'backfillTo'>,
+): Pick<SourceChain, 'first' | 'head' | 'isBackfilling' | 'unreadable'> {
   try {
-    return { first: chain.first(), head: chain.head().height };
+    // A backfill may begin or end between two reads.
+    const before = chain.backfillTo?.();
+    const first = chain.first();
+    return { first, head: chain.head().height, isBackfilling: (before ?? chain.backfillTo?.()) !== undefined };
   } catch (error) {
     if (!(error instanceof SeqError)) throw error;
     return { first: 1, head: 0, unreadable: error };

@@ -140,6 +140,8 @@ export const sequencerRow = fields(
     alive: boolean.describe('False if it has missed several heartbeats.'),
     load: load.describe('recent load and latency (docs/LOAD.md); absent for a release before 0.5.0'),
     heightFrom: decimal.describe('the lowest block of its store; absent before 0.6.0'),
+    backfillHeight: decimal.describe('Present while it copies the blocks from this height up to heightFrom.'),
+    canTakeOver: z.literal(true).describe('Present if only that backfill keeps it from being ready.'),
     catchUp: text.describe('its progress while it fetches old blocks'),
     storeFreeBytes: number.describe('The free space on the disk of its store. Absent when that is unknown.'),
     diskLow: z.literal(true).describe('Present while that disk is almost full.'),

@@ -37,9 +37,9 @@ export function lackingOf({ source, chain }: Pair, { onlyGaps }: Pick<Copying, '
 export async function copyBlocks(pair: Pair, copying: Copying, onceSavedTo: Height): Promise<void> {
   const { source, chain } = pair;
   const lacking = lackingOf(pair, copying);
-  await noteKeysAboveLoss(pair, copying.draft);
+  if (!source.isBackfilling) await noteKeysAboveLoss(pair, copying.draft);
   if (lacking.length === 0) return;
-  await noteBeginning(pair, copying.draft, onceSavedTo);
+  if (!source.isBackfilling) await noteBeginning(pair, copying.draft, onceSavedTo);
   const last = headOf(chain);
   // Also where the beginning is known already: a spare record keeps that, and not what the lost rounds left out.
   if (lacking[0]!.from > last + 1)

@@ -4,6 +4,7 @@ import { ProgressCounter } from '../base/progress.js';
 import { SeqError } from '../base/errors.js';
 import { namesText } from '../base/names-text.js';
 import type { Clock } from '../base/ports.js';
+import { BlockPending } from '../base/store-backfill.js';
 import { entriesOf, parseEntry } from '../fleet/entries.js';
 import { ALL_GROUPS } from '../fleet/groups.js';
 import { groupOfStore, runsElsewhere } from '../fleet/old-copies.js';
@@ -54,7 +55,7 @@ export interface WriterOptions {
 }
 
 /** These concern one chain. Any other error would meet the next chain, too. */
-const OF_ONE_CHAIN = ['BACKUP_FOREIGN', 'BLOCK_TRIMMED', 'STORE_DAMAGED', 'STORE_UNREADABLE'];
+const OF_ONE_CHAIN = ['BACKUP_FOREIGN', 'BLOCK_PENDING', 'BLOCK_TRIMMED', 'STORE_DAMAGED', 'STORE_UNREADABLE'];
 /** A single run gives so many lanes files of their own: the loss of a file then costs one lane, and not all. */
 const FEW_LANES = 8;
 /** Each holds a part in memory. */
@@ -181,6 +182,11 @@ class Round {
       this.pairs.filter((pair) => runsElsewhere(listed?.get(pair.source.note.lane), this.group)),
     );
     for (const pair of this.pairs) if (pair.source.unreadable) this.fail(pair, pair.source.unreadable);
+    for (const pair of this.sound()) {
+      const { isBackfilling, first } = pair.source;
+      if (isBackfilling && first - 1 > headOf(pair.chain))
+        this.fail(pair, new BlockPending(first - 1, 'the source store'));
+    }
   }
 
   sound(): Pair[] {

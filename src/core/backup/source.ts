@@ -12,6 +12,8 @@ export interface SourceChain {
   note: ChainNote;
   first: Height;
   head: Height;
+  /** Blocks below `first` are on their way, so the chain does not begin there. */
+  isBackfilling?: boolean | undefined;
   /** A height at which the source has had all its remembered keys in blocks from `first` on. */
   keysWholeAt(first: Height): Height | Promise<Height>;
   /** Undefined: the source does not say. */

@@ -25,6 +25,7 @@ export const ERROR_CODES = {
   BACKUP_UNREACHABLE: 'output',
   BELOW_FLOOR: 'notFound',
   BENCH_NO_QUORUM: 'noQuorum',
+  BLOCK_PENDING: 'tryAgain',
   BLOCK_TRIMMED: 'notFound',
   BLOCK_UNREADABLE: 'data',
   BODY_TOO_LARGE: 'data',

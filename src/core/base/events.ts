@@ -72,10 +72,12 @@ export type SeqEvent =
       routine?: boolean;
       respondsAgain?: boolean;
     }
-  /** The local store has begun anew, at this block. With `cause`, it should have begun at block 1. */
+  /** The local store now starts at this block. With `cause`, its backfill could not get further. */
   | { type: 'store-begun'; height: Height; why: string; cause?: HistorySkipCause }
   /** The progress of a long catch-up from peers or the backup. */
   | { type: 'catch-up'; phase: 'verifying' | 'copying'; height: Height; to: Height; why: string }
+  /** The store's backfill has got down to `height`. It has ended if that is `to`. */
+  | { type: 'store-backfill'; height: Height; to: Height; why: string }
   /** A peer or the backup could not supply a block, and another copy was used. */
   | { type: 'copy-skipped'; source: string; height: Height; why: string }
   | { type: 'backfill'; node: string; from: Height; to: Height; head: Height }
@@ -98,7 +100,7 @@ export type SeqEvent =
   | { type: 'fatal-error'; code: ErrorCode; reason: string }
   | { type: 'stopped'; code: StopCode; reason: string };
 
-/** Why a new store without `--keep` did not copy the whole chain. */
+/** Why a new store lacks old blocks. Only releases before 0.8.0 log `no-leader`. */
 export type HistorySkipCause = 'no-space' | 'no-source' | 'no-leader';
 
 export type EmitEvent = (event: SeqEvent) => void;

@@ -5,11 +5,14 @@ import type { CommittedBlock } from './public-types.js';
 
 export interface PeerPort {
   /**
-   * Yields the blocks `from` to `to` in order. Their hashes and parent links are verified, but the caller must still
-   * anchor the range to a hash that it trusts. Throws BlockTrimmed, PeerBusy or another SeqError.
+   * Yields the blocks `from` to `to` in order. The caller must verify their hashes, and anchor the range to a
+   * hash that it trusts. Throws BlockTrimmed, PeerBusy or another SeqError.
    */
   blocks(url: string, from: Height, to: Height, signal: AbortSignal): AsyncGenerator<CommittedBlock>;
-  /** The peer's lowest stored block, and the first block of its de-duplication window. Throws if it does not answer. */
+  /**
+   * The lowest block that the peer stores or is backfilling, and the first block of its de-duplication window. Throws
+   * if it does not answer.
+   */
   lowestHeights(url: string, signal: AbortSignal): Promise<{ firstHeight: Height; keysFrom: Height }>;
 }
 

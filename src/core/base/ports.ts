@@ -17,6 +17,7 @@ import type {
 } from '../protocol/types.js';
 import type { LoadApi } from './load.js';
 import type { SnapshotApi } from './snapshots.js';
+import type { StoreBackfill } from './store-backfill.js';
 import type { StateHistory } from './state-history.js';
 import type { StateMachine } from './state-machine.js';
 import type { CommittedBlock, SequencerStatus } from './public-types.js';
@@ -218,9 +219,11 @@ export interface ChainStore {
   /**
    * Gives up all blocks and keys, and begins with this block above head+1. The caller has proven it, and the
    * de-duplication window of block `keysWholeAt` does not reach below it. Resolves once it is synced. Nothing may be
-   * appended meanwhile.
+   * appended meanwhile. A `backfillTo` below the block becomes the target of a backfill.
    */
-  begin(block: CommittedBlock, keysWholeAt: Height): Promise<void>;
+  begin(block: CommittedBlock, keysWholeAt: Height, backfillTo?: Height): Promise<void>;
+  /** Absent in a store that cannot grow downwards. */
+  readonly backfill?: StoreBackfill;
   /** While its head is below this height, it may lack keys of the window that lie in blocks below its first one. */
   readonly keysWholeAt?: Height;
   /** From which head on it is of the generation in which it was opened. Absent: that is not proven. */

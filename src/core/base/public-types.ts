@@ -28,6 +28,10 @@ export interface SequencerStatus {
   keysFrom?: Height;
   /** Present only while the store is below this height, and so may lack remembered keys. */
   keysWholeAt?: Height;
+  /** Present while the blocks from this height up to `firstHeight` are being copied into the store. */
+  backfillTo?: Height;
+  /** Present if only the backfill keeps this follower from being `ready`. It leads if no ready follower does. */
+  canTakeOver?: boolean;
   /** Epoch of the term that this process holds. 0 when it holds none. */
   epoch: Epoch;
   /** The fencing token of that term. Absent when it does not lead. */

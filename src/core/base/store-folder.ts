@@ -30,6 +30,8 @@ export interface StoreReader {
   provenance(): Provenance;
   /** The lowest block. It rises while a sequencer with `--keep` runs. */
   first(): Height;
+  /** The lowest block that its sequencer is still to copy. `range` throws BLOCK_PENDING for those blocks. */
+  backfillTo?(): Height | undefined;
   /** See `ChainStore.keysWholeAt`. */
   keysWholeAt(): Height;
   /** Highest synced block; height 0 and the genesis hash when empty. */

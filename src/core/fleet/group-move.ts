@@ -81,10 +81,11 @@ function whyIncomplete(id: string, heartbeat: Presence | undefined, oldestHeight
   if (heartbeat === undefined) return `${id} has not started the lane`;
   if (!factOf(heartbeat, 'ready')) return `${id} is not ready, because ${factOf(heartbeat, 'why')}`;
   if (heartbeat.height === 0) return `${id} has not stored a block yet`;
+  if (factOf(heartbeat, 'backfillTo') !== undefined) return `${id} is still backfilling its store`;
   const firstHeight = factOf(heartbeat, 'firstHeight') ?? 1;
   if (firstHeight <= oldestHeight || factOf(heartbeat, 'keep') !== undefined) return '';
   return (
-    `${id} lacks blocks ${oldestHeight} to ${firstHeight - 1}, and a store is never backfilled ` +
+    `${id} lacks blocks ${oldestHeight} to ${firstHeight - 1}, and is not copying them ` +
     `(restart ${id} with an empty --store or with --keep, or move the lane back)`
   );
 }

@@ -173,6 +173,10 @@ const SEQUENCER = {
   stranded: text,
   /** Its progress, while it fetches blocks below that range. */
   catchUp: text,
+  /** Present while it copies the blocks from this height up to its first one. `catchUp` has the progress. */
+  backfillTo: positive,
+  /** Present if only that backfill keeps it from being ready. */
+  canTakeOver: yesOrNo,
   /** The lowest block of its store. Absent in the records of releases before 0.6.0. */
   firstHeight: positive,
   /** The lane in its backup (BackupReport). */

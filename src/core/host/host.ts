@@ -7,7 +7,7 @@ import type { EmitEvent, SeqEvent, StopCode } from '../base/events.js';
 import type { ChainStore } from '../base/ports.js';
 import { aborted } from '../nodes/pause.js';
 import { UncopiedBudget } from '../lane/copies/uncopied-budget.js';
-import { DiskBudget } from '../lane/follow/disk-budget.js';
+import { BackfillBudget } from '../lane/follow/backfill-budget.js';
 import type { UncopiedOptions } from '../lane/options.js';
 import type { Sequencer } from '../lane/sequencer.js';
 import { clearConfigurationCache } from '../protocol/configuration.js';
@@ -46,7 +46,7 @@ export class Host {
   private readonly removals: RemovalFollower | undefined;
   private readonly cordon: { sync: CordonSync; evacuator: Evacuator } | undefined;
   private readonly sampler: EventSampler;
-  private readonly diskBudget: DiskBudget;
+  private readonly backfillBudget: BackfillBudget;
   private readonly uncopied: UncopiedOptions | undefined;
   private readonly startedAtMs: number;
   /** Aborted with a StopCode as its reason. */
@@ -73,7 +73,7 @@ export class Host {
     const { clock, random } = ports;
     this.instance = random.hex(8);
     this.startedAtMs = clock.wall();
-    this.diskBudget = new DiskBudget(ports.facts);
+    this.backfillBudget = new BackfillBudget(ports.facts, ports.storeBytes);
     this.uncopied = settings.uncopied && {
       budget: new UncopiedBudget(settings.uncopied.capBytes, settings.lanes !== ''),
       hasBlockLimit: settings.uncopied.hasBlockLimit,
@@ -246,7 +246,7 @@ export class Host {
   }
 
   private async openLane(name: string): Promise<HostedLane> {
-    const { ports, instance, roster, diskBudget } = this;
+    const { ports, instance, roster, backfillBudget } = this;
     const settings = this.confirmed.has(name) ? { ...this.settings, chosen: {} } : this.settings;
     const chosenConfirmed = (): void => void this.confirmed.add(name);
     const seat = await this.source.seat(name, settings.chosen);
@@ -268,7 +268,7 @@ export class Host {
         instance,
         seat,
         store,
-        diskBudget,
+        backfillBudget,
         uncopied: this.uncopied,
         roster,
         emit,

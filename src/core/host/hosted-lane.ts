@@ -44,7 +44,7 @@ export interface LaneSeat {
   facts?: SequencerFacts;
 }
 
-export interface HostedLaneOptions extends Pick<SequencerOptions, 'diskBudget' | 'uncopied'> {
+export interface HostedLaneOptions extends Pick<SequencerOptions, 'backfillBudget' | 'uncopied'> {
   settings: LaneSettings;
   ports: LanePorts;
   seat: LaneSeat;
@@ -185,7 +185,7 @@ function partsOf(options: HostedLaneOptions): SequencerOptions {
     trustsState: settings.trustsState,
     backup,
     keep: settings.keep,
-    diskBudget: options.diskBudget,
+    backfillBudget: options.backfillBudget,
     uncopied: options.uncopied,
     url: '',
     facts: { ttlMs, blockTimeMs, nodeTimeoutMs, ...limits, ...seat.facts },

@@ -10,7 +10,10 @@ export interface GrowthOptions {
   clock: Clock;
   facts: HostFacts;
   usedBytes(): number;
-  lanes(): { store: ChainStore; sequencer: { status(): Pick<SequencerStatus, 'height' | 'seenHeight'> } }[];
+  lanes(): {
+    store: ChainStore;
+    sequencer: { status(): Pick<SequencerStatus, 'height' | 'seenHeight' | 'backfillTo'> };
+  }[];
 }
 
 const DAY_MS = 86_400_000;
@@ -28,7 +31,7 @@ export function watchGrowth(options: GrowthOptions): () => void {
     const lanes = options.lanes();
     const isBehind = lanes
       .map((lane) => lane.sequencer.status())
-      .some((one) => one.seenHeight - one.height > BEHIND_BLOCKS);
+      .some((one) => one.seenHeight - one.height > BEHIND_BLOCKS || one.backfillTo !== undefined);
     samples = isBehind ? [] : [...samples.filter((one) => at - one.at <= HOST_TIMES.growth.overMs), { at, bytes }];
     const oldest = samples[0] ?? { at, bytes };
     const isKnown = at - oldest.at >= HOST_TIMES.growth.leastMs;

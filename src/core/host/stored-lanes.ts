@@ -4,6 +4,7 @@ import { DEFAULT_LANE } from '../base/default-lane.js';
 import { SeqError } from '../base/errors.js';
 import { isLaneName } from '../base/lane-name.js';
 import type { CommittedBlock, NodePort } from '../base/ports.js';
+import { BlockTrimmed } from '../base/trimmed.js';
 import type { FolderAtHand, StoreAtHand } from '../change/recovery/read-store.js';
 import { readRegistry, type Registry } from '../fleet/registry.js';
 import { clusterIdOf } from '../format/generation.js';
@@ -62,6 +63,9 @@ export class StoredLanes {
 
   private *read(lane: string, chain: StoreAtHand, from: Height): Generator<CommittedBlock> {
     this.rejectIfPurged(lane);
+    const first = chain.first?.() ?? 1;
+    // Even with an unfinished backfill, no block is on its way into a lane that does not run.
+    if (Math.max(1, from) < first) throw new BlockTrimmed(from, first, "this sequencer's store");
     for (const block of chain.range(from)) {
       yield block;
       this.rejectIfPurged(lane);

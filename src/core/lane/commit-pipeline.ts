@@ -56,9 +56,9 @@ export class CommitPipeline {
   }
 
   /** The store shows this block as its head before it has finished, so the next ones may be taken meanwhile. */
-  begin(block: CommittedBlock, keysWholeAt: Height): Promise<void> {
+  begin(block: CommittedBlock, keysWholeAt: Height, backfillTo?: Height): Promise<void> {
     const begun = this.last.then(async () => {
-      await this.options.store.begin(block, keysWholeAt);
+      await this.options.store.begin(block, keysWholeAt, backfillTo);
       await this.options.deliver(block);
       this.reached(block);
     });

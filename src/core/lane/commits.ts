@@ -73,9 +73,9 @@ export class Commits {
   }
 
   /** The store begins anew with this proven block. Resolves when the next one may follow. */
-  begin(block: CommittedBlock, keysWholeAt: Height): Promise<void> {
+  begin(block: CommittedBlock, keysWholeAt: Height, backfillTo?: Height): Promise<void> {
     this.parts.clusterState.reached(block.height);
-    return this.pipeline.begin(block, keysWholeAt);
+    return this.pipeline.begin(block, keysWholeAt, backfillTo);
   }
 
   /** Resolves when everything committed is on disk, or when the disk hangs: the nodes have the blocks anyway. */

@@ -61,7 +61,7 @@ export class ElectionDriver {
     const { id, clock, random, schedule, store, timing, hostFacts } = this.options;
     const { membership, eligibility, follower, role } = this.parts;
     const views = admittedViews(seen);
-    // A sequencer whose child is behind leaves a free lane to the ready ones, for as long as they may need.
+    // A sequencer that is not ready leaves a free lane to the ready ones, for as long as they may need.
     const isLastResort = !eligibility.ready && this.readyOthers(views).length > 0;
     const yields = hostFacts?.cordoned && this.readyOthers(views).some((one) => !factOf(one, 'cordoned'));
     this.leaveQueue();

@@ -25,12 +25,14 @@ export interface HandOverOrder {
   reason: string;
   /** True: not while a node is being admitted or the members change, and not to a busy child or a cordoned host. */
   patient: boolean;
+  /** Whether a candidate that is still backfilling may get the lane, if none is ready. */
+  acceptsBackfill?: boolean | undefined;
 }
 
 export async function handOver(
   { nodes, clock, timing, schedule: { times } }: SequencerOptions,
   { leadership, membership, clusterState, role }: HandOverParts,
-  { candidates, reason, patient }: HandOverOrder,
+  { candidates, reason, patient, acceptsBackfill }: HandOverOrder,
 ): Promise<HandOver> {
   const members = { nodes, clock, membership, nodeTimeoutMs: timing.nodeTimeoutMs };
   const views = admittedViews(await askMembers({ script: 'inspect', brief: true }, members, times.graceMs));
@@ -43,7 +45,10 @@ export async function handOver(
     return kept('failover is paused in the lane (seq hold), so no sequencer can take over');
   const heartbeats = views.flatMap((view) => view.sequencers);
   const ids = typeof candidates === 'function' ? candidates(heartbeats) : candidates;
-  const able = ids.filter((id) => views.filter((view) => showsReady(view, id)).length >= membership.quorum);
+  const idsWith = (fact: Ability): string[] =>
+    ids.filter((id) => views.filter((view) => showsAble(view, id, fact)).length >= membership.quorum);
+  const complete = idsWith('ready');
+  const able = complete.length === 0 && acceptsBackfill ? idsWith('canTakeOver') : complete;
   const uncordoned = able.filter((id) => !heartbeats.some((one) => one.id === id && factOf(one, 'cordoned')));
   const ready = patient || uncordoned.length > 0 ? uncordoned : able;
   const to = ready.find((id) => !views.some((view) => showsBusy(view, id))) ?? (patient ? undefined : ready[0]);
@@ -60,9 +65,11 @@ function kept(why: string): HandOver {
   return { outcome: 'kept', why };
 }
 
-function showsReady({ sequencers }: NodeView, id: string): boolean {
+type Ability = 'ready' | 'canTakeOver';
+
+function showsAble({ sequencers }: NodeView, id: string, fact: Ability): boolean {
   return sequencers.some(
-    (one) => one.id === id && one.role === 'follower' && factOf(one, 'ready') && !factOf(one, 'draining'),
+    (one) => one.id === id && one.role === 'follower' && factOf(one, fact) && !factOf(one, 'draining'),
   );
 }
 

@@ -2,12 +2,13 @@
 // only when the backup holds every block up to the store's first one, and the two link. So a reader never gets a gap.
 import type { ChainStore, CommittedBlock } from '../base/ports.js';
 import type { LendBlocks } from '../base/snapshots.js';
+import { BlockPending, pendingFrom } from '../base/store-backfill.js';
 import { BlockTrimmed, type BackedBlocks } from '../base/trimmed.js';
 import type { Height } from '../protocol/types.js';
 import { BackedHistory, type BackedHistoryOptions } from './state/backed-history.js';
 
 interface Sources {
-  store: Pick<ChainStore, 'first' | 'header'>;
+  store: Pick<ChainStore, 'first' | 'header' | 'backfill'>;
   backup?: BackedBlocks | undefined;
   /** The sequencer runs with `--keep`. */
   bounded?: boolean | undefined;
@@ -26,15 +27,19 @@ export async function lowestBacked({ store, backup }: Sources): Promise<Height> 
   return lowest;
 }
 
-/** Blocks from `from` up to the one below the store's first. Throws BLOCK_TRIMMED, or what the backup throws. */
+/** Blocks from `from` up to the store's first. Throws BLOCK_PENDING, BLOCK_TRIMMED, or what the backup throws. */
 export async function* olderBlocks(sources: Sources, from: Height): AsyncGenerator<CommittedBlock> {
   const { store, backup, bounded } = sources;
   const first = store.first();
   const lowest = await lowestBacked(sources);
+  // A backfill may have stored the block meanwhile.
+  if (from >= store.first()) return;
+  const expectedFrom = pendingFrom(store.backfill?.state) ?? store.first();
+  if (from < lowest && from >= expectedFrom) throw new BlockPending(from, "this sequencer's store");
   if (from < lowest)
     throw new BlockTrimmed(
       from,
-      lowest,
+      Math.min(lowest, expectedFrom),
       `this sequencer's store${backup ? ' or backup' : ''}`,
       bounded ? BY_KEEP : undefined,
     );

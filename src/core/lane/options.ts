@@ -12,7 +12,7 @@ import type { Schedule } from '../base/schedule.js';
 import type { SnapshotPorts } from '../base/snapshots.js';
 import type { UncopiedBudget } from './copies/uncopied-budget.js';
 import type { CatchUpOptions } from './follow/catch-up.js';
-import type { DiskBudget } from './follow/disk-budget.js';
+import type { BackfillBudget } from './follow/backfill-budget.js';
 import type { Inbox } from './lead/inbox.js';
 
 /** How the lanes of a process retain blocks that have no second copy. */
@@ -96,7 +96,7 @@ export interface SequencerOptions {
   backup?: BackedBlocks | undefined;
   keep?: Bound | undefined;
   /** Shared by all lanes of the store. Absent: the free space is unknown. */
-  diskBudget?: DiskBudget | undefined;
+  backfillBudget?: BackfillBudget | undefined;
   /** Fetches blocks that the nodes have trimmed. The default reads them through `peerPort`. */
   catchUp?: (options: CatchUpOptions) => Promise<void>;
 }

@@ -2,10 +2,11 @@
 // checks that it is made already. The whole record (`parts`) is for calls that come later, when everything is made.
 import { genesisHash } from '../format/block.js';
 import { familyOf } from '../format/generation.js';
-import { probe } from '../nodes/probe.js';
+import { probe, type ProbeResult } from '../nodes/probe.js';
 import { DuplicateIdWatch } from '../nodes/duplicate-id.js';
 import { TIMES } from '../base/times.js';
 import { AgreedWindow } from './agreed-window.js';
+import { Backfill } from './backfill/backfill.js';
 import { ClockWatch } from './clock-watch.js';
 import { Commits } from './commits.js';
 import { Contradictions } from './contradictions.js';
@@ -67,6 +68,7 @@ export class Parts {
   readonly disk: DiskWatch;
   readonly load: LoadMeter;
   readonly storeRepairs: StoreRepairs;
+  readonly backfill: Backfill | undefined;
   readonly child: LaneChild;
   readonly contradictions: Contradictions;
   readonly review: ProbeReview;
@@ -110,6 +112,7 @@ export class Parts {
     this.disk = makeDiskWatch(options, this);
     this.load = makeLoadMeter(options, this);
     this.storeRepairs = makeStoreRepairs(options, this.membership, this.role);
+    this.backfill = makeBackfill(options, this.role, this);
     this.child = new LaneChild(options, this);
 
     this.contradictions = new Contradictions(options, this.failure);
@@ -228,12 +231,29 @@ function makeLoadMeter(options: SequencerOptions, { chainTime, disk, presences, 
   return meter;
 }
 
+function probeMembers({ nodes, clock, timing }: SequencerOptions, membership: Membership): Promise<ProbeResult> {
+  return probe(nodes, membership.quorum, timing.nodeTimeoutMs, clock, membership.asks);
+}
+
+function makeBackfill(options: SequencerOptions, { stopping }: Role, parts: Parts): Backfill | undefined {
+  if (options.store.backfill === undefined) return undefined;
+  return new Backfill(options, options.store.backfill, {
+    stopping,
+    probe: () => probeMembers(options, parts.membership),
+    onStateChanged: () => {
+      parts.follower.probeNow();
+      parts.presences.announceWithinPoll();
+      options.backup?.saveSoon?.();
+    },
+    onFailure: (error) => parts.failure.fail('STORE_FAILED', 'the local store could not be backfilled', error),
+  });
+}
+
 function makeStoreRepairs(options: SequencerOptions, membership: Membership, role: Role): StoreRepairs {
-  const { nodes, clock, timing } = options;
   return new StoreRepairs(
     options,
     () => membership.nodes,
-    () => probe(nodes, membership.quorum, timing.nodeTimeoutMs, clock, membership.asks),
+    () => probeMembers(options, membership),
     role.stopping,
   );
 }
@@ -262,10 +282,10 @@ function makeEligibility(options: SequencerOptions, bringUp: BringUp, parts: Par
         seen,
       ),
     // A poll later, the nodes may have trimmed the next blocks, too, and so for ever.
-    needsPeer: (seen) =>
-      void bringUp.from(seen, parts.membership.quorum).then((hasFilled) => hasFilled && parts.follower.probeNow()),
+    needsPeer: (seen) => void bringUp.from(seen).then((hasFilled) => hasFilled && parts.follower.probeNow()),
     stranded: () => bringUp.stranded,
     fetchProgress: () => bringUp.progress,
+    backfill: parts.backfill,
     isBehind: () => parts.follower.probeAfter(TIMES.turnMs),
   });
 }

@@ -9,8 +9,10 @@ import {
   votesOf,
   type ProbeResult,
 } from '../nodes/probe.js';
+import { factOf } from '../format/presence.js';
 import { describeDuplicate, type DuplicateIdWatch } from '../nodes/duplicate-id.js';
 import type { Vote } from '../protocol/election.js';
+import type { Presence } from '../protocol/types.js';
 import type { ClockWatch } from './clock-watch.js';
 import type { Contradictions } from './contradictions.js';
 import type { SecondCopy } from './copies/second-copy.js';
@@ -51,6 +53,8 @@ export interface ProbeReviewParts {
 export class ProbeReview {
   /** Why the nodes would not promote this sequencer even after the running lease; '' when they would. */
   blocked = '';
+  /** The last probe showed a leader that is still backfilling blocks which this store has. */
+  suppliesLeader = false;
   /** The last probe showed a leader with its presence record, and no other process with this sequencer's id. */
   private calm = false;
   private toldUnconfigured = false;
@@ -64,7 +68,7 @@ export class ProbeReview {
   get settled(): boolean {
     const { producer, store } = this.options;
     const { eligibility, contradictions, damage, child } = this.parts;
-    if (!this.calm || contradictions.suspected) return false;
+    if (!this.calm || this.suppliesLeader || contradictions.suspected) return false;
     // A child that becomes ready causes a probe. The polls of a thousand waiting lanes would only slow their loading.
     const isSteady = eligibility.ready ? producer.ready().ready : eligibility.lacksOnlyProducer && child.awaitsOpen;
     return isSteady && store.keysInDoubt !== true && damage.known.every((one) => !one);
@@ -93,6 +97,11 @@ export class ProbeReview {
     clocks.hear(timesOf(seen, this.options.nodes));
     if (clusterState.learn(seen)) role.tellWaiters();
     terms.observed(clusterState.leader);
+    const lacksOwnBlocks = (one: Presence): boolean =>
+      factOf(one, 'backfillTo') !== undefined && (factOf(one, 'firstHeight') ?? 1) > this.options.store.first();
+    this.suppliesLeader = admittedViews(seen).some(({ sequencers }) =>
+      sequencers.some((one) => one.id === clusterState.leader?.id && lacksOwnBlocks(one)),
+    );
   }
 
   /** Judges whether this sequencer could lead, and returns the nodes that would let it. */

@@ -73,6 +73,10 @@ export class Sequencer implements SequencerApi {
     return !this.holds && leader !== null && leader.id !== this.options.id;
   }
 
+  get suppliesLeader(): boolean {
+    return this.parts.review.suppliesLeader;
+  }
+
   start(): void {
     const { id, identity, store, emit, nodes, seeksNodes = true } = this.options;
     const { requests, presences, follower, addresses, storeRepairs } = this.parts;
@@ -101,8 +105,13 @@ export class Sequencer implements SequencerApi {
   }
 
   /** Hands the lane to the first candidate that could lead. `patient`: not while the nodes are being changed. */
-  handOver(candidates: HandOverOrder['candidates'], reason: string, patient: boolean): Promise<HandOver> {
-    return handOver(this.options, this.parts, { candidates, reason, patient });
+  handOver(
+    candidates: HandOverOrder['candidates'],
+    reason: string,
+    patient: boolean,
+    acceptsBackfill?: boolean,
+  ): Promise<HandOver> {
+    return handOver(this.options, this.parts, { candidates, reason, patient, acceptsBackfill });
   }
 
   status(): SequencerStatus {

@@ -4,9 +4,11 @@ import type { NodeProblem } from '../format/node-problems.js';
 import type { Announcement, SequencerFacts } from '../format/presence.js';
 import type { DuplicateIdWatch } from '../nodes/duplicate-id.js';
 import type { SequencerStatus } from '../base/ports.js';
+import { pendingFrom } from '../base/store-backfill.js';
 import { fenceOf } from '../protocol/fence.js';
 import { provenanceOf } from '../protocol/provenance.js';
 import type { AgreedWindow } from './agreed-window.js';
+import type { Backfill } from './backfill/backfill.js';
 import type { ClockWatch } from './clock-watch.js';
 import type { Commits } from './commits.js';
 import type { SecondCopy } from './copies/second-copy.js';
@@ -28,6 +30,7 @@ import type { StoreRepairs } from './store-repairs.js';
 import type { TermRecorder } from './terms/term-recorder.js';
 
 export interface StatusParts {
+  backfill: Backfill | undefined;
   blockBuilder: BlockBuilder;
   child: LaneChild;
   clocks: ClockWatch;
@@ -86,6 +89,9 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
   };
   // Every submission reads the status, and spreads would make the literal above many times slower.
   if (keysWholeAt > height) status.keysWholeAt = keysWholeAt;
+  const backfillTo = pendingFrom(store.backfill?.state);
+  if (backfillTo !== undefined) status.backfillTo = backfillTo;
+  if (!term && eligibility.lacksOnlyHistory) status.canTakeOver = true;
   if (term) status.fence = fenceOf(term.state);
   if (parts.freeze.untilMs !== undefined) status.frozenUntilMs = parts.freeze.untilMs;
   if (options.lossless !== undefined) status.lossless = options.lossless;
@@ -95,7 +101,7 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
 
 export function presenceOf(options: SequencerOptions, parts: StatusParts): Announcement<SequencerFacts> {
   const { id, version, url, pid, facts, hostFacts, priority, clock, schedule, rests } = options;
-  const { role, height, firstHeight, ready, why, blocked, epoch } = statusOf(options, parts);
+  const { role, height, firstHeight, backfillTo, canTakeOver, ready, why, blocked, epoch } = statusOf(options, parts);
   const backup = options.backup?.report?.();
   return {
     id,
@@ -128,7 +134,9 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       child: parts.child.report(),
       load: parts.load.published(),
       stranded: role === 'leader' ? undefined : parts.eligibility.stranded || undefined,
-      catchUp: parts.eligibility.fetchProgress || undefined,
+      catchUp: catchUpOf(parts) || undefined,
+      backfillTo,
+      canTakeOver,
       firstHeight,
       backupId: backup?.id,
       backupRange: backup?.range,
@@ -156,6 +164,10 @@ function processReports({ facts, hostFacts, identity }: SequencerOptions): Seque
     unreachedGroups: own?.unreachedGroups,
     backupFailure: own?.backupFailure,
   };
+}
+
+function catchUpOf({ eligibility, backfill }: StatusParts): string | undefined {
+  return eligibility.margin === 'outside' ? eligibility.fetchProgress : backfill?.progress || eligibility.fetchProgress;
 }
 
 function nodeProblemsOf({ role, leadership }: StatusParts): NodeProblem[] | undefined {

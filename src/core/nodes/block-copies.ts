@@ -1,5 +1,5 @@
 // Presents nodes, peers and backups as the copies of a BlockSource.
-import type { PeerPort } from '../base/peer-port.js';
+import { PeerLacksLane, type PeerPort } from '../base/peer-port.js';
 import type { NodePort } from '../base/ports.js';
 import type { BackedBlocks } from '../base/trimmed.js';
 import { describeReply } from '../protocol/describe.js';
@@ -31,6 +31,21 @@ export function nodeCopy(node: NodePort, timeoutMs: number): BlockCopy {
 
 export function peerCopy(url: string, peerPort: PeerPort, signal: AbortSignal): BlockCopy {
   return { name: url, read: (from, to) => peerPort.blocks(url, from, to, signal) };
+}
+
+/** A process of a fleet that does not run the lane, and may have run it earlier. */
+export function formerPeerCopy(url: string, peerPort: PeerPort, signal: AbortSignal): BlockCopy {
+  return {
+    name: url,
+    async *read(from, to) {
+      try {
+        yield* peerPort.blocks(url, from, to, signal);
+      } catch (error) {
+        // Most processes never ran the lane, so this is no failure to wait for.
+        if (!(error instanceof PeerLacksLane)) throw error;
+      }
+    },
+  };
 }
 
 export function backupCopy(backup: BackedBlocks): BlockCopy {

@@ -1,6 +1,7 @@
 // One verified source of committed blocks over several copies: stores, peers, backups and nodes (docs/PROTOCOL.md
 // section 7). No copy is trusted. When a copy cannot supply a block, the next copy continues at that height.
 import type { CommittedBlock } from '../base/ports.js';
+import { BlockPending } from '../base/store-backfill.js';
 import { BelowBackup, BlockTrimmed } from '../base/trimmed.js';
 import { blockHash } from '../format/block.js';
 import type { Hash, Height } from '../protocol/types.js';
@@ -39,8 +40,14 @@ export class BlockUnavailable extends Error {
     super(faults.map(({ copy, error }) => `${copy.name}: ${error.message}`).join('; ') || 'no copy is known');
   }
 
+  /** Present if the block is on its way into one of the copies. */
+  get pending(): BlockPending | undefined {
+    return this.faults.flatMap(({ error }) => [error, error.cause]).find((error) => error instanceof BlockPending);
+  }
+
   /** Names the lowest first block of the trimmed copies, and the backup if that lacks the block too. */
   get trimmed(): BlockTrimmed | undefined {
+    if (this.pending) return undefined;
     const errors = this.faults.map(({ error }) => error).filter((error) => error instanceof BlockTrimmed);
     const [lowest] = errors.sort((a, b) => a.firstHeight - b.firstHeight);
     const backup = errors.find((error) => error instanceof BelowBackup);

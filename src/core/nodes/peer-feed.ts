@@ -13,6 +13,7 @@ import type { Gateway } from '../base/gateway.js';
 import { HttpStream } from '../base/http-stream.js';
 import { PeerBusy, PeerLacksLane } from '../base/peer-port.js';
 import type { CommittedBlock } from '../base/ports.js';
+import { BlockPending } from '../base/store-backfill.js';
 import { BlockTrimmed } from '../base/trimmed.js';
 import { formatTarget } from '../format/http/routes.js';
 import type { Hash, Height } from '../protocol/types.js';
@@ -32,6 +33,8 @@ export interface PeerRange {
   gateway?: Gateway | undefined;
   /** The reader is a sequencer or a backup. The peer keeps feeds free for those. */
   isReplication?: boolean | undefined;
+  /** The caller verifies each block against its hash, as a BlockSource does. */
+  skipsHashes?: boolean;
   /** Also reads a removed lane. `chain` is the expected `CLUSTER/LANE`. */
   removed?: { chain: string | undefined };
   signal: AbortSignal;
@@ -59,13 +62,14 @@ function peerError(
   code: Failure,
   message: string,
   why: string,
-  Kind: typeof SeqError = SeqError,
+  { Kind = SeqError, cause }: { Kind?: typeof SeqError; cause?: SeqError } = {},
 ): SeqError {
   return new Kind({
     code,
     message: `peer ${new URL(url).host}: ${message}`,
     why,
     changed: 'nothing',
+    cause,
     retryable: code === 'PEER_UNREACHABLE',
     next:
       code === 'CHAIN_MISMATCH'
@@ -129,7 +133,7 @@ export async function* fetchFromPeer(range: PeerRange): AsyncGenerator<Committed
         `the block's parent hash is ${block.parent.slice(0, 12)}…, but block ${height} has hash ` +
           `${hash.slice(0, 12)}…`,
       );
-    if (blockHash(block) !== block.hash)
+    if (!range.skipsHashes && blockHash(block) !== block.hash)
       throw peerError(
         range.url,
         'CHAIN_MISMATCH',
@@ -192,14 +196,20 @@ function notAFeed({ url, after, onRefusal }: PeerRange, { status, headers }: Res
   refuseTrimmed(url, after.height + 1, error);
   // A process that does not run the lane now says nothing about its blocks.
   if (error.code === 'LANE_NOT_FOUND' || error.code === 'LANE_REMOVED')
-    return peerError(url, 'PEER_UNREACHABLE', error.message, error.why, PeerLacksLane);
+    return peerError(url, 'PEER_UNREACHABLE', error.message, error.why, { Kind: PeerLacksLane });
+  if (error.code === 'BLOCK_PENDING') {
+    const cause = new BlockPending(after.height + 1, `the store of the sequencer at ${new URL(url).host}`);
+    return peerError(url, 'PEER_UNREACHABLE', error.message, error.why, { cause });
+  }
   const code: Failure =
     status === 404
       ? 'PEER_LACKS_BLOCKS'
       : [307, 401, 421, 503].includes(status)
         ? 'PEER_UNREACHABLE'
         : 'PEER_SPOKE_GARBAGE';
-  return peerError(url, code, error.message, error.why, error.code === 'TOO_MANY_FEEDS' ? PeerBusy : SeqError);
+  return peerError(url, code, error.message, error.why, {
+    Kind: error.code === 'TOO_MANY_FEEDS' ? PeerBusy : SeqError,
+  });
 }
 
 async function* feedLines(range: PeerRange, from: Height, to: Height | undefined): AsyncGenerator<string> {

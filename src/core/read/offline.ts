@@ -9,7 +9,7 @@ import type { Height } from '../protocol/types.js';
 import { BlockSource, BlockUnavailable, type BlockSourceOptions } from '../nodes/block-source.js';
 import type { Archive } from './tail-archive.js';
 
-export type LocalArchive = Archive & { first(): Height; head(): Height };
+export type LocalArchive = Archive & { first(): Height; head(): Height; backfillTo?(): Height | undefined };
 
 export interface OfflineRange extends Pick<BlockSourceOptions, 'onFailover'> {
   from: Height | 'floor' | 'head';
@@ -34,7 +34,8 @@ export async function* readLocal(
   const floor = other && other.head() >= newest.first() - 1 ? Math.min(other.first(), newest.first()) : newest.first();
   if (sinceMs !== undefined) {
     const read: ReadRange = (range) => readLocal(local, { ...options, ...range, sinceMs: undefined }, unlinked);
-    return yield* readSince(read, { floor, head, preferredFrom: newest.first() }, sinceMs);
+    const lowest = Math.min(floor, newest.backfillTo?.() ?? floor);
+    return yield* readSince(read, { floor: lowest, head, preferredFrom: newest.first() }, sinceMs);
   }
   const first = Math.max(1, from === 'floor' ? floor : from === 'head' ? head : from);
   if (cursor && cursor.height > head) throw notInArchive(newest, cursor);

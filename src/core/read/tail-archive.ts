@@ -62,6 +62,7 @@ export async function* readArchives(
     } catch (error) {
       if (options.signal?.aborted) return;
       if (!(error instanceof BlockUnavailable)) throw error;
+      if (error.pending && range === ranges.at(-1)) throw error.pending;
       if (error.wasVerified) throw interrupted(next, error);
       if (next > range.from) throw error.trimmed ?? unavailable(next, error);
       if (range === ranges.at(-1)) throw toError(error);

@@ -30,6 +30,7 @@ export async function readArchiveTimestamp(
   } catch (error) {
     if (!(error instanceof BlockUnavailable)) throw error;
     if (height >= firstOnNodes) return undefined;
+    if (error.pending) throw error.pending;
     throw new BlockTrimmed(height, Math.min(firstOnNodes, error.trimmed?.firstHeight ?? Infinity), 'any source', {
       why:
         `the nodes keep block ${firstOnNodes} and above, ` +

@@ -62,6 +62,7 @@ const TRANSIENT_CODES: ReadonlySet<string> = new Set<ErrorCode>([
   'STOPPING',
 ]);
 const PROCESS_CODES: ReadonlySet<string> = new Set<ErrorCode>([
+  'BLOCK_PENDING',
   'BLOCK_TRIMMED',
   'LEADER_ADDRESS',
   'NOT_CONFIRMED',

@@ -85,7 +85,7 @@ function takerOf(status: SequencerStatus): Taker | null {
 function worthKeeping(status: SequencerStatus): boolean {
   const { id, role, leader, ready } = status;
   if (leader !== null && leader.id !== id && role === 'follower') return leader.url !== '';
-  return role === 'leader' || role === 'promoting' || ready;
+  return role === 'leader' || role === 'promoting' || ready || status.canTakeOver === true;
 }
 
 /** Throws the answer when it is useless to read the submission or to keep it. */

@@ -50,7 +50,7 @@ export function differingPorts(fleet: SimFleet, index: number, clock: Clock): Pa
     },
     async lowestHeights(url) {
       const { store } = await seatAt(url, lane);
-      return { firstHeight: store.first(), keysFrom: store.keysFrom() };
+      return { firstHeight: store.backfill.state?.target ?? store.first(), keysFrom: store.keysFrom() };
     },
   });
   const snapshotsAt = (url: string, lane: string): SnapshotSource => ({
@@ -68,6 +68,7 @@ export function differingPorts(fleet: SimFleet, index: number, clock: Clock): Pa
   return {
     summary: { settings, changes: [], lost: [], intended: [] },
     storeBytes: () => 0,
+    peerPort: peerPort(fleet.lanes[0]!.name),
     catchUp: (options, lane) => catchUpFromPeers({ ...options, peerPort: peerPort(lane) }),
     snapshots: ({ lane }) => ({
       folder: seats[0]!.snapshots,

@@ -52,6 +52,7 @@ async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal
     note: { cluster: familyOf(cluster), lane, generation: generationOf(cluster), config: config || undefined },
     first: firstHeight,
     head: height,
+    isBackfilling: answer.status.backfillTo !== undefined,
     async keysWholeAt(first) {
       if (first === firstHeight) return keysWholeAt;
       const now = await chainAt(url, access, signal);

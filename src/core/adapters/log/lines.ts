@@ -137,6 +137,8 @@ export function lineOf(event: SeqEvent): LogLine {
       return { level: 'warn', message: event.why, fields, same: sameness(type, event.source) };
     case 'catch-up':
       return { level: 'info', message: `catching up: ${event.why}`, fields };
+    case 'store-backfill':
+      return { level: 'info', message: event.why, fields };
     case 'store-begun':
       return {
         level: event.cause ? 'warn' : 'info',

@@ -25,6 +25,9 @@ export const SLICE_BYTES: number = 48 * 1024;
 /** A feed that is behind writes for this long in one turn, so that many small blocks cost one system call. */
 const BURST_MS = 1;
 
+/** A range of stored blocks is written in batches of this size, because each write costs more than a small block. */
+const BATCH_CHARACTERS = 8192;
+
 /** Whole lines, in parts. */
 export type Piece = readonly string[] | Generator<string>;
 
@@ -71,7 +74,7 @@ function beforeData({ height, hash, parent, timestamp, epoch }: CommittedBlock):
  * A feed of blocks is broken off for these. Released readers then reconnect, but they would take a last line to mean
  * that this address lacks the next block.
  */
-const RECONNECT_CODES: ReadonlySet<ErrorCode> = new Set(['CERTIFICATE_NEEDED', 'FORWARD_DENIED']);
+const RECONNECT_CODES: ReadonlySet<ErrorCode> = new Set(['BLOCK_PENDING', 'CERTIFICATE_NEEDED', 'FORWARD_DENIED']);
 
 /** It has no heartbeat, because released readers take every line for a block. */
 export const BLOCK_FEED: FeedForm = {
@@ -145,6 +148,8 @@ export class Feed {
   #moved: SequencerStatus | undefined;
   #failure: { error: unknown } | undefined;
   #isWriting = false;
+  /** Text of the blocks below `#next` that is not written yet. Always empty in a live feed or one with heartbeats. */
+  #batch = '';
   #source: AsyncIterator<CommittedBlock> | undefined;
   /** For the block at `#next`, if it is large. */
   #lease: BlockLease | undefined;
@@ -229,11 +234,12 @@ export class Feed {
     if ('maxBytes' in block) return block;
     if (isLive) this.#start();
     // Neither a stored block nor one without items lets the event loop turn by itself.
-    return this.#turn()?.then(() => this.#writeBlock(block)) ?? this.#writeBlock(block);
+    return this.#turn()?.then(() => this.#writeBlock(block, isLive)) ?? this.#writeBlock(block, isLive);
   }
 
   /** A piece is written whole also when the feed ends meanwhile, so that the last line begins on a line of its own. */
-  async #writeBlock(block: CommittedBlock): Promise<Outcome> {
+  async #writeBlock(block: CommittedBlock, isLive: boolean): Promise<Outcome> {
+    const mayBatch = !isLive && this.form.heartbeat === undefined && block.height >= this.options.firstStored;
     for (const piece of this.form.piecesOf(block)) {
       this.options.authorize();
       if (this.#over.signal.aborted) return 'ended';
@@ -241,7 +247,10 @@ export class Feed {
       this.#isWriting = true;
       for (const part of piece) {
         if (this.#response.destroyed) break;
-        const bytes = Buffer.from(part);
+        this.#batch += part;
+        if (mayBatch && this.#batch.length < BATCH_CHARACTERS) continue;
+        const bytes = Buffer.from(this.#batch);
+        this.#batch = '';
         for (let at = 0; at < bytes.length; at += PIECE_BYTES)
           if (!this.#response.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#drained();
         const turn = this.#turn();
@@ -331,6 +340,7 @@ export class Feed {
     if (this.#failure && !this.#response.headersSent) throw this.#failure.error;
     const isComplete = this.#next > this.options.to;
     this.#start(isComplete ? this.form.emptyStatus : undefined);
+    if (this.#batch !== '') this.#response.write(this.#batch);
     endFeed(this.#response, isComplete ? (this.form.closing ?? '') : this.#lastLine(), this.options.stallMs);
   }
 

@@ -8,12 +8,20 @@ import { askStoreStatus, type SequencerAccess } from '../../nodes/sequencer-clie
 export function httpPeers(access: () => Pick<SequencerAccess, 'token' | 'tls'>): PeerPort {
   return {
     blocks: (url, from, to, signal) =>
-      fetchFromPeer({ url, after: { height: from - 1, hash: null }, to, signal, isReplication: true, ...access() }),
+      fetchFromPeer({
+        url,
+        after: { height: from - 1, hash: null },
+        to,
+        signal,
+        isReplication: true,
+        skipsHashes: true,
+        ...access(),
+      }),
     async lowestHeights(url, signal) {
       const answer = await askStoreStatus(url, access(), TIMES.peerStatusMs, signal);
       if (!answer.answered) throw new Error(answer.why);
-      const { firstHeight = 1, keysFrom = 1 } = answer.status;
-      return { firstHeight, keysFrom };
+      const { firstHeight = 1, keysFrom = 1, backfillTo } = answer.status;
+      return { firstHeight: backfillTo ?? firstHeight, keysFrom };
     },
   };
 }

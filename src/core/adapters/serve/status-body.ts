@@ -32,6 +32,8 @@ export function presentStatus(api: SequencerApi, limits: HttpLimits): Body<'Stat
     loopAgeMs: status.loopAgeMs,
     dedupWindow: presentDedupWindow(api),
     keysWholeAt: status.keysWholeAt,
+    backfillTo: status.backfillTo,
+    canTakeOver: status.canTakeOver,
     fence: status.fence,
     frozenUntilMs: status.frozenUntilMs,
     lossless: status.lossless,

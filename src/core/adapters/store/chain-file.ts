@@ -106,6 +106,8 @@ export const META = {
   window: Buffer.from('window'),
   /** The height of the lowest block. Absent: 1. */
   first: Buffer.from('first'),
+  /** Present while the blocks below the first one are to be copied (backfill-record.ts). */
+  backfill: Buffer.from('backfill'),
   /** In a chain that began above block 1: `ChainStore.keysWholeAt`. */
   keysWholeAt: Buffer.from('keys whole at'),
   /** Present unless the key table of earlier releases is current (keys/legacy-table.ts). */

@@ -10,6 +10,7 @@ export const LANE_RECORDS: readonly Buffer[] = [
   META.head,
   META.window,
   META.first,
+  META.backfill,
   META.keysWholeAt,
   META.proof,
   META.history,

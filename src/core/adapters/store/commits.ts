@@ -85,6 +85,11 @@ export class Commits implements JournalTail {
     this.mustBypass = true;
   }
 
+  /** For a write beside the commits. See `MapRoom.reserve`. */
+  reserve(bytes: number): () => void {
+    return this.environment.room.reserve(bytes);
+  }
+
   entriesOf(lane: string): readonly JournalEntry[] {
     return this.journaled.get(lane) ?? [];
   }

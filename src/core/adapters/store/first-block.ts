@@ -1,53 +1,139 @@
 // Where a chain begins in its store (docs/DISK.md). The first height moves in one transaction, together with the format
 // that earlier releases refuse. Records below it are garbage that no reader sees, and are removed in bounded
 // transactions. So `kill -9` at any moment leaves a whole chain from the first height to the head.
+import { invariant } from '../../base/errors.js';
+import type { CommittedBlock } from '../../base/ports.js';
+import type { BackfillState, StoreBackfill } from '../../base/store-backfill.js';
+import { keyNamesOf } from '../../format/items.js';
 import type { Height } from '../../protocol/types.js';
-import { META, readAbout, readFirst, readHeader, written, type ChainFile } from './chain-file.js';
-import { TRIMMED_FORMAT, heightKey, heightOfKey } from './records.js';
+import { putBackfill, readBackfill } from './backfill-record.js';
+import {
+  META,
+  putBlock,
+  readAbout,
+  readFirst,
+  readHeader,
+  written,
+  type ChainFile,
+  type Writes,
+} from './chain-file.js';
+import { FORMAT_VERSION, TRIMMED_FORMAT, headerOf, heightKey, heightOfKey } from './records.js';
 import { recordKeys } from './stored-history.js';
 
 /** A commit may have to wait for one such transaction. */
 const AT_ONCE = { blocks: 2000, bytes: 32 * 1024 * 1024 };
+/**
+ * LMDB leaves pages half empty when keys arrive in front of the existing ones. So the blocks are inserted in two
+ * passes, and the second one fills the pages of the first. It has slightly fewer blocks, so that no page splits again.
+ */
+const isInFirstPass = ({ height }: CommittedBlock): boolean => (height % 11) % 2 === 0;
 
-export class FirstBlock {
+interface ChainHooks {
+  isClosed(): boolean;
+  /** Makes sure that the file can grow. Returns the function that ends the reservation. */
+  reserve(bytes: number): () => void;
+  onPrepended(): void;
+}
+
+export class FirstBlock implements StoreBackfill {
   height: Height;
+  state: BackfillState | undefined;
   /** Resolves when the moves that were asked for so far have ended. */
   moving: Promise<unknown> = Promise.resolve();
 
   constructor(
     private readonly file: ChainFile,
     private readonly dir: string,
-    private readonly isClosed: () => boolean,
+    private readonly chain: ChainHooks,
   ) {
     this.height = readFirst(file);
+    this.state = readBackfill(file);
   }
 
   /** Readers of this process see the new height at once. Throws SeqError STORE_WRITE_FAILED. */
   raise(height: Height): Promise<void> {
+    if (height > this.height) this.state = undefined;
     this.height = Math.max(this.height, height);
-    const moved = this.moving.then(() => this.removeBelow());
+    return this.inTurn(() => this.removeBelow());
+  }
+
+  /** For a chain that gives up all its blocks. Its backfill must have ended. */
+  beginAt(height: Height, target: Height = height): Writes {
+    return this.writesOf(height, { target, isSuspended: false });
+  }
+
+  prepend(blocks: readonly CommittedBlock[]): Promise<void> {
+    const isLinked = blocks.every(({ parent }, at) => at === 0 || parent === blocks[at - 1]!.hash);
+    invariant(isLinked, 'I5: the blocks of a backfill do not link to each other');
+    return this.changeBackfill(async ({ target }) => {
+      if (blocks.at(-1)?.hash !== readHeader(this.file, this.height)?.parent) return;
+      await this.commit(this.writesOf(blocks[0]!.height, { target, isSuspended: false }), blocks);
+      if (!this.chain.isClosed()) this.chain.onPrepended();
+    });
+  }
+
+  suspend(): Promise<void> {
+    return this.changeBackfill(({ target }) => this.commit(this.writesOf(this.height, { target, isSuspended: true })));
+  }
+
+  end(): Promise<void> {
+    return this.changeBackfill(() => this.commit(this.writesOf(this.height, undefined)));
+  }
+
+  private changeBackfill(change: (state: BackfillState) => Promise<void>): Promise<void> {
+    return this.inTurn(async () => {
+      if (this.state !== undefined && !this.chain.isClosed()) await change(this.state);
+    });
+  }
+
+  private inTurn(move: () => Promise<void>): Promise<void> {
+    const moved = this.moving.then(move);
     this.moving = moved.catch(() => undefined);
     return moved;
   }
 
-  /** Call it inside a transaction. */
-  record(height: Height): void {
+  private async commit({ put, done }: Writes, blocks: readonly CommittedBlock[] = []): Promise<void> {
+    const { file } = this;
+    const release = this.chain.reserve(blocks.reduce((sum, { data }) => sum + data.length, 0));
+    const transaction = file.root.batch(() => {
+      for (const block of [...blocks.filter(isInFirstPass), ...blocks.filter((one) => !isInFirstPass(one))])
+        putBlock(file, headerOf(block, keyNamesOf(block.data).length), block.data);
+      put();
+    });
+    await written(this.dir, transaction).finally(release);
+    // After a trim in the meantime, the next move removes these blocks again.
+    if (this.state !== undefined) done();
+  }
+
+  private writesOf(height: Height, backfill: BackfillState | undefined): Writes {
     const { file, dir } = this;
-    const about = readAbout(file, dir)!;
-    if (about.format < TRIMMED_FORMAT)
-      void file.meta.put(META.about, Buffer.from(JSON.stringify({ ...about, format: TRIMMED_FORMAT })));
-    void file.meta.put(META.first, Buffer.from(String(height)));
+    const state = backfill !== undefined && backfill.target < height ? backfill : undefined;
+    return {
+      put: () => {
+        const about = readAbout(file, dir)!;
+        const format = height === 1 ? FORMAT_VERSION : TRIMMED_FORMAT;
+        if (about.format <= TRIMMED_FORMAT && about.format !== format)
+          void file.meta.put(META.about, Buffer.from(JSON.stringify({ ...about, format })));
+        if (height === 1) for (const key of [META.first, META.keysWholeAt]) void file.meta.remove(key);
+        else void file.meta.put(META.first, Buffer.from(String(height)));
+        putBackfill(file, height, state);
+      },
+      done: () => {
+        this.height = height;
+        this.state = state;
+      },
+    };
   }
 
   private async removeBelow(): Promise<void> {
     const { file } = this;
-    while (!this.isClosed()) {
+    while (!this.chain.isClosed()) {
       const garbage = this.garbage();
       // Not by the heights of the garbage: an earlier release trims blocks, and leaves their history records.
       const records = recordKeys(file, { above: 0, below: this.height, limit: AT_ONCE.blocks });
       if (garbage.length === 0 && records.length === 0) return;
       const transaction = file.root.batch(() => {
-        this.record(this.height);
+        this.writesOf(this.height, this.state).put();
         for (const key of records) void file.meta.remove(key);
         for (const key of garbage) {
           void file.blocks.remove(key);

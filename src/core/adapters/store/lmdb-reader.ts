@@ -6,6 +6,7 @@ import { blockHash, genesisHash } from '../../format/block.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
 import type { StoreFolder, StoreReader, StoreReadOptions } from '../../base/store-folder.js';
+import { BlockPending, pendingFrom } from '../../base/store-backfill.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
 import { provenanceOf } from '../../protocol/provenance.js';
 import type { Hash, Height } from '../../protocol/types.js';
@@ -25,6 +26,7 @@ import {
   type ChainFile,
 } from './chain-file.js';
 import { readEarlierWindows } from './chain-notes.js';
+import { readBackfill } from './backfill-record.js';
 import { damagedChain } from './damaged-chain.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { openFirstChain } from './first-layout.js';
@@ -199,6 +201,12 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
       return { height, hash: header.hash };
     });
   const first = (): Height => fresh(() => readFirst(file));
+  const backfillTo = (): Height | undefined => fresh(() => pendingFrom(readBackfill(file)));
+  const belowFirst = (height: Height): SeqError => {
+    const lowest = backfillTo() ?? first();
+    const where = `the store ${dir}`;
+    return height >= lowest ? new BlockPending(height, where) : new BlockTrimmed(height, lowest, where);
+  };
   const blockAt: BlockAt = (height) => either(height, () => readHeader(file, height));
   let recent: ReturnType<typeof readRecentRecords> | undefined;
   const recentAt = (height: Height): Buffer | undefined =>
@@ -225,6 +233,7 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
         return provenanceOf({ ...recorded, height });
       }),
     first,
+    backfillTo,
     keysWholeAt: () => fresh(() => readKeysWholeAt(file)),
     head,
     get,
@@ -240,7 +249,7 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
         yield* chunk;
         if (chunk.length > 0) continue;
         const block = get(height);
-        if (block === undefined && height < first()) throw new BlockTrimmed(height, first(), `the store ${dir}`);
+        if (block === undefined && height < first()) throw belowFirst(height);
         if (block === undefined && height <= held) throw damagedBlock(height, dir, "the block's record is missing");
         if (block === undefined) return;
         yield block;

@@ -5,6 +5,7 @@ import { blockHash, genesisHash } from '../../format/block.js';
 import { keyNamesOf } from '../../format/items.js';
 import { invariant } from '../../base/errors.js';
 import type { ChainStore, CommittedBlock, DamagedBlock, KeyEviction } from '../../base/ports.js';
+import type { StoreBackfill } from '../../base/store-backfill.js';
 import type { Configuration } from '../../protocol/configuration.js';
 import type { GenerationProof } from '../../protocol/provenance.js';
 import type { Epoch, Height, StoredLogName } from '../../protocol/types.js';
@@ -82,7 +83,11 @@ export class LmdbStore implements ChainStore {
       (height) => this.tail.at(height)?.header ?? readHeader(file, height),
       options,
     );
-    this.firstBlock = new FirstBlock(file, options.dir, () => this.isClosed);
+    this.firstBlock = new FirstBlock(file, options.dir, {
+      isClosed: () => this.isClosed,
+      reserve: (bytes) => commits.reserve(bytes),
+      onPrepended: () => this.keys.searchEviction(),
+    });
     this.proven = new ProvenBlocks(file, (damaged) => this.damageListeners.forEach((tell) => tell(damaged)));
     const chain: IndexedChain = {
       file,
@@ -123,6 +128,10 @@ export class LmdbStore implements ChainStore {
 
   first(): Height {
     return this.firstBlock.height;
+  }
+
+  get backfill(): StoreBackfill {
+    return this.firstBlock;
   }
 
   keysFrom(): Height {
@@ -169,11 +178,11 @@ export class LmdbStore implements ChainStore {
     await moved;
   }
 
-  async begin(block: CommittedBlock, keysWholeAt: Height = 0): Promise<void> {
+  async begin(block: CommittedBlock, keysWholeAt: Height = 0, backfillTo?: Height): Promise<void> {
     // The builder would take the pages of the new key log for garbage.
     await this.buildKeys();
     this.beginning = true;
-    await Promise.all([this.flush(), this.firstBlock.moving]);
+    await Promise.all([this.flush(), this.firstBlock.end()]);
     this.mustBeOpen();
     // After a write error, the gap below this block may consist of appends that the store rejected.
     if (this.commits.failure !== undefined) return Promise.reject(this.commits.failure);
@@ -183,17 +192,19 @@ export class LmdbStore implements ChainStore {
     const names = keyNamesOf(data);
     const header = headerOf(block, names.length);
     const keys = this.keys.beginAt(header, names);
+    const first = this.firstBlock.beginAt(height, backfillTo);
     const { root, meta } = this.file;
     const transaction = root.batch(() => {
       putBlock(this.file, header, data);
       void meta.put(META.head, Buffer.from(String(height)));
       void meta.put(META.keysWholeAt, Buffer.from(String(keysWholeAt)));
       keys.put();
-      this.firstBlock.record(height);
+      first.put();
     });
     await written(this.options.dir, transaction);
     this.top = header;
     keys.done();
+    first.done();
     this.beginning = false;
     this.keysWholeAt = keysWholeAt;
     await Promise.all([this.trim(height), this.buildKeys()]);

@@ -121,9 +121,11 @@ export async function stuckLanes(
     options,
     lanes.map(({ name }) => name),
   );
-  return leads.flatMap((lead) =>
-    [null, id].includes(lead.leader) ? { lane: lead.lane, why: whyStuck(id, lead) } : [],
-  );
+  return leads.flatMap((lead) => {
+    if ([null, id].includes(lead.leader)) return { lane: lead.lane, why: whyStuck(id, lead) };
+    const { catchUp } = lead.sequencers.find((one) => one.id === lead.leader) ?? {};
+    return catchUp === undefined ? [] : { lane: lead.lane, why: `its leader ${lead.leader} is still ${catchUp}` };
+  });
 }
 
 function whyStuck(id: string, { leader, held, sequencers }: LaneLead): string {

@@ -47,7 +47,7 @@ const dedupWindow = fields({
 
 const errorFacts = {
   line: count.describe('The line number in the batch, counted from 1.'),
-  changed: text.describe('What a refused change of a lane has changed: nothing, some or unknown.'),
+  changed: text.describe('What a failed snapshot or change of a lane has changed: nothing, some or unknown.'),
   limit: long.describe('The limit that was exceeded.'),
   head: long.describe('The highest block of this sequencer.'),
   floor: long.describe('The height just below the oldest block that this sequencer still has.'),
@@ -88,6 +88,8 @@ const status = fields(
   },
   {
     firstHeight: long.describe("The lowest block in this sequencer's store."),
+    backfillTo: long.describe('Present while the blocks from this height up to `firstHeight` are being copied.'),
+    canTakeOver: boolean.describe('Present if only that backfill keeps this follower from being ready.'),
     keysFrom: long.describe('The lowest block that is needed for the remembered idempotency keys.'),
     dedupWindow,
     keysWholeAt: long.describe(

@@ -83,6 +83,7 @@ export class FleetProcess {
   private readonly startedAtMs: number;
   private turnedAt: number;
   private readonly start: Start;
+  private awaitsBackfill = (): boolean => false;
   private joined = false;
   private heardQuorum = false;
   private rereadToken = '';
@@ -187,10 +188,11 @@ export class FleetProcess {
 
   /**
    * Hands every lane over and waits for its callers, until nothing remains or `over` is aborted. Lanes that no other
-   * process runs, and lanes without a leader, keep it only while `waits()` holds.
+   * process runs, lanes without a leader, and the backfills of successors keep it only while `waits()` holds.
    */
   async drain(over: AbortSignal, waits: () => boolean): Promise<void> {
     const { clock, timing } = this.options;
+    this.awaitsBackfill = waits;
     this.leaving.abort();
     if (!this.joined) return;
     await this.announce();
@@ -198,7 +200,7 @@ export class FleetProcess {
     let busyAt = clock.now();
     let handed = false;
     while (!over.aborted) {
-      const movable = await this.mover.drain(over);
+      const movable = await this.mover.drain(over, waits());
       const { lanes, submissions, readers } = this.remaining();
       handed ||= movable;
       if (lanes + submissions + readers === 0) return;
@@ -211,7 +213,7 @@ export class FleetProcess {
 
   /** The lanes that have no other leader. */
   unplaced(): string[] {
-    return this.mover.unplaced();
+    return this.mover.unplaced(this.awaitsBackfill());
   }
 
   /** After a drain that was taken back: the next record says so, and the others hand it its share. */

@@ -17,11 +17,18 @@ export interface MovableLane {
   readonly heldSince: number;
   /** Another process is seen to lead. */
   readonly ledElsewhere: boolean;
+  /** That leader is still backfilling blocks which this store has. */
+  readonly suppliesLeader?: boolean;
   /**
    * Hands the lane to the first candidate that could lead. `patient`: not while a node is being admitted or the members
    * change.
    */
-  handOver(candidates: readonly string[], reason: string, patient: boolean): Promise<HandOver>;
+  handOver(
+    candidates: readonly string[],
+    reason: string,
+    patient: boolean,
+    acceptsBackfill?: boolean,
+  ): Promise<HandOver>;
 }
 
 export interface MoverOptions {
@@ -62,10 +69,10 @@ export class Mover {
     return [...this.options.lanes()].filter(({ name, sequencer }) => name !== DEFAULT_LANE && sequencer.holds);
   }
 
-  /** The lanes that have no other leader. A lane that this process has lost is not handed over yet. */
-  unplaced(): string[] {
+  /** The lanes that still depend on this process. A lane that it has lost is not handed over yet. */
+  unplaced(awaitsBackfill = false): string[] {
     return [...this.options.lanes()].flatMap(({ name, sequencer }) =>
-      name === DEFAULT_LANE || sequencer.ledElsewhere ? [] : name,
+      name === DEFAULT_LANE || (sequencer.ledElsewhere && !(awaitsBackfill && sequencer.suppliesLeader)) ? [] : name,
     );
   }
 
@@ -81,7 +88,7 @@ export class Mover {
   }
 
   /** Tries every lane once. False: no other process runs any of them. */
-  async drain(over: AbortSignal): Promise<boolean> {
+  async drain(over: AbortSignal, awaitsBackfill = false): Promise<boolean> {
     const { known } = this;
     const { clock } = this.options;
     const lanes = this.held().filter(({ name }) => known.order(name).length > 0);
@@ -92,7 +99,11 @@ export class Mover {
       await pause(clock, HOST_TIMES.handOverStepMs - (clock.now() % HOST_TIMES.handOverStepMs));
       if (over.aborted) return;
       const candidates = [...known.order(name)].sort((a, b) => starting(a) - starting(b));
-      this.note(name, seat, await sequencer.handOver(candidates, 'this process is being drained', false));
+      this.note(
+        name,
+        seat,
+        await sequencer.handOver(candidates, 'this process is being drained', false, !awaitsBackfill),
+      );
     };
     // The first hand-overs run cold code, here and in the successors. A small first batch keeps that delay to a few
     // lanes.

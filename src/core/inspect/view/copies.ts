@@ -12,6 +12,8 @@ type BackupState = { saved: Heights | null; ageMs: number; fault: '' | 'failing'
 export interface LaneCopies {
   /** The running sequencers that follow the chain. Empty if that is unknown. */
   stores: string[];
+  /** Those of them that lack older blocks, although they have no `--keep`, or that are still copying them. */
+  partial: { id: string; heightFrom: number }[];
   backup: BackupState;
   waiting: CopyFacts['uncopied'];
 }
@@ -20,9 +22,13 @@ export function laneCopies(view: ClusterView): LaneCopies {
   const leader = activeLeader(view);
   const running = view.sequencers.filter(({ alive, role }) => alive && role !== 'stopping');
   // Under load, some blocks always wait for the next heartbeat of a standby that already has them.
-  const hasStandby = running.some((one) => one !== leader && one.ready);
+  const hasStandby = running.some((one) => one !== leader && (one.ready || one.canTakeOver));
+  const following = running.filter(({ margin }) => margin !== 'outside');
   return {
-    stores: running.filter(({ margin }) => margin !== 'outside').map(({ id }) => id),
+    stores: following.map(({ id }) => id),
+    partial: following.flatMap(({ id, heightFrom = 1, backfillHeight, summary }) =>
+      backfillHeight || (heightFrom > 1 && summary && !summary.settings['keep']) ? { id, heightFrom } : [],
+    ),
     backup: backupState(view, running),
     waiting: hasStandby ? undefined : leader?.uncopied,
   };
@@ -50,7 +56,7 @@ export function copiesText(lanes: readonly LaneCopies[]): string {
   if (known.length === 0) return 'unknown';
   const [stores, backup] = lanes.length === 1 ? describeLane(known[0]!) : describeLanes(known);
   const unknown = known.length < lanes.length ? [`unknown in ${countText(lanes.length - known.length, 'lane')}`] : [];
-  return [stores, ...describeWaiting(known), `backup: ${backup}`, ...unknown].join('; ');
+  return [stores, ...describePartial(lanes), ...describeWaiting(known), `backup: ${backup}`, ...unknown].join('; ');
 }
 
 function describeLane({ stores, backup }: LaneCopies): [stores: string, backup: string] {
@@ -80,6 +86,12 @@ function describeLanes(lanes: readonly LaneCopies[]): [stores: string, backup: s
   const oldestMs = ages.reduce((a, b) => Math.max(a, b), 0);
   const saved = ages.length === 0 ? [] : [`${oldestMs > 0 ? 'at most ' : ''}${ageText(oldestMs)}`];
   return [stores, [faults.join(', '), ...saved].filter(Boolean).join(', otherwise ')];
+}
+
+function describePartial(lanes: readonly LaneCopies[]): string[] {
+  if (lanes.length === 1) return lanes[0]!.partial.map(({ id, heightFrom }) => `${id} only from block ${heightFrom}`);
+  const count = lanes.filter(({ partial }) => partial.length > 0).length;
+  return count === 0 ? [] : [`a store lacks older blocks in ${countText(count, 'lane')}`];
 }
 
 function describeWaiting(lanes: readonly LaneCopies[]): string[] {

@@ -58,6 +58,10 @@ export interface SequencerRow extends CopyFacts {
   catchUp?: string;
   /** The lowest block of its store. Absent for an older release. */
   heightFrom?: Height;
+  /** Present while it copies the blocks from this height up to `heightFrom`. */
+  backfillHeight?: Height;
+  /** Present if only that backfill keeps it from being ready. */
+  canTakeOver?: true;
   /** Present while its child's state is not that of a majority. */
   dispute?: Dispute;
   /** Present when it runs a child. */
@@ -178,6 +182,7 @@ export function mergePresence(
       const storeFreeBytes = factOf(presence, 'storeFreeBytes');
       const failoverAgesMs = factOf(presence, 'failovers')?.map((at) => Math.max(0, timeMs - at));
       const heightFrom = factOf(presence, 'firstHeight');
+      const backfillHeight = factOf(presence, 'backfillTo');
       const cause = factOf(presence, 'failoverCause');
       const readmit = factOf(presence, 'readmit');
       const unable = unsaidObstacle(presence, level);
@@ -199,6 +204,7 @@ export function mergePresence(
         storeDamaged: factOf(presence, 'storeDamaged') ?? '',
         ...optionalFacts(presence),
         ...(heightFrom && { heightFrom }),
+        ...(backfillHeight && { backfillHeight }),
         ...copyFacts(presence),
         ...(dispute ? { dispute } : {}),
         ...(load ? { load: currentLoad(load, saidAt) } : {}),
@@ -227,6 +233,7 @@ const OPTIONAL_FACTS = [
   'overBound',
   'stranded',
   'catchUp',
+  'canTakeOver',
   'child',
   'diskLow',
   'unreached',

@@ -10,6 +10,8 @@ export interface OtherStore {
   id: string;
   /** It has synced at least this height. */
   height: Height;
+  /** It is no copy of the blocks up to here. Absent if its own `--keep` is the reason. */
+  lacksTo?: Height | undefined;
   /** `stranded`: it runs, but the nodes have trimmed the next block that it needs. */
   state: 'ready' | 'following' | 'stranded' | 'stopped';
   /** When it last ran, by the clock of a node. */
@@ -74,12 +76,14 @@ function storeIn(views: readonly NodeView[], id: string, before: OtherStore | un
   if (record !== undefined) {
     const state = stateOf(record);
     const backupId = factOf(record, 'backupId');
-    return { id, height: record.height, state, seenAtMs: nowMs, backupId, isFleet: runsManyLanes(record) };
+    const isTrimmed = factOf(record, 'keep') !== undefined && factOf(record, 'backfillTo') === undefined;
+    const lacksTo = isTrimmed ? undefined : (factOf(record, 'firstHeight') ?? 1) - 1;
+    return { id, height: record.height, lacksTo, state, seenAtMs: nowMs, backupId, isFleet: runsManyLanes(record) };
   }
   const entries = views.flatMap(({ absent = [] }) => absent.filter((one) => one.id === id));
   const { seenAtMs, lanes } = entries.sort((a, b) => b.seenAtMs - a.seenAtMs)[0]!;
-  const { height = 0, backupId } = before ?? {};
-  return { id, height, state: 'stopped', seenAtMs, backupId, isFleet: lanes === 'many' };
+  const { height = 0, lacksTo, backupId } = before ?? {};
+  return { id, height, lacksTo, state: 'stopped', seenAtMs, backupId, isFleet: lanes === 'many' };
 }
 
 function stateOf(record: Presence): OtherStore['state'] {

@@ -203,10 +203,19 @@ export class SecondCopy implements ExtraRetention {
     const { copiedTo } = this.coverage;
     const stores = this.stores();
     const safeBefore = tenure.safeTo ?? Math.min(tenure.inheritedFloor, this.presumedCopiedTo(stores));
-    tenure.safeTo = Math.min(tail.floor, Math.max(safeBefore, copiedBefore, copiedTo));
+    // A new store that began above the unprotected blocks is no copy of them until it has backfilled them.
+    const isPartial = ({ lacksTo = 0 }: OtherStore): boolean => lacksTo > Math.max(safeBefore, store.first() - 1);
+    const complete = stores.filter((one) => !isPartial(one));
+    const reach = stores.some(isPartial)
+      ? [backup?.savedTo() ?? 0, ...complete.map(({ height }) => height)]
+      : [copiedBefore, copiedTo];
+    tenure.safeTo = Math.min(tail.floor, Math.max(safeBefore, ...reach));
     // The heartbeat of a standby that follows is older than its store.
-    const isExposed = tenure.safeTo < tail.floor && !stores.some(isFollowing);
-    tenure.singleCopy = isExposed ? { from: tenure.safeTo + 1, to: tail.floor } : undefined;
+    const exposedTo = Math.min(
+      tail.floor,
+      ...stores.filter(isFollowing).map((one) => (isPartial(one) ? one.lacksTo! : 0)),
+    );
+    tenure.singleCopy = tenure.safeTo < exposedTo ? { from: tenure.safeTo + 1, to: exposedTo } : undefined;
     tenure.forecast = copiedTo === Infinity ? undefined : tail.forecast(clock.now() - tenure.appendedAt);
     this.parts.presences.checkSoon();
     this.saveStopped();

@@ -3,30 +3,23 @@
 // begin anew above its head (docs/DISK.md).
 import type { PeerPort } from '../../base/peer-port.js';
 import { SeqError } from '../../base/errors.js';
-import type { EmitEvent, HistorySkipCause } from '../../base/events.js';
+import type { EmitEvent } from '../../base/events.js';
 import type { ChainStore, Clock, CommittedBlock, Producer } from '../../base/ports.js';
 import type { Schedule } from '../../base/schedule.js';
 import { BlockTrimmed, type BackedBlocks, type Bound } from '../../base/trimmed.js';
 import { feedOf } from '../../format/presence.js';
 import type { Block, Epoch, Height, NodeView } from '../../protocol/types.js';
-import { catchUpFromPeers, OtherChain, startsFromSnapshot, type BeginAnew, type CatchUpOptions } from './catch-up.js';
+import { estimateStoredBytes, type BackfillBudget } from './backfill-budget.js';
+import { catchUpFromPeers, OtherChain, type BeginAnew, type CatchUpOptions } from './catch-up.js';
 import { CatchUpProgress } from './catch-up-progress.js';
-import { DiskBudget } from './disk-budget.js';
-import { HistoryCopy } from './history-copy.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 
-const SKIP_CAUSES: Record<HistorySkipCause, string> = {
-  'no-space': 'they do not fit on the disk',
-  'no-source': 'no peer or backup supplied them',
-  'no-leader': 'the lane had no leader, and would have waited for the copy',
-};
 const NO_SPACE = 'the blocks that this store needs may not fit on its disk; free some space or enlarge the disk';
 
 export interface BringUpOptions {
-  id: string;
   clock: Clock;
   schedule?: Pick<Schedule, 'fleetUrls' | 'isInTransit'>;
-  diskBudget?: DiskBudget | undefined;
+  backfillBudget?: BackfillBudget | undefined;
   store: ChainStore;
   producer: Producer;
   backup?: BackedBlocks | undefined;
@@ -44,7 +37,7 @@ export interface BringUpOptions {
 /** Where blocks go that are checked against the chain. Both resolve when more may come. */
 export interface Taker {
   follow(block: Block, epoch: Epoch): Promise<void> | undefined;
-  begin(block: CommittedBlock, keysWholeAt: Height): Promise<void>;
+  begin(block: CommittedBlock, keysWholeAt: Height, backfillTo?: Height): Promise<void>;
 }
 
 interface Sources {
@@ -69,9 +62,8 @@ export class BringUp {
   /** The block with which the chain begins at the peers, once an attempt has failed for that reason. */
   private lowestHeld: Height = 0;
   private newest: ProbeResult | undefined;
-  /** Present while a new store is being filled that has no `--keep`, or whose lane is moving. */
-  private history: HistoryCopy | undefined;
-  private attemptProgress: CatchUpProgress | undefined;
+  /** Present from the first attempt until one succeeds. */
+  private tracker: CatchUpProgress | undefined;
 
   constructor(
     private readonly options: BringUpOptions,
@@ -82,16 +74,13 @@ export class BringUp {
 
   /** How far the current attempt is; '' while no blocks arrive. */
   get progress(): string {
-    return this.attemptProgress?.text ?? '';
+    return this.tracker?.text ?? '';
   }
 
   /** Resolves with whether the store has got blocks by this attempt, and has reached the floor that it was after. */
-  async from(seen: ProbeResult, quorum: number): Promise<boolean> {
-    const { id, clock, store, emit, producer, keep, diskBudget, schedule } = this.options;
+  async from(seen: ProbeResult): Promise<boolean> {
+    const { store, emit, producer } = this.options;
     this.newest = seen;
-    if (store.head().height === 0 && (keep === undefined || schedule?.isInTransit?.()))
-      this.history ??= new HistoryCopy(id, clock, diskBudget ?? new DiskBudget());
-    this.history?.probed(seen, quorum);
     if (this.catchingUp) return false;
     const { height } = store.head();
     this.catchingUp = true;
@@ -103,7 +92,7 @@ export class BringUp {
       const sources = before && this.sourcesIn(this.newest);
       if (!sources) return false;
       await this.fetch(sources, mayBeginAnew);
-      this.history = undefined;
+      this.tracker = undefined;
       this.isNew = this.isOvertaken = false;
       this.lowestHeld = 0;
       this.stranded = '';
@@ -129,7 +118,7 @@ export class BringUp {
       return false;
     } finally {
       this.catchingUp = false;
-      this.attemptProgress = undefined;
+      this.tracker?.endAttempt();
     }
   }
 
@@ -140,7 +129,8 @@ export class BringUp {
       mayBeginAnew && this.lowestHeld > target.floor && this.lowestHeld <= target.head
         ? { height: target.head, hash: target.headHash }
         : { height: target.floor, hash: target.floorHash };
-    const progress = (this.attemptProgress = new CatchUpProgress(to.height, clock, emit));
+    const progress = (this.tracker ??= new CatchUpProgress(clock, emit));
+    let availableBytes = this.options.backfillBudget?.availableBytes() ?? Infinity;
     return catchUp({
       head: () => store.head(),
       to,
@@ -151,14 +141,17 @@ export class BringUp {
       peerPort,
       signal: this.signal,
       onFailover: (why, fault) => emit({ type: 'copy-skipped', source: fault.copy.name, height: fault.height, why }),
-      onRead: (height) => progress.advance('verifying', height),
-      onNoSpace: () => emit({ type: 'alarm', code: 'DISK_LOW', reason: NO_SPACE }),
-      apply: (block, skipCause) => {
-        progress.advance('copying', block.height);
+      onRead: (height) => progress.advance('verifying', height, to.height),
+      apply: (block, backfillTo) => {
+        progress.advance('copying', block.height, to.height);
+        if (mayBeginAnew && availableBytes >= 0) {
+          availableBytes -= estimateStoredBytes(block.data.length);
+          if (availableBytes < 0) emit({ type: 'alarm', code: 'DISK_LOW', reason: NO_SPACE });
+        }
         if (block.height <= store.head().height) return undefined; // the nodes brought it meanwhile
         if (block.height === store.head().height + 1) return this.taker.follow(block, block.epoch);
         // A node's newest block may not be committed.
-        return this.begin(block, target.head - 1, skipCause);
+        return this.begin(block, target.head - 1, backfillTo ?? store.backfill?.state?.target);
       },
     });
   }
@@ -170,7 +163,7 @@ export class BringUp {
     const target = views.sort((a, b) => a.floor - b.floor)[0];
     if (!target) return undefined;
     const shown = views.flatMap((view) => view.sequencers.filter((one) => one.height >= target.floor).map(feedOf));
-    const known = new Set([...peers, ...shown, ...(this.history?.peers ?? [])]);
+    const known = new Set([...peers, ...shown]);
     const running = new Set([url, ...known, ...views.flatMap((view) => view.sequencers.map(feedOf))]);
     const formerPeers = schedule?.fleetUrls?.().filter((one) => !running.has(one)) ?? [];
     return { target, formerPeers, others: [...known].filter((one) => one !== '' && one !== url) };
@@ -198,31 +191,31 @@ export class BringUp {
           'its old blocks), or with an empty --store';
   }
 
+  /** The table in docs/DISK.md. The backfill applies `--keep` itself. */
   private anew(): BeginAnew {
-    const { store, producer, keep, schedule } = this.options;
+    const { store, producer, keep, schedule, backup } = this.options;
     const needed = neededBy(producer);
-    if (keep === undefined) return { needed, takes: 'all', history: this.history };
+    const backfills = store.backfill !== undefined;
     // A store that has begun continues from its head while it can.
     if (store.head().height > 0 && !this.isOvertaken) return { needed, takes: 'all' };
-    // After a move, consumers can no longer read the old group's history.
-    if (schedule?.isInTransit?.()) return { needed, takes: keep, history: this.history };
-    return { needed, takes: startsFromSnapshot(needed) ? 'needed' : 'stored' };
+    if (keep === undefined) return { needed, backfills, takes: 'all' };
+    // After a move, consumers can no longer read the old group's history. A backup may hold far more than a size
+    // allows, and the store can serve those blocks from there.
+    if (schedule?.isInTransit?.())
+      return { needed, backfills, takes: keep.unit === 'bytes' && backup ? 'stored' : 'all' };
+    const hasSnapshot = needed > 1 && needed < Infinity;
+    return { needed, backfills, takes: hasSnapshot ? 'needed' : 'stored' };
   }
 
-  private async begin(block: CommittedBlock, keysWholeAt: Height, cause: HistorySkipCause | undefined): Promise<void> {
-    const { store, emit } = this.options;
+  private async begin(block: CommittedBlock, keysWholeAt: Height, backfillTo: Height | undefined): Promise<void> {
+    const { store, emit, keep } = this.options;
     const { height } = store.head();
-    await this.taker.begin(block, keysWholeAt);
-    if (cause !== undefined) {
-      const why =
-        `blocks 1 to ${block.height - 1} were skipped, because ${SKIP_CAUSES[cause]}. This history is not copied ` +
-        'later, so keep any store or backup that has it';
-      return emit({ type: 'store-begun', height: block.height, why, cause });
-    }
+    await this.taker.begin(block, keysWholeAt, keep === undefined ? 1 : backfillTo);
     const why =
       height === 0
         ? 'the store was empty'
         : `its blocks up to ${height} were dropped, because no node or peer supplied the blocks that follow them`;
-    emit({ type: 'store-begun', height: block.height, why });
+    const outlook = store.backfill?.state ? '; older blocks are backfilled once it has caught up' : '';
+    emit({ type: 'store-begun', height: block.height, why: why + outlook });
   }
 }

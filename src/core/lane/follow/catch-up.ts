@@ -3,13 +3,13 @@
 // stay. A store that may begin anew begins no higher than a source's de-duplication window, so that it remembers the
 // same keys.
 import { advice } from '../../base/steps.js';
-import { PeerLacksLane, type PeerPort } from '../../base/peer-port.js';
+import { MIB } from '../../base/config.js';
+import type { PeerPort } from '../../base/peer-port.js';
 import { SeqError } from '../../base/errors.js';
-import type { HistorySkipCause } from '../../base/events.js';
 import type { CommittedBlock } from '../../base/ports.js';
-import type { BackedBlocks, Bound } from '../../base/trimmed.js';
+import type { BackedBlocks } from '../../base/trimmed.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { backupCopy, peerCopy } from '../../nodes/block-copies.js';
+import { backupCopy, formerPeerCopy, peerCopy } from '../../nodes/block-copies.js';
 import {
   BlockSource,
   BlockUnavailable,
@@ -17,11 +17,11 @@ import {
   type BlockSourceOptions,
   type CopyFault,
 } from '../../nodes/block-source.js';
-import type { HistoryCopy } from './history-copy.js';
-import { findKeptStart } from './kept-start.js';
 
 /** A cause may quote a peer. */
 const MAX_CAUSE_CHARACTERS = 300;
+/** A longer range is read twice. This holds the default de-duplication window of a quiet lane. */
+const CHUNK_BYTES = 48 * MIB;
 
 export interface CatchUpOptions extends Pick<BlockSourceOptions, 'onFailover'> {
   head(): { height: Height; hash: Hash };
@@ -38,27 +38,17 @@ export interface CatchUpOptions extends Pick<BlockSourceOptions, 'onFailover'> {
   signal: AbortSignal;
   /** A source has supplied this block, which is not proven yet. */
   onRead?(height: Height): void;
-  /** The blocks do not fit on the disk, but the store cannot do without them. */
-  onNoSpace?(): void;
-  /** A block above head+1 is the one with which the store begins anew. `skipCause` comes from `anew.history`. */
-  apply(block: CommittedBlock, skipCause?: HistorySkipCause): Promise<void> | undefined;
+  /** A block above head+1 is the one with which the store begins anew. It then backfills down to `backfillTo`. */
+  apply(block: CommittedBlock, backfillTo?: Height): Promise<void> | undefined;
 }
 
 export interface BeginAnew {
   /** The store must begin here or lower, because its child needs these blocks. */
   needed: Height;
-  /**
-   * What it takes where it has the choice: the whole chain, what the sources' stores hold, only what is needed, or all
-   * that any source has within this `--keep`.
-   */
-  takes: 'all' | 'stored' | 'needed' | Bound;
-  /** Decides when to take less. Without it, only blocks that a source has trimmed are skipped. */
-  history?: HistoryCopy | undefined;
-}
-
-/** Without a child no block is needed, and without a snapshot every block is. */
-export function startsFromSnapshot(needed: Height): boolean {
-  return needed > 1 && needed < Infinity;
+  /** What it holds in the end: the whole chain, what the sources' stores hold, or only what a leader needs. */
+  takes: 'all' | 'stored' | 'needed';
+  /** Whether it leaves the blocks that a leader does not need to a backfill. */
+  backfills?: boolean;
 }
 
 interface CatchUpCopy extends BlockCopy {
@@ -69,9 +59,6 @@ interface CatchUpCopy extends BlockCopy {
 /** The blocks that lead to the nodes' hash do not continue the store, so no other source can help. */
 export class OtherChain extends Error {}
 
-/** Ends a read of the whole chain, so that the next read starts higher. */
-class StartRaised extends Error {}
-
 /** Resolves when the store has reached `to`. Throws OtherChain, or SeqError NO_PEER when nobody supplies them. */
 export function catchUpFromPeers(options: CatchUpOptions): Promise<void> {
   return new CatchUp(options).run();
@@ -80,32 +67,28 @@ export function catchUpFromPeers(options: CatchUpOptions): Promise<void> {
 class CatchUp {
   private readonly copies: CatchUpCopy[];
   private readonly source: BlockSource;
-  private readonly history: HistoryCopy | undefined;
   /** The store does without the blocks between its head and this one. */
   private start: Height = 1;
-  private skipCause: HistorySkipCause | undefined;
-  /** Only the blocks that the store needs are left to fetch. */
-  private isMinimal = false;
-  private fallbackStart: Height | undefined;
+  private backfillTo: Height | undefined;
 
   constructor(private readonly options: CatchUpOptions) {
-    this.copies = [...copiesOf(options), ...formerCopiesOf(options)];
+    const { formerPeers = [], peerPort, signal } = options;
+    this.copies = [...copiesOf(options), ...formerPeers.map((url) => formerPeerCopy(url, peerPort, signal))];
     this.source = new BlockSource(this.copies, options);
-    this.history = options.anew?.history;
   }
 
   async run(): Promise<void> {
     const { anew, signal, head, to } = this.options;
-    if (anew !== undefined) this.start = await this.chooseStart(anew.takes);
+    if (anew !== undefined) await this.chooseStart(anew);
     while (!signal.aborted) {
       try {
-        return await this.fetch().finally(() => this.history?.endPass());
+        return await this.fetch();
       } catch (error) {
-        if (signal.aborted || error instanceof StartRaised) continue;
+        if (signal.aborted) return;
         if (!(error instanceof BlockUnavailable)) throw error;
         // The nodes may have supplied the blocks in the meantime.
         if (head().height >= to.height) return;
-        if (!(await this.prepareRetry(error))) throw notSupplied(this.options, error);
+        if (!this.trySkipTo(error.trimmed?.firstHeight ?? 0, error)) throw notSupplied(this.options, error);
       }
     }
   }
@@ -119,11 +102,8 @@ class CatchUp {
       to: to.height,
       anchor: to.hash,
       maySkipTo: (first, failure) => this.trySkipTo(first, failure),
-      onRead: (read) => {
-        onRead?.(read.height);
-        this.history?.recordRead(read);
-        return this.checkHistory();
-      },
+      chunkBytes: CHUNK_BYTES,
+      onRead: ({ height }) => void onRead?.(height),
     })) {
       if (signal.aborted) return;
       if (block.height === head.height + 1 && block.parent !== head.hash)
@@ -131,70 +111,25 @@ class CatchUp {
           `at height ${head.height} this store holds ${head.hash.slice(0, 8)}, but the committed chain ` +
             `has ${block.parent.slice(0, 8)}`,
         );
-      this.history?.recordStored(block);
-      const waiting = apply(block, this.skipCause);
+      const waiting = apply(block, this.backfillTo);
       if (waiting) await waiting;
-      await this.checkHistory();
     }
-  }
-
-  /** Rejects with StartRaised if the store should skip old blocks, and can. */
-  private checkHistory(): Promise<void> | undefined {
-    const { anew, head, onNoSpace } = this.options;
-    const cause = this.isMinimal ? undefined : anew?.history?.causeToSkip(startsFromSnapshot(anew.needed));
-    if (cause === undefined) return undefined;
-    this.isMinimal = true;
-    return this.askStart('needed').then((start) => {
-      if (start <= Math.max(head().height + 1, this.start)) {
-        if (cause === 'no-space') onNoSpace?.();
-        return;
-      }
-      this.start = start;
-      this.skipCause = cause;
-      throw new StartRaised();
-    });
-  }
-
-  /** Returns false if another read would be in vain for now. */
-  private async prepareRetry(failure: BlockUnavailable): Promise<boolean> {
-    this.history?.recordFailure(failure);
-    if (this.trySkipTo(failure.trimmed?.firstHeight ?? 0, failure)) return true;
-    const hasFailedSource = failure.faults.some(({ kind }) => kind === 'failed');
-    if (!hasFailedSource || this.history?.causeToGiveUp(failure) === undefined) return false;
-    if (this.fallbackStart !== undefined) return this.trySkipTo(this.fallbackStart, failure);
-    // A source that responds may have just come back, so the old blocks get one more try.
-    this.fallbackStart = await this.askStart('needed').catch(() => 0);
-    return this.fallbackStart > failure.height;
   }
 
   private trySkipTo(start: Height, failure: BlockUnavailable): boolean {
     const { anew, to } = this.options;
     if (anew === undefined || start <= failure.height || start > Math.min(anew.needed, to.height)) return false;
-    if (this.history !== undefined) {
-      const cause = this.history.causeToGiveUp(failure);
-      if (cause === undefined) return false;
-      // With `--keep`, it is normal that every source has trimmed old blocks.
-      const isExpected = anew.takes !== 'all' && failure.faults.every(({ kind }) => kind !== 'failed');
-      if (!isExpected) this.skipCause = cause;
-    }
     this.start = start;
     return true;
   }
 
   /** The read then skips the blocks that no source has. */
-  private async chooseStart(takes: BeginAnew['takes']): Promise<Height> {
-    if (takes === 'all') return 1;
-    if (typeof takes === 'string') return this.askStart(takes);
-    const { to, backup, signal } = this.options;
-    try {
-      const kept = await findKeptStart(takes, this.source, to.height);
-      // A backup may hold far more than a size allows, and the store can serve those blocks from there.
-      if (kept === undefined) return backup ? await this.askStart('stored') : 1;
-      return kept === 1 ? 1 : Math.min(kept, await this.askStart('needed'));
-    } catch (error) {
-      if (signal.aborted) return 1;
-      throw error instanceof BlockUnavailable ? notSupplied(this.options, error) : error;
-    }
+  private async chooseStart({ takes, backfills, needed }: BeginAnew): Promise<void> {
+    if (needed <= 1) return;
+    this.start = takes === 'all' ? 1 : await this.askStart(takes);
+    if (!backfills || takes === 'needed') return;
+    this.backfillTo = this.start;
+    this.start = await this.askStart('needed');
   }
 
   /** The lowest stored block of the copies that respond. They all need the same blocks, so one answer tells that. */
@@ -206,15 +141,18 @@ class CatchUp {
     for (const copy of this.copies) {
       if (copy.begins === undefined) continue;
       try {
-        lowest = Math.min(lowest, (await copy.begins())[takes], anew?.needed ?? 1, to.height);
-        if (takes === 'needed') break;
+        const start = Math.min((await copy.begins())[takes], anew?.needed ?? 1, to.height);
+        // A peer whose own store is still empty answers 1.
+        if (takes === 'needed' && start > 1) return start;
+        lowest = Math.min(lowest, start);
       } catch (error) {
         if (signal.aborted) return 1;
         faults.push({ copy, height, kind: 'failed', error: error as Error });
       }
     }
     if (lowest < Infinity) return lowest;
-    if (faults.length === 0) return 1;
+    // A former peer may have the blocks, but cannot be asked where they begin.
+    if (faults.length === 0 || faults.length < this.copies.length) return 1;
     throw notSupplied(this.options, new BlockUnavailable(height, faults));
   }
 }
@@ -233,20 +171,6 @@ function copiesOf({ peers, backup, peerPort, signal }: CatchUpOptions): CatchUpC
     return { stored: keysFrom, needed: keysFrom };
   };
   return [...copies, { ...backupCopy(backup), begins }];
-}
-
-function formerCopiesOf({ formerPeers = [], peerPort, signal }: CatchUpOptions): CatchUpCopy[] {
-  return formerPeers.map((url) => ({
-    name: url,
-    async *read(from, to) {
-      try {
-        yield* peerPort.blocks(url, from, to, signal);
-      } catch (error) {
-        // Most processes never ran the lane, so this is no failure to wait for.
-        if (!(error instanceof PeerLacksLane)) throw error;
-      }
-    },
-  }));
 }
 
 function notSupplied({ head, to, peers }: CatchUpOptions, { faults, trimmed }: BlockUnavailable): SeqError {

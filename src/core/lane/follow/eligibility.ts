@@ -36,6 +36,8 @@ export interface EligibilityOptions {
   stranded?(): string;
   /** How far the fetch from a peer is; '' while no blocks arrive. */
   fetchProgress?(): string;
+  /** See backfill/backfill.ts. */
+  backfill?: { learn(seen: ProbeResult): void; start(): void; readonly progress: string } | undefined;
   /** What its link carries, and what it would need. */
   pace(seen: ProbeResult): LinkPace;
   /** The nodes have it: it will be here soon. */
@@ -44,7 +46,8 @@ export interface EligibilityOptions {
 
 export class Eligibility {
   private could = false;
-  private isLastResort = false;
+  /** The only reason why it is not ready, if that reason lets it lead when nobody else does. */
+  private lastResort: 'child' | 'backfill' | undefined;
   private isProducerUnready = false;
   private reason = 'it has not contacted the nodes yet';
   private retained: RetentionMargin = 'inside';
@@ -57,9 +60,14 @@ export class Eligibility {
     return this.could;
   }
 
-  /** It is ready, or only its child is behind: then it leads when nobody else does. */
+  /** It is ready, or it leads when nobody else does. */
   get mayTry(): boolean {
-    return this.could || this.isLastResort;
+    return this.could || this.lastResort !== undefined;
+  }
+
+  /** It could lead. It is not ready only because scripts retire the source of its backfill as soon as it is. */
+  get lacksOnlyHistory(): boolean {
+    return this.lastResort === 'backfill';
   }
 
   /** The last probe found nothing in the way but the producer. */
@@ -91,14 +99,16 @@ export class Eligibility {
 
   /** `why`: the reasons of the nodes that would refuse its promotion. */
   judge(seen: ProbeResult, why: string): void {
-    const { producer, backoff, height, trouble } = this.options;
+    const { producer, backoff, height, trouble, backfill } = this.options;
     const quorum = this.options.quorum();
     const head = height();
     const heads = seenHeads(seen, head);
     this.judgeMargin(head, heads, spareBlocksFor(this.options.id, head, admittedViews(seen)));
+    backfill?.learn(seen);
+    if (heads.floor <= head) backfill?.start();
     const producing = producer.ready();
     this.could = false;
-    this.isLastResort = false;
+    this.lastResort = undefined;
     this.isProducerUnready = false;
     const answering = admittedViews(seen).length;
     const missing = answering < quorum ? '' : this.judgeSetBack(seen, head, quorum);
@@ -131,9 +141,15 @@ export class Eligibility {
     } else {
       const pause = backoff(seen);
       const behind = producer.machine?.replica?.behind;
-      this.reason = pause || (behind === undefined ? '' : `its block producer is not ready: ${behind}`);
+      this.reason = pause;
+      if (pause === '' && behind !== undefined) {
+        this.lastResort = 'child';
+        this.reason = `its block producer is not ready: ${behind}`;
+      } else if (pause === '' && backfill?.progress) {
+        this.lastResort = 'backfill';
+        this.reason = `it can take over, but is still ${backfill.progress}`;
+      }
       this.could = this.reason === '';
-      this.isLastResort = pause === '' && behind !== undefined;
     }
   }
 
@@ -155,7 +171,7 @@ export class Eligibility {
   /** It cannot lead any more, for a reason that the nodes do not show. The next probe judges anew. */
   prevented(reason: string): void {
     this.could = false;
-    this.isLastResort = false;
+    this.lastResort = undefined;
     this.isProducerUnready = false;
     this.reason = reason;
   }
@@ -163,7 +179,7 @@ export class Eligibility {
   /** It stops, and never leads again. */
   stopped(): void {
     this.could = false;
-    this.isLastResort = false;
+    this.lastResort = undefined;
   }
 
   /** Why nobody may lead from here. Blocks that the nodes have lost are reported once, even if this store has them. */

@@ -1,5 +1,5 @@
 // The blocks below the store's first one, for a child that cannot begin from a snapshot above them (docs/EXEC.md,
-// "Snapshots"). A store never grows downwards, so they go from the backup or a peer straight to the child. Those of a
+// "Snapshots"). They go from the backup or a peer straight to the child, and are not stored. Those of a
 // peer are proven by the parent of the store's first block.
 import { BlockTrimmed } from '../../base/trimmed.js';
 import type { CommittedBlock } from '../../base/ports.js';

@@ -18,6 +18,8 @@ const CHECKSUM_BYTES = 4;
 const PAGE_PREFIX = '\x01';
 /** Limits the pages that are read without yielding, and those that a transaction removes beyond those that it adds. */
 const MAX_BATCH_PAGES = 256;
+/** Keys that are sent again come from few pages, in any order. This many take 4 MB. */
+const MAX_CACHED_PAGES = 1024;
 
 /** Identifies the pages that make up a complete log. */
 export interface LogExtent {
@@ -39,6 +41,8 @@ export const epochCheckOf = (epoch: Epoch): number => epoch % 65_521;
 
 const NO_CANDIDATES: readonly Candidate[] = [];
 const wanted = Buffer.alloc(FINGERPRINT_BYTES);
+/** The `cachedPages` of the log that read a page last. All others are empty, so the limit holds for the process. */
+let activeCache: Map<number, Buffer> | undefined;
 
 export class KeyLog {
   /** Set when a page is found to be missing or damaged. The log must then be replaced. */
@@ -51,6 +55,8 @@ export class KeyLog {
   private savedEntries: number;
   /** Every page that is not yet both full and synced. */
   private readonly openPages = new Map<number, Buffer>();
+  /** Verified copies of pages that no longer change. */
+  private readonly cachedPages = new Map<number, Buffer>();
   /** Has every entry from `firstPage` on. A stored log has none before `load`. */
   private directory: PageDirectory | undefined;
   /** The highest block in `firstPage`, once that page is full and has been read. */
@@ -122,7 +128,7 @@ export class KeyLog {
     if (pages === undefined) return NO_CANDIDATES;
     const found: Candidate[] = [];
     for (const page of pages) {
-      const bytes = page < this.firstPage ? undefined : this.read(page);
+      const bytes = page < this.firstPage ? undefined : (this.cachedPages.get(page) ?? this.readAndCache(page));
       if (bytes === undefined) continue;
       for (let at = 0; at < bytes.length; at += ENTRY_BYTES)
         if (bytes[at] === wanted[0] && wanted.compare(bytes, at, at + FINGERPRINT_BYTES) === 0)
@@ -180,6 +186,14 @@ export class KeyLog {
     let height = 0;
     for (let at = 0; at < bytes.length; at += ENTRY_BYTES) height = Math.max(height, heightAt(bytes, at));
     return height;
+  }
+
+  private readAndCache(page: number): Buffer | undefined {
+    const bytes = this.read(page);
+    if (bytes === undefined || this.openPages.has(page)) return bytes;
+    if (activeCache !== this.cachedPages || activeCache.size >= MAX_CACHED_PAGES) activeCache?.clear();
+    activeCache = this.cachedPages.set(page, bytes);
+    return bytes;
   }
 
   /** The entries of a page. Undefined if it is missing or damaged. */

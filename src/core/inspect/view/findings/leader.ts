@@ -370,6 +370,11 @@ function standbyFindings(all: Facts, options: SummarizeOptions): Observation[] {
   const gone = absent.filter((one) => one.id !== leader.id);
   if (others.length + gone.length === 0) return [];
   if (others.some(canLead)) return [];
+  const filling = others.find(({ alive, role, canTakeOver }) => alive && role !== 'stopping' && canTakeOver);
+  if (filling !== undefined) {
+    const reason = `${filling.id} can take over if ${leader.id} fails, but does not have the older blocks yet`;
+    return [observed('NO_STANDBY', reason, [], [WATCH])];
+  }
   const reasons = [...others.map(whyUnable), ...describeRetired(retiredIds(all, options)), ...gone.map(lastSeen)];
   const reason = [`no sequencer can take over if ${leader.id} fails`, ...reasons];
   return [{ ...observed('NO_STANDBY', reason, [], restoreStandby(facts, leader.id, options)), toldAbsent: gone }];

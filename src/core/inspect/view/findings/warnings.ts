@@ -158,7 +158,8 @@ const FINDINGS = {
     explanation: {
       meaning:
         "The nodes have trimmed blocks that a follower's store lacks. The follower fetches them from another " +
-        'sequencer, and cannot lead until it has caught up.',
+        'sequencer, and cannot lead until it has caught up. A new sequencer can lead once it has the newest blocks, ' +
+        'and the finding then stays while it backfills the older ones.',
       causes: [
         'the follower fell behind because it was down for a long time',
         'it is new',
@@ -289,8 +290,11 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
     found.push(
       observed('RETENTION_CLOSING', [behind, 'the nodes will soon trim the blocks that it needs'], [], [watch]),
     );
+  } else if (s.catchUp !== undefined && s.backfillHeight !== undefined && s.margin === 'inside') {
+    const keep = advice(`keep the other stores and the backup until ${s.id} has their older blocks`);
+    found.push(observed('RETENTION_LOST', `${s.id} is ${s.catchUp}`, [], [keep, watch]));
   } else if (s.catchUp !== undefined) {
-    found.push(observed('RETENTION_LOST', [behind, `it is ${s.catchUp} from a peer or its backup`], [], [watch]));
+    found.push(observed('RETENTION_LOST', [behind, `it is ${s.catchUp}`], [], [watch]));
   } else if (s.stranded !== undefined) {
     const stranded = [behind, 'the nodes and the other sequencers have trimmed the blocks that it needs', s.stranded];
     found.push(observed('RETENTION_LOST', stranded, [], [seq('explain', 'RETENTION_LOST')]));

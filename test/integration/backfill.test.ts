@@ -1,0 +1,96 @@
+// @module-tag slow
+// A new sequencer on real processes, whose backfill is held half-way (docs/DISK.md, "A sequencer that joins").
+import { once } from 'node:events';
+import { createServer, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { EIGHTH, releasedBin } from '../../scripts/releases.mjs';
+import { AgedCluster } from '../support/aged-cluster.js';
+import { digestOfStore, reuseKey, statusAt } from '../support/backfill.js';
+import { eventually } from '../support/patience.js';
+
+const BLOCKS = 6000;
+const KEYED = 4000;
+const HELD_AT = 2000;
+
+/** Answers as a busy peer to feeds below `lowest`, so the backfill waits without a timeout. */
+async function startGate() {
+  const gate = { url: '', upstream: '', lowest: HELD_AT };
+  const server = createServer((incoming, response) => {
+    const url = new URL(incoming.url!, gate.upstream);
+    const error = { code: 'TOO_MANY_FEEDS', message: 'busy', why: '', next: [], retryable: true };
+    if (Number(url.searchParams.get('from') ?? Infinity) < gate.lowest)
+      return void response.writeHead(503).end(JSON.stringify({ error }));
+    const { method, headers } = incoming;
+    const outgoing = request(url, { method, headers }, (reply) =>
+      reply.pipe(response.writeHead(reply.statusCode!, reply.headers)),
+    );
+    incoming.pipe(outgoing.on('error', () => response.destroy()));
+  });
+  onTestFinished(() => void server.close().closeAllConnections());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return Object.assign(gate, { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` });
+}
+
+test(
+  'a half-filled store leads, misleads no reader, opens in 0.7.0, and ends complete',
+  { timeout: 240_000 },
+  async () => {
+    const cluster = await AgedCluster.create({ blocks: BLOCKS, itemsEvery: KEYED });
+    onTestFinished(() => cluster.stop());
+    const gate = await startGate();
+    const startSource = async (bin?: string) => {
+      const source = await cluster.startSequencer('a', ['--advertise', gate.url], bin);
+      gate.upstream = source.url;
+      await source.waitFor('/readyz');
+      return source;
+    };
+    const failureOf = (...args: string[]) =>
+      cluster
+        .command([...args, '-o', 'json'])
+        .then(expect.unreachable, (error) => ({
+          exit: error.code,
+          ...JSON.parse(error.stdout.trim() || error.stderr),
+        }));
+    const a = await startSource();
+    await a.waitFor('/leader');
+    let b = await cluster.startSequencer('b');
+    const halfFilled = { firstHeight: HELD_AT, backfillTo: 1, ready: false, canTakeOver: true };
+    await eventually(async () => expect(await statusAt(b)).toMatchObject(halfFilled));
+
+    expect((await fetch(`${b.url}/readyz`)).status).toBe(503);
+    for (const path of ['blocks/5', 'blocks?from=5', 'items?from=5', 'items?since=2001-01-01T00:00:00Z']) {
+      const response = await fetch(`${b.url}/v1/${path}`);
+      expect([response.status, await response.json()]).toMatchObject([503, { error: { code: 'BLOCK_PENDING' } }]);
+    }
+    const backup = join(cluster.home, 'backup');
+    const pending = { exit: 75, error: { code: 'BLOCK_PENDING' } };
+    expect(await failureOf('backup', 'create', backup, '--store', cluster.storeOf('b'))).toMatchObject(pending);
+    expect(await failureOf('stream', 'tail', '--from', '5', '--to', '6')).toMatchObject(pending);
+    await eventually(async () => {
+      const { sequencers } = (await failureOf('status')).data;
+      expect(sequencers[1]).toMatchObject({ backfillHeight: '1', heightFrom: `${HELD_AT}`, canTakeOver: true });
+    });
+
+    await a.stop('SIGKILL');
+    await b.waitFor('/leader');
+    await b.waitFor('/readyz');
+    await eventually(async () => expect(await reuseKey(b, KEYED)).toBe(409));
+
+    await b.stop('SIGKILL');
+    b = await cluster.startSequencer('b', [], releasedBin(EIGHTH));
+    await b.waitFor('/leader');
+    await eventually(async () => expect(await reuseKey(b, KEYED)).toBe(409));
+    await b.stop();
+
+    await startSource(releasedBin(EIGHTH));
+    gate.lowest = 1;
+    b = await cluster.startSequencer('b');
+    await eventually(async () => expect(await statusAt(b)).toMatchObject({ firstHeight: 1, ready: true }));
+    expect(await digestOfStore(cluster.storeOf('b'), BLOCKS)).toBe(await digestOfStore(cluster.storeOf('a'), BLOCKS));
+    await cluster.command(['backup', 'create', backup, '--store', cluster.storeOf('b')]);
+    await cluster.command(['backup', 'restore', backup, '--store', cluster.storeOf('c')]);
+    expect(await digestOfStore(cluster.storeOf('c'), BLOCKS)).toBe(await digestOfStore(cluster.storeOf('a'), BLOCKS));
+  },
+);

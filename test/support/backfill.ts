@@ -1,0 +1,27 @@
+// What the tests of a new sequencer's backfill share.
+import { createHash } from 'node:crypto';
+import { openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
+import type { RemoteStatus } from '../../src/core/nodes/sequencer-routes.js';
+
+export async function statusAt({ url }: { url: string }): Promise<Partial<RemoteStatus>> {
+  return fetch(`${url}/v1/status`)
+    .then((response) => response.json() as Promise<RemoteStatus>)
+    .catch(() => ({}));
+}
+
+/** Covers the epochs too, which no hash does. Throws if a block is missing or damaged. */
+export async function digestOfStore(dir: string, to: number): Promise<string> {
+  const reader = openStoreReader(dir);
+  const digest = createHash('sha256');
+  for (const { hash, epoch } of reader.range(1, to)) digest.update(`${hash} ${epoch}\n`);
+  await reader.close();
+  return digest.digest('hex');
+}
+
+/** The status for other data under a key of `generateAgedStore`. It is 409 if the sequencer knows the key. */
+export async function reuseKey({ url }: { url: string }, height: number): Promise<number> {
+  const headers = { 'idempotency-key': `k-${height}-0` };
+  const response = await fetch(`${url}/v1/submit`, { method: 'POST', headers, body: 'other data' });
+  await response.arrayBuffer();
+  return response.status;
+}
