@@ -99,8 +99,7 @@ function version() {
  */
 function helpPage() {
   const { env, stdout } = process;
-  if (env.OCLIF_COLUMNS || ['FORCE_COLOR', 'CLICOLOR_FORCE', 'DEBUG'].some((name) => env[name] !== undefined))
-    return null;
+  if (env.OCLIF_COLUMNS || ['FORCE_COLOR', 'CLICOLOR_FORCE'].some((name) => env[name] !== undefined)) return null;
   const width = !stdout.isTTY ? 80 : stdout.columns >= 100 ? 100 : stdout.columns;
   if (width !== 80 && width !== 100) return null;
   try {

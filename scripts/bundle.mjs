@@ -1,5 +1,5 @@
 // Bundles the program with esbuild, so that a command loads a few files and little code that it does not use. See
-// chunk-plan.mjs (which modules share a file), package-patches.mjs and deferred-packages.mjs.
+// chunk-plan.mjs (which modules share a file), package-patches.mjs, package-switches.mjs and deferred-packages.mjs.
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,6 +8,7 @@ import { planChunks } from './chunk-plan.mjs';
 import { deferPackages } from './deferred-packages.mjs';
 import { writeLicences } from './licences.mjs';
 import { packagePatches, requireAllPatched } from './package-patches.mjs';
+import { SWITCH_CONSTANTS, switchAliases } from './package-switches.mjs';
 import { root } from './paths.mjs';
 
 const src = join(root, 'src');
@@ -42,6 +43,7 @@ const COMMON = {
   absWorkingDir: root,
   bundle: true,
   metafile: true,
+  define: SWITCH_CONSTANTS,
   // Names are kept, so that a stack trace can be read. Unused code is removed, so that it need not be parsed.
   minifySyntax: true,
   minifyWhitespace: true,
@@ -150,7 +152,7 @@ export async function bundle(outdir) {
     outdir,
     outbase: src,
     chunkNames: 'chunks/[name]-[hash]',
-    plugins: [ownSources(sources), ownZodCore, packagePatches, deferred.plugin],
+    plugins: [ownSources(sources), ownZodCore, packagePatches, switchAliases, deferred.plugin],
     // The ES modules of the S3 library can be split and shaken.
     mainFields: ['module', 'main'],
     splitting: true,
@@ -167,6 +169,7 @@ export async function bundle(outdir) {
     outdir: join(outdir, 'deferred'),
     outExtension: { '.js': '.cjs' },
     format: 'cjs',
+    plugins: [switchAliases],
   });
   writeLicences([metafile, ofDeferred], outdir);
   // Replaces line by line, so that the source maps stay correct.

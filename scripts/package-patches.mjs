@@ -67,20 +67,6 @@ const INK = {
 };
 
 /**
- * React's entry points choose a build when they run, so a bundle would contain both.
- * @type {Patches}
- */
-const REACT = Object.fromEntries(
-  [
-    'react/index.js',
-    'react/jsx-runtime.js',
-    'react-reconciler/index.js',
-    'react-reconciler/constants.js',
-    'scheduler/index.js',
-  ].map((file) => [file, [["process.env.NODE_ENV === 'production'", 'true']]]),
-);
-
-/**
  * The entry point of a CommonJS package loads all of it. These become ES modules that export only what `seq` imports, so
  * the build fails when the source imports another name.
  * @type {Patches}
@@ -149,7 +135,7 @@ const START_UP = {
 };
 
 /** @type {Patches} */
-const PATCHES = { ...INK, ...REACT, ...ENTRY_POINTS, ...START_UP };
+const PATCHES = { ...INK, ...ENTRY_POINTS, ...START_UP };
 
 /** The packages that vitest patches too, so that the tests of the screen draw as the program does. */
 export const INK_PACKAGES = /node_modules[\\/](ink|@alcalzone[\\/]ansi-tokenize|string-width|yoga-layout)[\\/]/;
