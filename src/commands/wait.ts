@@ -9,7 +9,14 @@ import type { Scope } from '../core/inspect/survey/scope.js';
 import { LANES_FLAG } from '../cli/support/flags.js';
 import { formatDuration } from '../cli/support/units.js';
 import { systemClock } from '../core/nodes/system-clock.js';
-import { parseCondition, waitFor, type Condition, type Round, readRound } from '../core/inspect/report/wait.js';
+import {
+  parseCondition,
+  pendingReadmission,
+  waitFor,
+  type Condition,
+  type Round,
+  readRound,
+} from '../core/inspect/report/wait.js';
 import { readLane } from '../core/inspect/survey/survey.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
 
@@ -122,6 +129,8 @@ async function refuseMistakes({ listed }: Scope): Promise<boolean> {
 
 async function readScope(scope: Scope, home: Scope | null, condition: Condition): Promise<Round> {
   const own = await readRound(scope.lanes('as shown', { expectedCluster: scope.cluster.settings.cluster }), condition);
+  if (own.met && condition.is === 'healthy' && scope.listed?.pattern === '*')
+    return { ...own, ...pendingReadmission((await readLane(scope.options())).view) };
   const others = own.met ? await home?.others() : null;
   if (!home || !others) return own;
   // Lanes that each have a process of their own go on without the default lane.

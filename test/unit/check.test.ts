@@ -7,7 +7,7 @@ import { judgeCheck, worstOf } from '../../src/core/inspect/report/check.js';
 import { CHECKS, type CheckAnswer, type Thresholds } from '../../src/core/inspect/view/check-answer.js';
 import { summarize } from '../../src/core/inspect/view/model.js';
 import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
-import { meets, parseCondition, readRound } from '../../src/core/inspect/report/wait.js';
+import { meets, pendingReadmission, parseCondition, readRound } from '../../src/core/inspect/report/wait.js';
 import type { Entry, NodeView } from '../../src/core/protocol/types.js';
 
 const LIMITS: Thresholds = { marginWarn: 1, marginCrit: 0, lagWarn: 2, lagCrit: 5, nodesWarn: 1, nodesCrit: 2 };
@@ -158,4 +158,13 @@ describe('wait', () => {
       expect(parseCondition(text)).toBeNull();
     },
   );
+});
+
+test.each([
+  ['EMPTY', { id: 'a' }, false],
+  ['OUT', { id: 'a' }, false],
+  ['OK', { id: 'a' }, undefined],
+  ['EMPTY', null, undefined],
+])("wait --lanes '*': a node is %s in the default lane, whose leader is %j → met: %s", (state, leader, met) => {
+  expect(pendingReadmission({ leader, nodes: [{ id: 'r1', state }] } as never)?.met).toBe(met);
 });

@@ -275,6 +275,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     // A lane is not the cluster: other lanes may stand on the same servers.
     ['. . .', said([]), 'all 3 nodes are empty; this cluster was never initialised, or has lost its data', 'if the cluster had a chain, do not initialise it; pass the stores of its sequencers to seq cluster recover with --store, or start the sequencers if automatic recovery was on'],
     ['. . .', said([], { lane: 'tile-9' }), 'all 3 nodes have no data for lane tile-9; the name is wrong, the lane was never added, or the nodes have lost it', 'seq lane ls'],
+    ['. . .', said([], { lane: 'default' }), 'all 3 nodes have no data for lane default; the name is wrong, the lane was never added, or the nodes have lost it', 'if you mean the default lane, omit --lane'],
     ['. . .', said([], { lane: 'solo', absent: { 'seq-b': 42_000 } }), '3 of 3 nodes are empty, but seq-b had blocks from these nodes', 'seq cluster recover --store DIR --dry-run'],
     ['. . .', said([announced('seq-b', 'follower')]), '3 of 3 nodes have lost their data; the chain can be recovered from seq-b', 'seq cluster recover --dry-run'],
     // redis-cli would wait for ever for a server that hangs.

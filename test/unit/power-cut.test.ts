@@ -251,3 +251,9 @@ test('each absent store has its own entry in the timeline', () => {
   const found = ROSTER.rule!({ facts, options: { roster: seenWith({ a: {}, b: away, c: away }) }, blocker: undefined });
   expect(found.map(({ subject }) => subjectFields(subject!).about)).toEqual(['store b', 'store c']);
 });
+
+test('automatic recovery is on in a cluster that serves only locks → turning it off is offered as advice', () => {
+  const facts = factsWith({ locksOnly: true, quorum: 1, nodes: [{ id: 'r1', admitted: true }] } as unknown as Facts);
+  const [found] = ROSTER.rule!({ facts, options: { roster: seenWith({}) } } as never);
+  expect(found!.next.at(-1)).toMatchObject({ kind: 'advice', command: seq('cluster set', { 'auto-recover': 'off' }) });
+});

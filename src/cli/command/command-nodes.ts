@@ -46,6 +46,13 @@ function strangerText(command: string): string {
   return ASK_STRANGERS.test(command) ? 'that server does not count toward the quorum' : 'it is ignored';
 }
 
+const DEFAULT_IS_A_NAME = "--lane default means a lane with that name; the default lane is --lane ''";
+
+function mistakesDefaultLane({ identity, views }: Cluster): boolean {
+  const isKnown = [...views.values()].some((reply) => reply.outcome === 'accepted' && reply.value.cluster !== '');
+  return identity.lane === 'default' && !isKnown;
+}
+
 /** They have no --dry-run, and still write to the cluster. */
 const WRITE_AT_ONCE = /^(lock|snapshot|submit|chaos)$/;
 
@@ -104,6 +111,7 @@ export class CommandNodes {
     const cluster = bundle === undefined ? await this.live(request) : await this.remembered(bundle);
     this.cluster = cluster;
     this.opened = aimAt(cluster);
+    if (mistakesDefaultLane(cluster)) this.command.warning(DEFAULT_IS_A_NAME);
     if (cluster.replaced !== undefined) this.command.warning(cluster.replaced);
     for (const { id, from, to } of cluster.readdressed)
       this.command.warning(`using ${to} for ${id}, because the server at ${from} is not the current ${id}`);

@@ -264,7 +264,7 @@ export function doubtsOf(catalog: Catalog, { isWanted }: Pick<RestoreWish, 'isWa
   const unsaved = unsavedLanes(catalog).filter((lane) => isWanted(lane) && !lost.has(lane));
   if (unsaved.length > 0) {
     const why =
-      'no sequencer that wrote this backup has run the missing lanes' +
+      'they are too new to have been saved, or no sequencer that writes this backup runs them' +
       `${catalog.log ? '' : ', or their files were removed'}`;
     doubts.push(`the backup does not contain these registered lanes: ${someOf(unsaved)}; ${why}`);
   }

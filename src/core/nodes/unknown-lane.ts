@@ -11,5 +11,13 @@ export function addIfNew(lane: string): NextStep {
 
 export function unknownLaneSteps(lane: string, ifNew: readonly NextStep[] = [addIfNew(lane)]): NextStep[] {
   const recover = seq('cluster recover', { lane, store: blank('DIR'), 'dry-run': true });
-  return [seq('lane ls'), advice('if the lane existed before, the nodes have lost its data', recover), ...ifNew];
+  const ifLost = advice('if the lane existed before, the nodes have lost its data', recover);
+  // Tables show the default lane as `default`, but that is also a valid name for another lane.
+  if (lane === 'default')
+    return [
+      advice('if you mean the default lane, omit --lane'),
+      seq('lane ls'),
+      advice('if you had created a lane with that name, the nodes have lost its data', recover),
+    ];
+  return [seq('lane ls'), ifLost, ...ifNew];
 }

@@ -2,6 +2,7 @@
 // A reached deadline is an answer, not an error. Each round judges a new probe of all nodes (docs/PROTOCOL.md section
 // 9). An unknown state counts as not met yet.
 import { type NextStep, seq } from '../../base/steps.js';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { pause } from '../../nodes/pause.js';
 import { SeqError } from '../../base/errors.js';
 import type { Clock } from '../../base/ports.js';
@@ -128,6 +129,17 @@ export async function readRound(set: LaneSet, condition: Condition): Promise<Rou
   const outside = round.met && condition.is === 'healthy' ? await set.outside('OK', 'availability') : null;
   const [finding] = buildReport(outside?.sources ?? []).findings;
   return finding ? { ...round, met: false, now: findingText(finding), next: finding.next } : round;
+}
+
+/**
+ * For the default lane, which no pattern selects although it holds the list of lanes. Without a leader it re-admits no
+ * node, so there is nothing to wait for.
+ */
+export function pendingReadmission({ leader, nodes }: Pick<ClusterView, 'leader' | 'nodes'>): Round | undefined {
+  const waiting = nodes.filter(({ state }) => state === 'EMPTY' || state === 'OUT').map(({ id }) => id);
+  if (leader === null || waiting.length === 0) return undefined;
+  const next = [{ ...seq('status'), lane: DEFAULT_LANE }];
+  return { met: false, now: `the default lane has not re-admitted ${waiting.join(', ')} yet`, next };
 }
 
 /** While the list of lanes is not certain, the condition is not met. */

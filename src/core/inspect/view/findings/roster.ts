@@ -1,7 +1,7 @@
 // What the roster of stores says of a cluster: for which store a recovery waits, or would. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { startMembers } from '../../../base/remedies.js';
-import { advice, manual, redis, seq, type NextStep } from '../../../base/steps.js';
+import { advice, essential, manual, redis, seq, type NextStep } from '../../../base/steps.js';
 import { HOST_TIMES } from '../../../base/times.js';
 import { absentStores, LIVE_MS, seatText, type Posts } from '../../../nodes/roster-posts.js';
 import { parseConfiguration, type Member } from '../../../protocol/configuration.js';
@@ -225,7 +225,8 @@ function rosterFindings(facts: Facts, options: SummarizeOptions): Observation[] 
     return [];
   if (facts.locksOnly && seen.roster.stores.size === 0) {
     const reason = 'automatic recovery is on, but no sequencer is running, so a power cut would need a manual recovery';
-    return [observed('STORE_ABSENT', reason, [], [addSequencer({ id: options.newId ?? 'seq-a' })])];
+    const turnOff = advice('or, if the cluster serves only locks', seq('cluster set', { 'auto-recover': 'off' }));
+    return [observed('STORE_ABSENT', reason, [], [addSequencer({ id: options.newId ?? 'seq-a' }), essential(turnOff)])];
   }
   const awayMs = (id: string): number => seen.posts.find((post) => post.id === id)?.ageMs ?? Infinity;
   const missed = absentStores(seen).filter(
