@@ -8,8 +8,10 @@ import {
   type AgreedSettings,
 } from '../../src/core/protocol/configuration.js';
 import { settingsFrom, workingSettings, type ChosenSettings } from '../../src/core/protocol/open-settings.js';
+import { AGREED_PRODUCERS } from '../../src/core/protocol/producers.js';
 import { MAX_NUMBER } from '../../src/core/protocol/types.js';
-import { VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
+import { memoryIdentity } from '../support/memory-node.js';
+import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 
 const WEEK = { dedupMs: 7 * 86_400_000 };
 const LARGE = { maxBlockBytes: 4 * 1024 * 1024 };
@@ -21,6 +23,32 @@ class Lane extends VirtualCluster {
     for (const { state } of this.servers) {
       const first = parseConfiguration(state.record!.config)!;
       state.record!.config = settings === null ? '' : configurationText({ ...first, settings });
+    }
+  }
+
+  async pass(ms: number): Promise<void> {
+    const endAt = this.clock.now() + ms;
+    await this.until(() => this.clock.now() >= endAt, ms + 5000);
+  }
+
+  /** As `seq cluster set` does, it asks again if the term was renewed first. */
+  async set(settings: ChosenSettings): Promise<void> {
+    const isSet = () =>
+      parseConfiguration(this.servers[0]!.state.record!.config)!.settings.dedupItems === settings.dedupItems;
+    for (let attempt = 1; attempt <= 3 && !isSet(); attempt++) {
+      const { epoch } = this.leader()!.sequencer.status();
+      const request = {
+        id: `q${attempt}`,
+        kind: 'set',
+        to: '',
+        plan: JSON.stringify({ settings }),
+        by: 'ops',
+        reason: '',
+        epoch,
+      };
+      for (const server of this.servers)
+        server.apply({ script: 'request_leader', request, ttlMs: 2000 }, memoryIdentity(IDENTITY), server.id);
+      await this.pass(3000);
     }
   }
 
@@ -58,6 +86,33 @@ describe('open settings', () => {
     expect(failureOf(b)).toBe(
       'SETTINGS_DIFFER: the number of remembered keys is 5 in this lane, but this sequencer was started with 7',
     );
+  });
+
+  const ALL = { dedupItems: 9, ...WEEK, ...LARGE };
+  it.each([0, 3, 10, 100, 900, 1100].flatMap((afterMs) => [{ dedupItems: 9 }, ALL].map((set) => ({ afterMs, set }))))(
+    'an operator sets $set $afterMs ms into the first term → the leader and its standby follow',
+    async ({ afterMs, set }) => {
+      const lane = new Lane(settingsFrom({}));
+      const options = { chosen: { dedupItems: 5 }, agreedProducer: { own: AGREED_PRODUCERS.batch, adopts: false } };
+      const both = ['a', 'b'].map((id, priority) => lane.start(id, undefined, { ...options, priority }));
+      await lane.until(() => both[0]!.sequencer.status().role === 'leader', 5000, 'a leader');
+      await lane.pass(afterMs);
+      await lane.set(set);
+      const { height } = both[0]!.store.head();
+      await lane.until(() => both.every(({ store }) => store.head().height > height + 3), 9000, 'more blocks');
+      expect(await lane.agreed()).toMatchObject(set);
+      expect(both.map(failureOf)).toEqual(['', '']);
+    },
+  );
+
+  it.each([
+    ['is open', settingsFrom({}), 7],
+    ['has another value', settingsFrom({ dedupItems: 5 }), 5],
+  ])('--again repeats a setting that %s → the sequencer leads', async (_name, before, dedupItems) => {
+    const lane = new Lane(before);
+    const a = lane.start('a', undefined, { chosen: { dedupItems: 7, repeated: ['dedupItems'] } });
+    expect(await lane.agreed()).toMatchObject({ dedupItems });
+    expect(failureOf(a)).toBe('');
   });
 
   it.each<[string, AgreedSettings | null, ChosenSettings, number]>([

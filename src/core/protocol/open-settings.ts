@@ -6,12 +6,16 @@ import { mapNumericSettings, OPENABLE_SETTINGS, type NumericName } from './lane-
 import { MAX_NUMBER } from './types.js';
 
 /** The values that an operator named explicitly. */
-export type ChosenSettings = Readonly<Partial<Record<NumericName, number>>>;
+export type ChosenSettings = Readonly<Partial<Record<NumericName, number>>> & {
+  /** Those that only `seq run --again` has repeated. They close an open setting, and yield to an agreed one. */
+  readonly repeated?: readonly NumericName[];
+};
 
 /** The settings of a first configuration: what was chosen, and the rest open. */
 export function settingsFrom(chosen: ChosenSettings): AgreedSettings {
   const open = OPENABLE_SETTINGS.filter((name) => chosen[name] === undefined);
-  return { ...DEFAULT_AGREED, ...chosen, ...(open.length > 0 && { open }) };
+  const values = mapNumericSettings('name', ({ name }) => chosen[name] ?? DEFAULT_AGREED[name]);
+  return { ...DEFAULT_AGREED, ...values, ...(open.length > 0 && { open }) };
 }
 
 /** Release 0.1.0 changes a value and keeps the mark. So only a marked setting that still has its default is open. */

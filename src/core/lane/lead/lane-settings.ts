@@ -22,18 +22,34 @@ export interface LaneSettingsOptions {
 export class LaneSettings {
   /** Its chosen values that the lane has not confirmed yet. After that an operator may change them under it. */
   private unconfirmed: NamedNumericSetting[];
+  private hasSeenOpen = false;
 
   constructor(private readonly options: LaneSettingsOptions) {
-    this.unconfirmed = NUMERIC_SETTINGS.filter(({ name }) => options.chosen[name] !== undefined);
+    const { chosen } = options;
+    this.unconfirmed = NUMERIC_SETTINGS.filter(
+      ({ name }) => chosen[name] !== undefined && !chosen.repeated?.includes(name),
+    );
+  }
+
+  /** Confirms the chosen values that this configuration has, or that an operator has replaced in it. */
+  observe(configuration: Configuration | null): void {
+    if (configuration === null) return;
+    const { settings } = configuration;
+    const { chosen, producer } = this.options;
+    // The first leader decides everything at once, so a value that appears before the rest is an operator's change.
+    const isIncomplete = settings.open !== undefined || (producer !== null && settings.producer === '');
+    const isByOperator = this.hasSeenOpen && isIncomplete;
+    this.unconfirmed = this.unconfirmed.filter(
+      ({ name }) => isOpen(settings, name) || (settings[name] !== chosen[name] && !isByOperator),
+    );
+    this.hasSeenOpen ||= this.unconfirmed.every(({ name }) => isOpen(settings, name));
   }
 
   /** Why this sequencer must make no blocks here, if there is a reason. `atHead`: its store has what was committed. */
   conflict(atHead: boolean): { about: 'producer' | 'count'; why: string } | undefined {
     const { producer, chosen, configuration } = this.options;
     const settings = configuration()?.settings ?? null;
-    this.unconfirmed = this.unconfirmed.filter(
-      ({ name }) => isOpen(settings, name) || settings![name] !== chosen[name],
-    );
+    this.observe(configuration());
     if (this.unconfirmed.length === 0) this.options.confirmed?.();
     const differing = this.unconfirmed.find(({ name }) => !isOpen(settings, name));
     if (differing === undefined) {
@@ -61,6 +77,8 @@ export class LaneSettings {
       ...(producer && { producer }),
       ...(isRaised && { level }),
     };
+    // An operator's change may replace this one before the nodes have noted it.
+    this.unconfirmed = this.unconfirmed.filter(({ name }) => !isOpen(configuration.settings, name));
     driver.change({ kind: 'set', settings }, -1);
   }
 }
