@@ -127,7 +127,7 @@ export const PUBLIC_FILES = {
     older-blocks options own-presence require-on-chain sequencer terms/replicated-log`,
   'core/routing': 'envelope forwarded-answer leader-port read-index relay-routing submission-routing',
   'core/host': `directory host ports start/agreed-settings start/copied-store start/held-chain start/init-guard start/ports
-    start/preflight start/start-reporter`,
+    start/preflight start/remembered start/start-reporter`,
   'core/change': `
     cordon/cordon
     auto-recover edit-roster members/add-lanes members/admitted-lanes members/cluster-change members/default-lane

@@ -1,13 +1,16 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
+import type { Surroundings } from '../cli/cluster/settings.js';
+import type { RepeatedStart } from '../cli/run/again.js';
 import { readOnlyDialect } from '../cli/cluster/errors.js';
 import { toSeqError } from '../cli/support/failure.js';
 import { abandonOutput, stdoutIsLog } from '../cli/support/output.js';
 import { settingFlags } from '../cli/support/setting-flags.js';
-import { RUN_GROUPS } from '../cli/support/settings-table.js';
+import { RUN_GROUPS, type SettingName } from '../cli/support/settings-table.js';
 import { threadHangs } from '../cli/support/hung-threads.js';
 import { Interrupted, onHangup } from '../cli/support/interrupt.js';
 import type { ResultOf } from '../cli/present/result.js';
+import { splitDrops } from '../cli/run/again-drops.js';
 import { runSettings } from '../cli/run/settings.js';
 import { setting } from '../cli/config/settings.js';
 import { unknownVariables } from '../cli/config/variables.js';
@@ -19,22 +22,24 @@ export default class Run extends SeqCommand<'run'> {
     'The sequencer follows the chain and campaigns for the lease when there is no leader. As leader it builds blocks ' +
       'from submitted items. With --apply, the command after -- applies those items as a state machine. With ' +
       '--producer exec, that command builds the blocks.',
-    'The store remembers how it was last run, and --again starts it that way, with its child. Given flags override.',
+    'The store remembers how it was last run, and --again starts it that way, with its child. Given flags override, ' +
+      'and an empty one, such as --backup=, drops a setting.',
     'Logs go to stdout, as text on a terminal and as JSON lines otherwise. The last line gives the reason for the ' +
       'exit. On SIGTERM or SIGINT the sequencer releases the lease and exits with 0.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> run -c prod --id seq-a --store /var/lib/seq/a --http 127.0.0.1:7070',
-    '<%= config.bin %> run --id seq-a --node r1=redis://10.0.0.1 --node r2=redis://10.0.0.2 --node r3=redis://10.0.0.3',
+    '<%= config.bin %> run -c prod --id seq-a --keep 30d --backup /mnt/backup/seq',
+    '<%= config.bin %> run --again --store /var/lib/seq/a',
     '<%= config.bin %> run -c prod --id seq-a --http 127.0.0.1:7070 --eager --apply -- python3 orderbook.py',
     '<%= config.bin %> run -c prod --id seq-a --producer exec -- node ledger.mjs',
-    '<%= config.bin %> run --again --store /var/lib/seq/a',
+    '<%= config.bin %> run --id seq-a --node r1=redis://10.0.0.1 --node r2=redis://10.0.0.2 --node r3=redis://10.0.0.3',
   ];
   static override flags = {
     ...settingFlags(RUN_GROUPS),
     again: Flags.boolean({
       helpGroup: 'SEQUENCER',
-      description: "use the settings, nodes and child of this store's last start; given flags override them",
+      description: "repeat this store's last start; given flags override",
     }),
     // Not a setting: in a variable or a file it would hide every later mistake.
     intended: Flags.string({
@@ -57,6 +62,7 @@ export default class Run extends SeqCommand<'run'> {
   static override graceMs = 15_000;
   protected readonly kind = 'run';
   private child: string[] | null = null;
+  private dropped: SettingName[] = [];
 
   /** oclif drops the `--` marker: what follows it is the producer's command, whatever it contains. */
   override async init(): Promise<void> {
@@ -65,6 +71,7 @@ export default class Run extends SeqCommand<'run'> {
       this.child = this.argv.slice(marker + 1);
       this.argv = this.argv.slice(0, marker);
     }
+    if (this.argv.includes('--again')) ({ argv: this.argv, dropped: this.dropped } = splitDrops(this.argv));
     await super.init();
   }
 
@@ -74,9 +81,7 @@ export default class Run extends SeqCommand<'run'> {
     const hangup = process.stdout.isTTY || process.stderr.isTTY ? () => undefined : onHangup;
     hangup(() => undefined);
     const given = await this.surroundings();
-    const repeated = flags.again
-      ? await (await import('../cli/compose/run-memory.js')).loadLastStart(given.sources)
-      : undefined;
+    const repeated = flags.again ? await repeatLastStart(given, this.dropped) : undefined;
     const around = repeated ?? given;
     for (const [name, value] of Object.entries(repeated?.variables ?? {}))
       if (value === undefined) delete process.env[name];
@@ -126,6 +131,16 @@ export default class Run extends SeqCommand<'run'> {
     if (reason instanceof Interrupted && reason.signal === 'SIGHUP') process.exitCode = reason.exit;
     return null;
   }
+}
+
+async function repeatLastStart(
+  given: Surroundings,
+  dropped: readonly SettingName[],
+): Promise<RepeatedStart & { summary: string }> {
+  const { loadLastStart } = await import('../cli/compose/run-memory.js');
+  return loadLastStart(given.sources, dropped).catch(async (error: unknown) => {
+    throw await (await import('../cli/compose/run-lost-record.js')).explainLostRecord(error, given);
+  });
 }
 
 /** The last line of the log: a signal is no error, also while the sequencer starts. */

@@ -236,3 +236,8 @@ describe('launcher', () => {
     expect([status, stderr]).toEqual([0, '']);
   });
 });
+
+test('run -h shows the flags that bound and protect the store', async () => {
+  const { stdout } = await runSeq(newHome(), ['run', '-h']);
+  for (const flag of ['store', 'keep', 'backup', 'again']) expect(stdout).toMatch(new RegExp(`^  --${flag}[= ]`, 'm'));
+});

@@ -1,6 +1,6 @@
 // @module-tag slow
 // `seq run --again` with a real server, store and child. test/unit/run-again.test.ts has the tables.
-import { cpSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -79,3 +79,83 @@ test('--again after a kill → the same address, token and child, and a copy of 
   await third.line(/lacks what an earlier one had: .*--http .*a child process/);
   expect(await third.stop()).toBe(0);
 }, 120_000);
+
+test.each([
+  { kind: 'a lane of its own', init: ['--lane', 'own'], scope: ['--lane', 'own'], group: [] },
+  { kind: 'a group', init: [], scope: ['--lanes', 'own'], group: ['--group', 'eu'] },
+])(
+  '$kind: --again outlives a changed setting and a refused id, and names the flags after a lost disk',
+  async ({ init, scope, group }) => {
+    const home = newHome();
+    const redis = await startRedis();
+    onTestFinished(() => redis.stop());
+    const env = { SEQ_NODE: `r1=${redis.url}`, SEQ_NODE_TIMEOUT: '1s', SEQ_TTL: '4s' };
+    const ask = async (...words: string[]) => JSON.parse((await runSeq(home, [...words, '--json'], { env })).stdout);
+    const succeed = async (...words: string[]) => expect((await ask(...words)).error).toBeNull();
+    const start = (store: string, ...flags: string[]) => {
+      const started = startSequencer(home, ['--store', join(home, store), ...flags], { env });
+      onTestFinished(() => void started.child.kill('SIGKILL'));
+      return started;
+    };
+    const expectRoles = (...roles: string[]) =>
+      eventually(async () => {
+        const rows: { id: string; role: string }[] = (await ask('status', '--lane', 'own')).data.sequencers;
+        expect(rows.map(({ id, role }) => `${id} ${role}`).sort()).toEqual(roles);
+      });
+    const flags = [...scope, ...group, '--keep', '30d', '--block-time', '130ms'];
+    await succeed('cluster', 'init', ...init);
+    const leader = start('a', '--id', 'a', ...flags, '--dedup-window', '2h');
+    if (group.length > 0) await eventually(() => succeed('lane', 'add', 'own'));
+    await expectRoles('a leader');
+    const standby = start('b', '--id', 'b', ...flags, '--dedup-window', '2h', '--priority', '1', '--eager');
+    await expectRoles('a leader', 'b follower');
+    await standby.stop();
+    await succeed('cluster', 'set', '--lane', 'own', '--dedup-window', '48h', '--yes', '--timeout', '1m');
+    const duplicate = start('b', '--id', 'a', ...flags);
+    await duplicate.line(/DUPLICATE_ID/);
+    await duplicate.ended;
+
+    const repeated = start('b', '--again', '--eager=');
+    await expectRoles('a leader', 'b follower');
+    await repeated.stop();
+    await leader.stop();
+    rmSync(join(home, 'b'), { recursive: true });
+    const { error } = await ask('run', '--again', '--store', join(home, 'b'));
+    expect(error.code).toBe('NO_LAST_START');
+    const [step] = error.advice as [string];
+    for (const part of ['--id b', '--keep 30d', [...scope, ...group].join(' ')]) expect(step).toContain(part);
+    expect(step).not.toMatch(/--eager|--dedup-window/);
+    await eventually(async () => expect((await ask('status', '--lane', 'own')).data.advice).toContain(step));
+  },
+  180_000,
+);
+
+test('every listed node has been replaced and switched off → --again finds the members in the store', async () => {
+  const home = newHome();
+  const [before, after] = await Promise.all([1, 2].map(() => Promise.all([1, 2, 3].map(() => startRedis()))));
+  onTestFinished(async () => void (await Promise.all([...before!, ...after!].map((redis) => redis.stop()))));
+  const nodes = before!.map(({ url }, at) => `r${at + 1}=${url}`);
+  const env = () => ({ SEQ_NODE: nodes.join(), SEQ_NODE_TIMEOUT: '1s', SEQ_TTL: '4s', SEQ_TIMEOUT: '1m' });
+  const succeed = async (...words: string[]) => {
+    const { error, data } = JSON.parse((await runSeq(home, [...words, '--json'], { env: env() })).stdout);
+    expect(error).toBeNull();
+    return data;
+  };
+  const start = (flags: string[], variables = {}) => {
+    const started = startSequencer(home, ['--store', join(home, 'a'), ...flags], { env: variables });
+    onTestFinished(() => void started.child.kill('SIGKILL'));
+    return started;
+  };
+  await succeed('cluster', 'init');
+  const first = start(['--id', 'a', '--block-time', '100ms'], env());
+  for (const [at, { url }] of after!.entries()) {
+    await succeed('wait', '--for', 'restart-safe');
+    const replace = ['node', 'replace', '--on', `r${at + 1}`, '--to', url];
+    await succeed(...replace, '--confirm', (await succeed(...replace, '--dry-run')).digest);
+    nodes[at] = `r${at + 1}=${url}`;
+  }
+  await first.stop();
+  await Promise.all(before!.map((redis) => redis.stop()));
+  start(['--again']);
+  await eventually(async () => expect((await succeed('status')).leader).toMatchObject({ id: 'a' }));
+}, 180_000);

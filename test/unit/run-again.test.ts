@@ -4,11 +4,15 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { surroundings, type Surroundings } from '../../src/cli/cluster/settings.js';
-import { loadLastStart, rememberStart, runRecordsOnDisk } from '../../src/cli/compose/run-memory.js';
-import { setting } from '../../src/cli/config/settings.js';
+import { isLateRefusal, loadLastStart, rememberStart, runRecordsOnDisk } from '../../src/cli/compose/run-memory.js';
+import { HTTP_PROTECTION, setting } from '../../src/cli/config/settings.js';
+import { splitDrops } from '../../src/cli/run/again-drops.js';
 import { describeStart, REMEMBERED_SETTINGS } from '../../src/cli/run/run-record.js';
 import { runSettings, type RunSettings } from '../../src/cli/run/settings.js';
 import { declarationOf, RUN_SETTINGS, type SettingName } from '../../src/cli/support/settings-table.js';
+import { agreedBy, agreedForNow, outdatedWarnings } from '../../src/core/host/start/agreed-settings.js';
+import { fatalError } from '../../src/core/lane/fatal-error.js';
+import { configurationText, DEFAULT_AGREED, firstConfiguration } from '../../src/core/protocol/configuration.js';
 import { nextHistory, type GivenSettings, type RunHistory } from '../../src/core/base/run-history.js';
 
 const home = fs.mkdtempSync(join(tmpdir(), 'seq-run-again-'));
@@ -19,8 +23,8 @@ const recordOf = (store: string): string => join(store, 'last-run.json');
 const shell = (flags: object, env: object): Promise<Surroundings> => surroundings({ ...flags }, { HOME: home, ...env });
 const settingsOf = (around: Surroundings, child: string[] | null = null): Promise<RunSettings> =>
   runSettings(around.sources, around.clusterSettings(), [], child, '0.0.0');
-const again = async (store: string, flags = {}, env = {}) =>
-  loadLastStart((await shell({ store, ...flags }, env)).sources);
+const again = async (store: string, flags = {}, env = {}, dropped: SettingName[] = []) =>
+  loadLastStart((await shell({ store, ...flags }, env)).sources, dropped);
 
 function file(name: string, text: string): string {
   fs.writeFileSync(join(home, name), text);
@@ -39,9 +43,13 @@ function remember(around: Surroundings, store = newStore(), exec: RunSettings['e
   const warnings: string[] = [];
   const log = { line: (_level: string, text: string) => void warnings.push(text) };
   const settings = { description, hostname: 'h', intended: [] } as unknown as RunSettings;
-  const { history, save } = rememberStart(store, settings, { records: runRecordsOnDisk(), nowMs: 1, log });
+  const { history, launch, save, revert } = rememberStart(store, settings, {
+    records: runRecordsOnDisk(),
+    nowMs: 1,
+    log,
+  });
   save();
-  return { store, history, warnings };
+  return { store, history, launch, warnings, revert };
 }
 
 function edit(store: string, change: (saved: any) => void): void {
@@ -103,7 +111,10 @@ test('the config file is gone, and the shell names another cluster → the recor
     timing: { ttlMs: 9000 },
     secrets: ['token-of-all'],
   });
-  expect(repeated.warnings).toEqual([expect.stringMatching(/SEQ_NODE, SEQ_LANE, SEQ_BACKUP/)]);
+  expect(repeated.warnings).toEqual([
+    expect.stringMatching(/SEQ_NODE, SEQ_LANE, SEQ_BACKUP/),
+    expect.stringContaining('context prod'),
+  ]);
 });
 
 test('the child is repeated in its directory, unless another one is given', async () => {
@@ -217,4 +228,116 @@ test.each<[string, (GivenSettings | [GivenSettings, string])[], string[]]>([
     history = nextHistory(history, settings, at, intended);
   }
   expect(history!.lost.map(({ name, value, atMs }) => `${name} ${value} ${atMs}`)).toEqual(expected);
+});
+
+test.each(REMEMBERED_SETTINGS)('--%s is empty → it is dropped, unless it is a guard', async (name) => {
+  const isGuard = HTTP_PROTECTION.includes(name);
+  const { store } = remember(await shell({}, { ...NODE, [declarationOf(name).variable]: samplesOf(name)[0] }));
+  for (const words of [[`--${name}=`], [`--${name}`, '']]) {
+    const { argv, dropped } = splitDrops([...words, '--again']);
+    expect(argv).toEqual([...(isGuard ? words : []), '--again']);
+    expect(setting((await again(store, {}, {}, dropped)).sources, name).origin !== 'default').toBe(isGuard);
+  }
+});
+
+test.each<[SettingName, object, boolean?]>([
+  ['backup', { backup: 's3://bucket', 'backup-keep': 1e10, 'backup-every': 5000 }],
+  ['http', { http: '127.0.0.1:1', admin: '127.0.0.1:2', advertise: 'http://a:1' }],
+  ['lanes', { lanes: '*', group: 'eu', capacity: 2, 'drain-timeout': 5000 }],
+  ['apply', { apply: true }, true],
+  ['producer', { producer: 'exec' }, false],
+])('--%s= → what depends on it goes too, and the start is valid', async (name, flags, applies) => {
+  const child = applies === undefined ? null : { command: 'app', args: [], applies };
+  const first = await shell({ id: 'a', ...flags }, { ...NODE, AWS_SECRET_ACCESS_KEY: 'dummy' });
+  const { description, exec, warnings } = await settingsOf(
+    await again(remember(first, newStore(), child).store, {}, {}, [name]),
+  );
+  expect([description.settings, exec, warnings]).toEqual([{ id: 'a' }, null, []]);
+});
+
+const PROD = { nodes: [{ id: 'r1', url: 'redis://prod:1' }], settings: { keep: '7d', ttl: '4s' } };
+const configWith = (prod: object, rest = {}) => ({
+  SEQ_CONFIG: file(
+    'changing.json',
+    JSON.stringify({ current: 'prod', contexts: { prod: { ...PROD, ...prod }, test: PROD }, ...rest }),
+  ),
+});
+
+test.each<[string, { prod?: object; rest?: object; env?: object; flags?: object }, RegExp?]>([
+  ['nothing', {}],
+  ['a value that a flag had overridden', { prod: { settings: { keep: '7d', ttl: '9s' } } }],
+  ['a value that a flag overrides now', { prod: { settings: { keep: '9d' } }, flags: { keep: '9d' } }],
+  ['variables with the same values', { env: { SEQ_TTL: '5000ms', SEQ_CONTEXT: 'prod', SEQ_NODE: 'redis://prod:1' } }],
+  [
+    'a token file and --keep',
+    { prod: { settings: { keep: '90d', httpTokenFile: '/t' } } },
+    /--http-token-file .t.*--keep 90d/,
+  ],
+  ['a removed setting', { prod: { settings: {} } }, /--keep was removed/],
+  ['a setting outside the context', { rest: { settings: { eager: true } } }, /--eager/],
+  ['the lane', { prod: { lane: 'orders' } }, /--lane orders/],
+  ['the nodes', { prod: { nodes: [{ url: 'rediss://new:1' }] } }, /\(addresses\).*-c prod/],
+  ['the credentials', { prod: { passwordCommand: 'echo x', tls: { ca: '/ca' } } }, /\(password source, TLS settings\)/],
+  ['a credential variable', { env: { SEQ_USERNAME: 'seq' } }, /\(user\)/],
+  ['an invalid variable', { env: { SEQ_TTL: 'soon' } }, /SEQ_TTL/],
+  ['the current context', { rest: { current: 'test' } }, /is now test/],
+])('changed since the last start: %s → --again warns if a retyped start would differ', async (_, change, warning) => {
+  const { store } = remember(await shell({ ttl: 5000 }, configWith({})));
+  configWith(change.prod ?? {}, change.rest);
+  for (const _round of [1, 2]) {
+    const repeated = await again(store, change.flags, change.env);
+    expect(repeated.warnings).toEqual(warning ? [expect.stringMatching(warning)] : []);
+    expect(remember(repeated, store).history.settings).toEqual({ ttl: '5s', keep: '7d', ...change.flags });
+  }
+});
+
+const CLUSTER = 'f4d92c5778cf32a2';
+test.each([
+  [`${CLUSTER}.2`, { cluster: `${CLUSTER}.2` }],
+  [undefined, { cluster: '', pinned: CLUSTER }],
+  ['0123456789abcdef.1', { cluster: '', pinned: CLUSTER }],
+])(
+  'the context now names cluster %s → a later generation is accepted, and no other cluster',
+  async (cluster, expected) => {
+    const { store } = remember(await shell({}, configWith({ cluster: `${CLUSTER}.1` })));
+    configWith({ cluster });
+    expect((await again(store)).clusterSettings()).toMatchObject(expected);
+  },
+);
+
+test('the cluster has agreed on another value → a repeated one yields, and a given one is refused', async () => {
+  const { store } = remember(await shell({ id: 'a', 'dedup-items': 5 }, NODE));
+  const members = [{ id: 'r1', url: 'redis://a:1', incarnation: '' }];
+  const views = [{ config: configurationText(firstConfiguration(members, { ...DEFAULT_AGREED, dedupItems: 9 })) }];
+  const { agreed } = await settingsOf(await again(store));
+  expect([agreedBy(agreed, views, false).dedupItems, agreedForNow(agreed, views).dedupItems]).toEqual([9, 9]);
+  expect(outdatedWarnings(agreed, agreedBy(agreed, views, false))).toHaveLength(1);
+  const given = await settingsOf(await again(store, { 'dedup-items': 5 }));
+  expect(() => agreedBy(given.agreed, views, false)).toThrow(expect.objectContaining({ code: 'SETTINGS_DIFFER' }));
+});
+
+test('a start is refused late → the earlier record is back, but a distrusted one does not become trusted', async () => {
+  const { store } = remember(await shell({ id: 'b' }, NODE));
+  const wrong = await shell({ id: 'a' }, NODE);
+  remember(wrong, store).revert();
+  expect((await settingsOf(await again(store))).id).toBe('b');
+  fs.chmodSync(recordOf(store), 0o666);
+  for (const dir of [newStore(), copyOf(store), store]) {
+    remember(wrong, dir).revert();
+    await expect(again(dir)).rejects.toMatchObject({ code: 'NO_LAST_START' });
+  }
+});
+
+test.each([
+  ['DUPLICATE_ID', 5000, true],
+  ['SETTINGS_DIFFER', 5000, true],
+  ['DUPLICATE_ID', 3_600_000, false],
+  ['CLUSTER_RECOVERED', 5000, false],
+] as const)('%s after %i ms → the start counts as refused: %s', (code, uptimeMs, expected) => {
+  expect(isLateRefusal(fatalError(code, '', undefined), uptimeMs)).toBe(expected);
+});
+
+test('--restart-hint → it replaces the detected launch', async () => {
+  const { launch } = remember(await shell({}, { ...NODE, SEQ_RESTART_HINT: 'pm2 start seq' }));
+  expect(launch).toEqual({ host: 'h', by: 'supervisor', hint: 'pm2 start seq' });
 });

@@ -95,7 +95,7 @@ function pickContext(
   throw contextNotFound(name, config, path);
 }
 
-function clusterSettings(sources: Sources): ClusterSettings {
+export function clusterSettings(sources: Sources): ClusterSettings {
   const byFlag = (sources.flags['node'] as string[] | undefined)?.flatMap(splitNodes);
   const byEnv = (sources.env['SEQ_NODE'] ?? '')
     .split(/,*\s[\s,]*/)

@@ -5,7 +5,7 @@ import type { NodePort } from '../../core/base/ports.js';
 import type { HostFacts } from '../../core/format/presence.js';
 import { Host } from '../../core/host/host.js';
 import type { HostCluster, HostPorts } from '../../core/host/ports.js';
-import { agreedBy } from '../../core/host/start/agreed-settings.js';
+import { agreedBy, outdatedWarnings } from '../../core/host/start/agreed-settings.js';
 import { keepNodeListOnceJoined } from '../../core/host/start/copied-store.js';
 import { waitForCluster } from '../../core/host/start/preflight.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
@@ -23,7 +23,7 @@ import type { Cluster } from './open-cluster.js';
 import { ownSummary } from '../run/own-summary.js';
 import { retryStart } from '../run/retry-start.js';
 import type { RunMachine } from './run-machine.js';
-import { rememberStart } from './run-memory.js';
+import { isLateRefusal, rememberStart } from './run-memory.js';
 import { producersOf } from './run-producers.js';
 import { deletePurgedLane } from './run-purged-lane.js';
 import { startRotation, type Rotation } from './run-rotation.js';
@@ -115,6 +115,7 @@ async function runOnce(
     if (!found) return;
     const { cluster, agreed } = found;
     closers.push(() => cluster.close());
+    for (const text of outdatedWarnings(settings.agreed, agreed)) log.line('warn', text, { event: 'settings' });
     const guard = new InitGuard(cluster, reporter);
     const store = await openRunStore(machine, settings, cluster.identity, log, signal);
     closers.push(() => store.close());
@@ -193,7 +194,11 @@ async function runOnce(
     signal.addEventListener('abort', stop);
     closers.push(() => signal.removeEventListener('abort', stop));
     if (signal.aborted) stop();
-    await host.run();
+    const startedAt = clock.now();
+    await host.run().catch((error: unknown) => {
+      if (isLateRefusal(error, clock.now() - startedAt)) remembered.revert();
+      throw error;
+    });
   } catch (error) {
     // The signal has ended a migration of the store: that is an ordinary stop.
     if (!signal.aborted || error !== signal.reason) throw error;

@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import {
   readRunRecordFile,
+  removeRunRecordFile,
   runRecordPath,
   writeRunRecordFile,
   type Distrust,
@@ -21,10 +22,12 @@ import { detectLaunch, readProcessContext } from '../run/launch.js';
 import { parseRunRecord, REMEMBERED_SETTINGS, RUN_RECORD_FORMAT, type RunRecord } from '../run/run-record.js';
 import { runIdentity, type RunSettings } from '../run/settings.js';
 import { usageError } from '../support/failure.js';
+import type { SettingName } from '../support/settings-table.js';
 
 export interface RunRecords {
   read(dir: string): StoredRunRecord | undefined;
-  write(dir: string, record: RunRecord): void;
+  write(dir: string, content: unknown): void;
+  remove?(dir: string): void;
   /** How this process was started. Absent: as a plain command. */
   launch?(host: string, store: string): Launch;
 }
@@ -35,6 +38,7 @@ export function runRecordsOnDisk(): RunRecords {
   return {
     read: readRunRecordFile,
     write: writeRunRecordFile,
+    remove: removeRunRecordFile,
     launch: (host, store) => detectLaunch(context, host, store),
   };
 }
@@ -44,6 +48,17 @@ export interface RememberedStart {
   launch: Launch;
   /** Call it once the sequencer serves, so that a refused start does not replace the record. Never throws. */
   save(): void;
+  /** Puts back the record that `save` has replaced. Never throws. */
+  revert(): void;
+}
+
+/** A process that ends later has been in service, and the record before it may have weaker guards. */
+const LATE_REFUSAL_MS = 60_000;
+
+/** Whether the error refuses the settings of a start, by a check that ends only after the sequencer serves. */
+export function isLateRefusal(error: unknown, uptimeMs: number): boolean {
+  const code = error instanceof SeqError ? error.code : undefined;
+  return (code === 'DUPLICATE_ID' || code === 'SETTINGS_DIFFER') && uptimeMs < LATE_REFUSAL_MS;
 }
 
 /** The settings whose loss stops backups, fails callers or removes a guard. */
@@ -57,8 +72,14 @@ export function rememberStart(
   const warn = (text: string): void => log.line('warn', text, { event: 'settings' });
   const { settings: given, ...description } = settings.description;
   const store = resolve(dir);
-  const history = nextHistory(readHistory(records, dir, warn), given, nowMs, settings.intended);
-  const launch = records?.launch?.(settings.hostname, store) ?? { host: settings.hostname, by: 'command', store };
+  const { hostname: host } = settings;
+  const previous = readPrevious(records, dir, warn);
+  const history = nextHistory(previous?.history, given, nowMs, settings.intended);
+  const hint = given['restart-hint'];
+  const launch: Launch = hint
+    ? { host, by: 'supervisor', hint }
+    : (records?.launch?.(host, store) ?? { host, by: 'command', store });
+  let isSaved = false;
   return {
     history,
     launch,
@@ -67,26 +88,37 @@ export function rememberStart(
       const named = lost.map(({ name, value }) => (name === 'child' ? 'a child process' : `--${name} ${value}`));
       if (named.length > 0) warn(`this start lacks what an earlier one had: ${[...new Set(named)].join(', ')}`);
       try {
-        records?.write(dir, { format: RUN_RECORD_FORMAT, history, launch, ...description });
+        records?.write(dir, { format: RUN_RECORD_FORMAT, history, launch, ...description } satisfies RunRecord);
+        isSaved = true;
       } catch (error) {
         warn(`cannot record this start, so --again will not repeat it: ${(error as Error).message}`);
+      }
+    },
+    revert() {
+      if (!isSaved) return;
+      try {
+        // Writing a distrusted record again would make it trusted.
+        if (previous === undefined || previous.distrust !== undefined) records?.remove?.(dir);
+        else records?.write(dir, previous.content);
+      } catch (error) {
+        warn(`cannot restore the record of the last accepted start: ${(error as Error).message}`);
       }
     },
   };
 }
 
 /** A copy starts with no history. A new container or a new owner keeps it, because it is never executed. */
-function readHistory(
+function readPrevious(
   records: RunRecords | undefined,
   dir: string,
   warn: (text: string) => void,
-): RunHistory | undefined {
+): (StoredRunRecord & { history: RunHistory }) | undefined {
   try {
     const stored = records?.read(dir);
     if (stored === undefined || stored.distrust === 'copy') return undefined;
     const history = parseRunRecord(stored.content)?.history;
     if (history === undefined) warn(`${runRecordPath(dir)} is damaged or from a later release, and will be replaced`);
-    return history;
+    return history && { ...stored, history };
   } catch (error) {
     warn(`cannot compare this start with the last one: ${(error as Error).message}`);
     return undefined;
@@ -102,18 +134,23 @@ const DISTRUST_TEXTS: Record<Distrust, string> = {
 };
 
 /** The settings for `--again`, and the line that tells what they are. Throws NO_LAST_START (78). */
-export async function loadLastStart(sources: Sources): Promise<RepeatedStart & { summary: string }> {
+export async function loadLastStart(
+  sources: Sources,
+  dropped: readonly SettingName[] = [],
+): Promise<RepeatedStart & { summary: string }> {
   const dir = findStore(sources);
   const record = readTrusted(dir);
   // Only a password command needs the file, and its absence is reported as such.
   const config = await readConfig(record.configPath, false).catch(() => null);
-  const { settings, startedAtMs } = record.history;
+  const start = await repeatStart(sources, { dir, record, config, dropped });
+  const { startedAtMs } = record.history;
+  const { settings } = start.sources.lastStart!;
   const repeated = Object.entries(settings).filter(([name]) => name !== 'child' && sources.flags[name] === undefined);
   const flags = commandLine(
     flagWords(Object.fromEntries(repeated.map(([name, text]) => [name, text === 'true' || text]))),
   );
   const summary = `repeating the start of ${new Date(startedAtMs).toISOString()}: ${flags.text || 'default settings'}`;
-  return { ...(await repeatStart(sources, dir, record, config)), summary };
+  return { ...start, summary };
 }
 
 function findStore(sources: Sources): string {
@@ -149,7 +186,8 @@ function readTrusted(dir: string): RunRecord {
   }
   if (stored === undefined)
     throw refusal(
-      'it has no record: it is new or restored, only a release before 0.7.0 has run it, or the path is wrong',
+      'it has no record: it is new, restored or not mounted, only a release before 0.7.0 has run it, ' +
+        'or the path is wrong',
     );
   const record = parseRunRecord(stored.content);
   if (stored.distrust !== undefined) {

@@ -2,6 +2,7 @@
 import type { HostLog } from '../../core/base/log.js';
 import { readStoreAddresses } from '../../core/host/start/copied-store.js';
 import type { StartPorts } from '../../core/host/start/ports.js';
+import { movedMembers } from '../../core/host/start/remembered.js';
 import { AddressScope } from '../../core/nodes/address-scope.js';
 import { askStoreStatus } from '../../core/nodes/sequencer-client.js';
 import { addressOf } from '../cluster/address.js';
@@ -40,10 +41,28 @@ export async function scopedMachine(
 export async function startPorts(
   machine: ScopedMachine,
   around: Surroundings,
-  { files, seeksNodes }: RunSettings,
+  settings: RunSettings,
   { log, onWait }: Pick<StartPorts, 'log' | 'onWait'>,
   signal: AbortSignal,
 ): Promise<StartPorts<Cluster>> {
+  const { files, seeksNodes, repeatsNodes = false } = settings;
+  const readStore = await machine.storeReader();
+  const open = (nodes: ClusterSettings): Promise<Cluster> =>
+    openCluster(
+      { ...around, clusterSettings: () => nodes },
+      { machine, seeksNodes, followsReplaced: repeatsNodes, signal },
+    );
+  /** The node list of `--again` is as old as the last typed start, and every node may have been replaced since. */
+  const openListed = async (listed: ClusterSettings): Promise<Cluster> => {
+    const members = repeatsNodes ? await movedMembers(listed, settings, { readStore }) : undefined;
+    const cluster = await open(listed);
+    if (members === undefined || cluster.configuration !== null) return cluster;
+    await cluster.close();
+    const current = asRemembered(listed, { cluster: listed.cluster, members });
+    const urls = current.nodes.map(({ url }) => url).join(', ');
+    log.line('warn', `nodes of the last start were replaced; trying ${urls}`, { code: 'NODE_ADDRESS' }, 'moved');
+    return open(current);
+  };
   return {
     clock: machine.clock,
     random: machine.random,
@@ -52,12 +71,11 @@ export async function startPorts(
     scope: machine.scope,
     async openCluster(remembered) {
       const listed = around.clusterSettings();
-      const clusterSettings = (): ClusterSettings => (remembered ? asRemembered(listed, remembered) : listed);
-      const cluster = await openCluster({ ...around, clusterSettings }, { machine, seeksNodes, signal });
+      const cluster = await (remembered ? open(asRemembered(listed, remembered)) : openListed(listed));
       if (cluster.replaced !== undefined) log.line('warn', cluster.replaced, { code: 'NODE_ADDRESS' }, 'replaced');
       return cluster;
     },
-    readStore: await machine.storeReader(),
+    readStore,
     askPeer(url, limitMs, onHang) {
       const { token, outgoing: tls } = files;
       return askStoreStatus(url, { ...(token !== undefined && { token }), tls, onHang }, limitMs);

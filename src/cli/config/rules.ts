@@ -4,7 +4,7 @@ import { advice, seq } from '../../core/base/steps.js';
 import { usageError } from '../support/failure.js';
 import { asList } from '../support/setting-types.js';
 import { declarationOf, RULES, type Rule, type SettingName } from '../support/settings-table.js';
-import { setting, settingText, type Setting, type Sources } from './settings.js';
+import { HTTP_PROTECTION, setting, settingText, type Setting, type Sources } from './settings.js';
 
 export interface Violation {
   rule: Rule;
@@ -54,9 +54,9 @@ function violationOf(sources: Sources, rule: Rule, used: readonly SettingName[])
     rule.refused
   ];
   const next = [
-    advice(`${isNeeded ? 'add' : 'remove'} ${otherText}`),
-    advice(`or remove ${ownText}`),
-    ...(isFlag ? [] : [seq('config show', { origin: true })]),
+    advice(`${isNeeded ? 'add' : 'remove'} ${otherText}${howToDrop(otherName, other)}`),
+    advice(`or remove ${ownText}${howToDrop(rule.setting, own)}`),
+    ...(isFlag || own.isRepeated ? [] : [seq('config show', { origin: true })]),
   ];
   const error = (): SeqError =>
     isFlag || rule.code === undefined
@@ -82,4 +82,8 @@ function findGiven(sources: Sources, name: SettingName, wanted?: string): Settin
 function describe(name: SettingName, given: Setting<unknown> | undefined, value?: string): string {
   const flag = value === undefined ? `--${name}` : `--${name} ${value}`;
   return given === undefined || given.origin === 'flag' ? flag : `${flag} (from ${given.from})`;
+}
+
+function howToDrop(name: SettingName, given: Setting<unknown> | undefined): string {
+  return given?.isRepeated && !HTTP_PROTECTION.includes(name) ? ` with --${name}=` : '';
 }

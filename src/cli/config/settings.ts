@@ -13,6 +13,8 @@ export interface Setting<T> {
   origin: Origin;
   /** The exact origin: `--timeout`, `SEQ_TIMEOUT`, `context lab`, a path. */
   from: string;
+  /** It comes from the record of the last start. */
+  isRepeated?: true;
 }
 
 export interface Sources {
@@ -24,6 +26,8 @@ export interface Sources {
   /** With `seq run --again`. Its settings take the place of the environment, the context and the config file. */
   lastStart?: {
     settings: Readonly<Record<string, string>>;
+    /** As in the record. */
+    origins: Readonly<Record<string, string>>;
     child: { command: string; args: string[]; cwd?: string | undefined } | undefined;
     /** By the text that says where each one is. */
     passwordCommands: ReadonlyMap<string, string>;
@@ -58,7 +62,8 @@ export function settingAs<T>(sources: Sources, name: SettingName, parse: Parser<
   if (sources.lastStart) {
     const remembered = sources.lastStart.settings[name];
     if (remembered === undefined) return { value: fallback, origin: 'default', from: 'default' };
-    return { value: parse(remembered, `--${name} of the last start`), origin: 'environment', from: 'the last start' };
+    const value = parse(remembered, `--${name} of the last start`);
+    return { value, origin: 'environment', from: 'the last start', isRepeated: true };
   }
   const text = sources.env[variable];
   if (text !== undefined && text !== '') return { value: parse(text, variable), origin: 'environment', from: variable };
@@ -80,7 +85,13 @@ export function settingAs<T>(sources: Sources, name: SettingName, parse: Parser<
   return { value: fallback, origin: 'default', from: 'default' };
 }
 
-const HTTP_PROTECTION = ['http-token-file', 'http-cert', 'http-key', 'http-client-ca', 'http-ca'] as const;
+export const HTTP_PROTECTION: readonly SettingName[] = [
+  'http-token-file',
+  'http-cert',
+  'http-key',
+  'http-client-ca',
+  'http-ca',
+];
 
 /**
  * For a server, an empty flag among these counts as unset, as an empty variable does. `--http-token-file "$FILE"` with

@@ -2,11 +2,14 @@
 // SEQ_* variables and current context may belong to another cluster.
 import { SeqError } from '../../core/base/errors.js';
 import { advice, seq } from '../../core/base/steps.js';
+import { clusterIdOf } from '../../core/format/generation.js';
 import { surroundings, type ClusterSettings, type Surroundings } from '../cluster/settings.js';
 import type { ConfigFile } from '../config/config-types.js';
 import { setting, type Sources } from '../config/settings.js';
 import { usesTls } from '../support/node-url.js';
-import { SETTINGS } from '../support/settings-table.js';
+import type { SettingName } from '../support/settings-table.js';
+import { applyDrops } from './again-drops.js';
+import { ignoredWarnings } from './again-warnings.js';
 import { mapTexts, passwordCommandsOf, S3_VARIABLES, type RunRecord } from './run-record.js';
 
 export interface RepeatedStart extends Surroundings {
@@ -15,18 +18,21 @@ export interface RepeatedStart extends Surroundings {
   warnings: string[];
 }
 
-/**
- * `config` is the file at the record's `configPath`, which is used only for password commands. Throws SECRET_UNREADABLE
- * or BAD_CONFIG (78) rather than start with less protection than the recorded start had.
- */
+interface RepeatOptions {
+  dir: string;
+  record: RunRecord;
+  /** The file at the record's `configPath`. It supplies only password commands and the cluster's generation. */
+  config: ConfigFile | null;
+  dropped: readonly SettingName[];
+}
+
+/** Throws SECRET_UNREADABLE or BAD_CONFIG (78) rather than start with less protection than the recorded start had. */
 export async function repeatStart(
   given: Sources,
-  dir: string,
-  record: RunRecord,
-  config: ConfigFile | null,
+  { dir, record, config, dropped }: RepeatOptions,
 ): Promise<RepeatedStart> {
   const { flags } = given;
-  const keepsBackup = flags['backup'] === undefined;
+  const keepsBackup = flags['backup'] === undefined && !dropped.includes('backup');
   const variables =
     keepsBackup && record.history.settings['backup']?.startsWith('s3://')
       ? Object.fromEntries(S3_VARIABLES.map((name) => [name, record.s3Variables[name]]))
@@ -37,7 +43,7 @@ export async function repeatStart(
     flags: { ...flags, store: dir },
     env: { ...given.env, ...variables },
     ...(flags['context'] === undefined && { configPath: record.configPath, context: null }),
-    lastStart: { settings: record.history.settings, child: record.child, passwordCommands },
+    lastStart: { ...applyDrops(record, dropped, flags), passwordCommands },
   };
   const missing = new Set(keepsBackup ? record.s3SecretVariables.filter((name) => !given.env[name]) : []);
   const restore = (recorded: ClusterSettings): ClusterSettings =>
@@ -49,14 +55,24 @@ export async function repeatStart(
     });
   // These two are resolved as usual, so that they are checked as usual.
   const { lane, nodeTimeoutMs, ...named } = await clusterOfFlags(sources, record.cluster);
+  const recorded = inCurrentGeneration(record.cluster, config);
   const nodes =
     flags['context'] !== undefined
       ? named
-      : restore(flags['node'] === undefined ? record.cluster : atNewAddresses(record.cluster, named.nodes));
+      : restore(flags['node'] === undefined ? recorded : atNewAddresses(recorded, named.nodes));
   const cluster = { ...nodes, on: named.on, lane, nodeTimeoutMs };
   if (missing.size > 0) throw secretsMissing([...missing]);
   requireSameGuards(record.cluster, cluster);
-  return { sources, clusterSettings: () => cluster, variables, warnings: warningsOf(given, sources, record) };
+  const warnings = [...ignoredWarnings(given, sources, record, config), ...processWarnings(sources, record)];
+  return { sources, clusterSettings: () => cluster, variables, warnings };
+}
+
+/** A recovery outdates the recorded generation. The context may name a later one, but never another cluster. */
+function inCurrentGeneration(recorded: ClusterSettings, config: ConfigFile | null): ClusterSettings {
+  if (recorded.cluster === '') return recorded;
+  const id = clusterIdOf(recorded.cluster);
+  const cluster = config?.contexts[recorded.context ?? '']?.cluster ?? '';
+  return clusterIdOf(cluster) === id ? { ...recorded, cluster } : { ...recorded, cluster: '', pinned: id };
 }
 
 async function clusterOfFlags(sources: Sources, recorded: ClusterSettings): Promise<ClusterSettings> {
@@ -67,7 +83,7 @@ async function clusterOfFlags(sources: Sources, recorded: ClusterSettings): Prom
     node: flags['node'] ?? (hasContext ? undefined : recorded.nodes.map(({ url }) => url)),
     lane: setting(sources, 'lane').value,
     'node-timeout': setting(sources, 'node-timeout').value,
-    on: flags['on'] ?? recorded.on ?? undefined,
+    on: flags['on'],
   };
   return (await surroundings(resolved, hasContext ? env : {}, !hasContext)).clusterSettings();
 }
@@ -111,16 +127,12 @@ function secretsMissing(names: readonly string[]): SeqError {
   });
 }
 
-function warningsOf(given: Sources, { flags }: Sources, { child, history, launch }: RunRecord): string[] {
-  const ignored = SETTINGS.filter(({ name, group, variable }) => {
-    const text = given.env[variable];
-    return text && group !== 'OUTPUT' && flags[name] === undefined && text !== history.settings[name];
-  }).map(({ variable }) => variable);
+function processWarnings({ lastStart }: Sources, { launch }: RunRecord): string[] {
   return [
-    ...(ignored.length > 0 ? [`--again ignores ${ignored.join(', ')}; only flags override the last start`] : []),
-    ...(child ? ["the child's environment is not remembered, so the child gets that of this process"] : []),
+    ...(lastStart?.child ? ["the child's environment is not remembered, so the child gets that of this process"] : []),
     ...(launch?.by === 'systemd'
       ? [`the last start was by ${launch.unit}, which cannot start while this one runs`]
       : []),
+    ...(launch?.by === 'supervisor' ? [`the last start had a supervisor, whose restart step is: ${launch.hint}`] : []),
   ];
 }

@@ -1,11 +1,22 @@
 // Finds out how this process was started. A shell inherits the variables and the cgroup of whatever runs it, so a unit
-// or a container counts only if this process is its main process.
+// or a container counts only if this process is its main process, or is started by its entry script.
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { Launch } from '../../core/base/launch.js';
 import { mayExist } from '../../core/base/missing-file.js';
-import { readProc } from '../../core/base/processes.js';
+import { readProc, statOf } from '../../core/base/processes.js';
 import { labDirectory } from '../../lab/state.js';
+
+const MAX_ANCESTORS = 16;
+const SHELL = /^-?(a|ba|da|k|z|fi)?sh$/;
+/** Programs that an entry script puts before a command, and that stay its parent. */
+const WRAPPER = /^(npm|npx|su|sudo|runuser|timeout|flock|tini|dumb-init)$/;
+
+interface Ancestor {
+  pid: number;
+  session: number;
+  args: readonly string[];
+}
 
 export interface ProcessContext {
   env: NodeJS.ProcessEnv;
@@ -14,6 +25,8 @@ export interface ProcessContext {
   /** The text of /proc/self/cgroup. */
   cgroup: string;
   parentArgs: readonly string[];
+  /** This process, its parent, and so on. The list ends before process 1 under `docker exec` and `kubectl exec`. */
+  ancestry: readonly Ancestor[];
   isInContainer: boolean;
   /** The text of /etc/resolv.conf, whose first search domain names a pod's namespace. */
   resolver: string;
@@ -30,6 +43,7 @@ export function readProcessContext(): ProcessContext {
     ppid,
     cgroup: readProc('self/cgroup'),
     parentArgs: readProc(`${ppid}/cmdline`).split('\0'),
+    ancestry: readAncestry(pid),
     isInContainer: mayExist('/.dockerenv') || mayExist('/run/.containerenv'),
     resolver: env['KUBERNETES_SERVICE_HOST'] ? readResolver() : '',
     labDirectory: labDirectory(),
@@ -45,12 +59,40 @@ export function detectLaunch(context: ProcessContext, host: string, store: strin
   const [parent = '', service] = parentArgs;
   if (basename(parent) === 'runsv' && service) return { host, by: 'runit', unit: basename(service) };
   // An init such as tini has this command among its own arguments.
-  const isMainProcess = pid === 1 || (ppid === 1 && parentArgs.includes('run'));
+  const isMainProcess =
+    pid === 1 || (ppid === 1 && parentArgs.includes('run')) || isBehindEntryScript(context.ancestry);
   if (isMainProcess && env['KUBERNETES_SERVICE_HOST']) {
     const namespace = /^search\s+([a-z0-9-]+)\.svc\./m.exec(context.resolver)?.[1];
     return { host, by: 'kubernetes', pod: host, ...(namespace && { namespace }) };
   }
   return isMainProcess && context.isInContainer ? { host, by: 'container' } : { host, by: 'command', store };
+}
+
+/** Whether only scripts and wrappers stand between process 1 and this process. */
+function isBehindEntryScript(ancestry: readonly Ancestor[]): boolean {
+  const [top, init] = ancestry.slice(-2);
+  if (top === undefined || init?.pid !== 1) return false;
+  // Process 1 also adopts the orphans of other sessions. dumb-init gives its own child a new session.
+  const isOwnChild = top.session === init.session || (programOf(init) === 'dumb-init' && top.session === top.pid);
+  const isPartOfEntry = (one: Ancestor): boolean =>
+    SHELL.test(programOf(one))
+      ? one.args.slice(1).some((word) => !word.startsWith('-'))
+      : one === init || WRAPPER.test(programOf(one));
+  return isOwnChild && ancestry.slice(1).every(isPartOfEntry);
+}
+
+/** npm replaces its arguments with one title, such as `npm exec seq`. */
+function programOf({ args: [title = ''] }: Ancestor): string {
+  return basename(title.split(' ')[0]!);
+}
+
+function readAncestry(ownPid: number): Ancestor[] {
+  const ancestry: Ancestor[] = [];
+  for (let stat = statOf(ownPid); stat !== null && ancestry.length < MAX_ANCESTORS; stat = statOf(stat.parent)) {
+    const { pid, session } = stat;
+    ancestry.push({ pid, session, args: readProc(`${pid}/cmdline`).split('\0').filter(Boolean) });
+  }
+  return ancestry;
 }
 
 function findUnit({ env, pid, cgroup, parentArgs }: ProcessContext): { unit: string; isUserUnit?: true } | undefined {

@@ -9,7 +9,7 @@ import { readLaunch, type Launch } from '../../core/base/launch.js';
 import type { GivenSettings, RunHistory } from '../../core/base/run-history.js';
 import { withoutPasswords } from '../../core/base/url-password.js';
 import type { ClusterSettings } from '../cluster/settings.js';
-import { setting, type Sources } from '../config/settings.js';
+import { setting, settingText, type Sources } from '../config/settings.js';
 import type { SettingType } from '../support/setting-types.js';
 import { declarationOf, RUN_SETTINGS, type SettingName } from '../support/settings-table.js';
 import { formatDuration } from '../support/units.js';
@@ -26,6 +26,8 @@ export interface ChildCommand {
 /** The part of a record that is known before the store is opened. */
 export interface StartDescription {
   settings: GivenSettings;
+  /** Where the settings and the context came from, such as `flag`. A record of release 0.7.0 has none. */
+  origins?: Readonly<Record<string, string>> | undefined;
   /** Each `passwordCommand` is replaced by its key in `passwordCommandsOf`, because a command may hold the password. */
   cluster: ClusterSettings;
   configPath: string;
@@ -73,16 +75,13 @@ export function describeStart(
   cluster: ClusterSettings,
   exec: (ChildCommand & { applies: boolean }) | null,
 ): StartDescription {
-  const { env, configPath, lastStart } = sources;
+  const { env, configPath } = sources;
   const settings = { ...givenSettings(sources, cluster), ...(exec && { child: exec.applies ? 'apply' : 'exec' }) };
-  const commands = [...(lastStart?.passwordCommands ?? []), ...passwordCommandsOf(sources)];
   const isSet = (name: string): boolean => setting(sources, 'backup').value.startsWith('s3://') && Boolean(env[name]);
   return {
     settings,
-    cluster: mapTexts(cluster, (key, text) => {
-      if (key === 'passwordCommand') return commands.find(([, command]) => command === text)?.[0] ?? '';
-      return PATH_KEYS.includes(key) ? resolve(text) : text;
-    }),
+    origins: originsOf(sources),
+    cluster: recordedCluster(sources, cluster),
     configPath: resolve(configPath),
     child: exec ? { command: exec.command, args: exec.args, cwd: exec.cwd ?? workingDirectory() } : undefined,
     s3Variables: Object.fromEntries(
@@ -95,6 +94,24 @@ export function describeStart(
     ),
     s3SecretVariables: S3_SECRET_VARIABLES.filter(isSet),
   };
+}
+
+/** The cluster's settings in the form that a record has. */
+export function recordedCluster(sources: Sources, cluster: ClusterSettings): ClusterSettings {
+  const commands = [...(sources.lastStart?.passwordCommands ?? []), ...passwordCommandsOf(sources)];
+  return mapTexts(cluster, (key, text) => {
+    if (key === 'passwordCommand') return commands.find(([, command]) => command === text)?.[0] ?? '';
+    return PATH_KEYS.includes(key) ? resolve(text) : text;
+  });
+}
+
+/** A repeated setting keeps its first origin. */
+function originsOf(sources: Sources): Record<string, string> {
+  const given = [...REMEMBERED_SETTINGS, 'context' as const].flatMap((name): [string, string][] => {
+    const { origin, isRepeated } = settingText(sources, name);
+    return origin === 'default' || isRepeated ? [] : [[name, origin]];
+  });
+  return { ...sources.lastStart?.origins, ...Object.fromEntries(given) };
 }
 
 /** Every password command of the environment and the config file, by a text that says where it is. */
@@ -122,14 +139,20 @@ function givenSettings(sources: Sources, { lane }: ClusterSettings): GivenSettin
   const entries = REMEMBERED_SETTINGS.flatMap((name): [string, string][] => {
     // A context may name the lane outside its settings.
     if (name === 'lane') return lane === DEFAULT_LANE ? [] : [[name, lane]];
-    const { value, origin } = setting(sources, name);
-    if (origin === 'default' || value === false || value === '' || isDeepStrictEqual(value, [])) return [];
-    const { type } = declarationOf(name);
-    const text = exactText(type as SettingType<unknown>, value);
-    const isPath = type.placeholder === 'FILE' || (name === 'backup' && !text.startsWith('s3://'));
-    return [[name, isPath ? resolve(text) : withoutPasswords(text)]];
+    const text = recordedText(sources, name);
+    return text === undefined ? [] : [[name, text]];
   });
   return Object.fromEntries(entries);
+}
+
+/** A setting in the form that a record has. Undefined if it is not set. Throws for an invalid value. */
+export function recordedText(sources: Sources, name: SettingName): string | undefined {
+  const { value, origin } = setting(sources, name);
+  if (origin === 'default' || value === false || value === '' || isDeepStrictEqual(value, [])) return undefined;
+  const { type } = declarationOf(name);
+  const text = exactText(type as SettingType<unknown>, value);
+  const isPath = type.placeholder === 'FILE' || (name === 'backup' && !text.startsWith('s3://'));
+  return isPath ? resolve(text) : withoutPasswords(text);
 }
 
 /** The first spelling that is read back as the same value. The usual format of sizes and durations rounds. */
@@ -173,6 +196,7 @@ const SCHEMA = z.object({
     intended: z.array(z.object({ name: z.string(), atMs: z.number() })),
   }),
   launch: z.optional(z.unknown()),
+  origins: z.optional(texts),
   cluster: z.looseObject({
     nodes: z.array(z.looseObject({ url: z.string() })).check(z.minLength(1)),
     unlisted: z.looseObject({}),

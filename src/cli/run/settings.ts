@@ -168,6 +168,7 @@ export async function runSettings(
     rests: get('rest') || lanes !== '',
     producer: agreed.producer.value,
     chosen: chosenSettings(agreed),
+    repeatsNodes: sources.lastStart !== undefined && !sources.flags['node'] && !sources.flags['context'],
     priority: get('priority'),
     capacity: capacityOf(get('capacity')),
     drainTimeoutMs: get('drain-timeout'),

@@ -1,5 +1,6 @@
 // The value types of settings: how each is parsed from text, and how its flag and its value are displayed.
 import { LANE_NAME_OR_DEFAULT, LANE_NAME_RULE } from '../../core/base/lane-name.js';
+import { isRestartHint, MAX_HINT_LENGTH } from '../../core/base/launch.js';
 import type { SnapshotEvery } from '../../core/base/snapshots.js';
 import { EXIT } from '../../core/base/errors.js';
 import {
@@ -114,3 +115,7 @@ export const BOUND: SettingType<string> = {
   ...text('AGE|SIZE|BLOCKS'),
   parse: (typed, what) => parseBound(typed, what).text,
 };
+export const RESTART_HINT = parsed('TEXT', (typed, what) => {
+  if (isRestartHint(typed)) return typed;
+  throw badValue(what, typed.slice(0, 40), `one line of at most ${MAX_HINT_LENGTH} characters`);
+});

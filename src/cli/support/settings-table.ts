@@ -109,6 +109,12 @@ export const RUN_GROUPS = {
     ttl: declare(DURATION, DEFAULT_TIMING.ttlMs, 'duration of the leader lease', EVERYWHERE),
     priority: declare(COUNT, 0, 'election priority; the lowest number takes over first', SERVICE),
     'log-level': declare({ ...text('LEVEL'), options: LOG_LEVELS }, 'info', LOG_LEVELS.join('|'), SERVICE),
+    'restart-hint': declare(
+      types.RESTART_HINT,
+      '',
+      'how your supervisor starts this sequencer; status shows it as advice, and never runs it',
+      PER_HOST,
+    ),
   },
   BLOCK: {
     'block-time': declare(DURATION, DEFAULT_TIMING.blockTimeMs, 'maximum time between blocks', EVERYWHERE),

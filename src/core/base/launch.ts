@@ -1,5 +1,6 @@
 // How a sequencer's process was started, and the step that starts it that way again. A launch is published on the
-// nodes, so it has no secret and no command line. Pure.
+// nodes, so it has no secret and not the process's command line. Pure.
+import { printable } from './printable.js';
 import { isBlank, isSeq, program, seq, type AdviceStep, type NextStep } from './steps.js';
 
 export type Launch = { host: string } & (
@@ -8,10 +9,13 @@ export type Launch = { host: string } & (
   | { by: 'kubernetes'; pod: string; namespace?: string }
   | { by: 'container' }
   | { by: 'lab' }
+  /** `hint` is the text of `--restart-hint`. Anyone with access to a node can write it, so it is never a command. */
+  | { by: 'supervisor'; hint: string }
   /** Typed, or started by a supervisor that seq does not recognise. `store` is an absolute path. */
   | { by: 'command'; store: string }
 );
 
+export const MAX_HINT_LENGTH = 200;
 const MAX_PATH_LENGTH = 1024;
 /** Of a host, unit, pod or namespace. It cannot be taken for a flag. */
 const NAME = /^\w[\w.:@\\-]{0,254}$/;
@@ -20,12 +24,17 @@ const CONTAINER_ID = /^[0-9a-f]{12}$/;
 
 const isName = (value: unknown): value is string => typeof value === 'string' && NAME.test(value);
 
+export function isRestartHint(text: string): boolean {
+  return text.length <= MAX_HINT_LENGTH && printable(text) === text;
+}
+
 /** Undefined for a malformed value, and for a kind that a later release has added. */
 export function readLaunch(value: unknown): Launch | undefined {
-  const { host, by, unit, isUserUnit, pod, namespace, store } = (value ?? {}) as Record<string, unknown>;
+  const { host, by, unit, isUserUnit, pod, namespace, store, hint } = (value ?? {}) as Record<string, unknown>;
   if (!isName(host)) return undefined;
   if (by === 'lab' || by === 'container') return { host, by };
   if (by === 'systemd' && isName(unit)) return { host, by, unit, ...(isUserUnit === true && { isUserUnit }) };
+  if (by === 'supervisor' && typeof hint === 'string' && isRestartHint(hint)) return { host, by, hint };
   if (by === 'runit' && isName(unit)) return { host, by, unit };
   if (by === 'kubernetes' && isName(pod)) return { host, by, pod, ...(isName(namespace) && { namespace }) };
   const isPath = typeof store === 'string' && store.startsWith('/') && store.length <= MAX_PATH_LENGTH;
@@ -42,6 +51,8 @@ function describeStart(id: string, launch: Launch): Pick<AdviceStep, 'text' | 'c
   switch (launch.by) {
     case 'command':
       return { text, command: seq('run', { again: true, store: launch.store }) };
+    case 'supervisor':
+      return { text: `${text} as its --restart-hint says: ${launch.hint}` };
     case 'lab':
       return { text, command: seq('lab start', id) };
     case 'systemd':

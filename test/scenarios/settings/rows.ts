@@ -34,6 +34,7 @@ export const ROWS: Record<SettingName, Row[]> = {
   ],
   priority: [['9', 'harmless']],
   'log-level': [['error', 'harmless']],
+  'restart-hint': [['supervisorctl start seq', 'harmless']],
   'block-time': [['500ms', 'harmless']],
   eager: [[null, 'harmless']],
   'max-queue-time': [['1s', 'harmless']],

@@ -71,6 +71,10 @@ export function writeRunRecordFile(dir: string, content: unknown): void {
   }
 }
 
+export function removeRunRecordFile(dir: string): void {
+  rmSync(runRecordPath(dir), { force: true });
+}
+
 interface Binding {
   inode: string;
   /** '0' where the file system has no time of birth. */

@@ -104,8 +104,10 @@ export class RosterKeeper {
     if (!this.isActive) return;
     await this.begun;
     const { settings, ports } = this.host;
+    const { roster, id: storeId } = this.own.now;
+    const keepsId = !this.own.isOutside && roster.stores.get(storeId)?.name === settings.id;
     // A process of a fleet settles its id before it is accepted.
-    if (!this.own.isOutside || settings.lanes !== '') return;
+    if (keepsId || settings.lanes !== '') return;
     const found = await findLane(this.home.access, ports.cluster.identity.lane);
     const records = memberViews(found).flatMap(({ sequencers }) => sequencers);
     if (records.some(({ id, role }) => id === settings.id && role !== 'stopping')) this.idDoubtMs = 2 * RECORD_TTL_MS;

@@ -15,6 +15,8 @@ interface Given<T> {
   origin: 'flag' | 'environment' | 'context' | 'config file' | 'default';
   /** The exact origin: `--dedup-window`, `context lab`, a path. */
   from: string;
+  /** It comes from the record of the last start, so it yields to a value that the lane has agreed on since. */
+  isRepeated?: true;
 }
 
 export interface AgreedGiven extends Record<NumericName, Given<number>> {
@@ -25,7 +27,18 @@ export interface AgreedGiven extends Record<NumericName, Given<number>> {
 /** The values that were named by a flag, a variable or a file. */
 export function chosenSettings(given: AgreedGiven): ChosenSettings {
   const named = NUMERIC_SETTINGS.filter(({ name }) => given[name].origin !== 'default');
-  return Object.fromEntries(named.map(({ name }) => [name, given[name].value]));
+  const values = Object.fromEntries(named.map(({ name }) => [name, given[name].value]));
+  const repeated = named.flatMap(({ name }) => (given[name].isRepeated ? name : []));
+  return { ...values, ...(repeated.length > 0 && { repeated }) };
+}
+
+/** One warning for each repeated value that has yielded to the agreed one. */
+export function outdatedWarnings(given: AgreedGiven, agreed: AgreedSettings): string[] {
+  return NUMERIC_SETTINGS.filter(({ name }) => given[name].isRepeated && given[name].value !== agreed[name]).map(
+    (one) =>
+      `the last start had ${flagsOf([one], given)}, but the cluster has since agreed on ` +
+      `${formatSettingValue(one, agreed[one.name])}, which applies; --${one.flag}= drops the old value`,
+  );
 }
 
 /** The settings that a new cluster starts with. */
@@ -45,7 +58,9 @@ export function agreedBy(
 ): AgreedSettings {
   const agreed = newest(...views.map(({ config }) => config))?.settings ?? null;
   const working = workingSettings(agreed, chosen);
-  const differing = NUMERIC_SETTINGS.filter(({ name }) => (chosen[name] ?? working[name]) !== working[name]);
+  const differing = NUMERIC_SETTINGS.filter(
+    ({ name }) => !given[name].isRepeated && (chosen[name] ?? working[name]) !== working[name],
+  );
   if (differing.length > 0)
     throw otherSettings(
       differing
@@ -64,8 +79,9 @@ export function agreedBy(
 /** The settings by which it waits for a recovery. They are compared when a quorum counts again. */
 export function agreedForNow(given: AgreedGiven, views: readonly Pick<NodeView, 'config'>[]): AgreedSettings {
   const shown = newest(...views.map(({ config }) => config))?.settings ?? null;
-  const chosen = chosenSettings(given);
-  return { ...(shown ?? firstSettings(given)), ...workingSettings(shown, chosen), ...chosen };
+  const { repeated, ...chosen } = chosenSettings(given);
+  const required = Object.entries(chosen).filter(([name]) => !repeated?.includes(name as NumericName));
+  return { ...(shown ?? firstSettings(given)), ...workingSettings(shown, chosen), ...Object.fromEntries(required) };
 }
 
 /** What `--adopt-nodes` agrees on by default. '' when every setting was named. */

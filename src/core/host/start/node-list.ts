@@ -9,9 +9,9 @@ import type { OpenCluster } from '../../nodes/found-cluster.js';
 
 /**
  * Throws when the list names a server that responds and is not a member, because the operator then counts on more nodes
- * than there are. Other differences are logged.
+ * than there are. Other differences are logged. `doubt` says why the list and the members may differ without a mistake.
  */
-export async function checkNodeList(cluster: OpenCluster, log: HostLog, hasLostQuorum: boolean): Promise<void> {
+export async function checkNodeList(cluster: OpenCluster, log: HostLog, doubt: string | undefined): Promise<void> {
   const { configuration } = cluster;
   if (configuration === null) return;
   const strangers = await Promise.all(
@@ -21,7 +21,7 @@ export async function checkNodeList(cluster: OpenCluster, log: HostLog, hasLostQ
     }),
   );
   const refused = strangers.flatMap(({ port, excuse }) => (excuse === undefined ? `${port.id} (${port.url})` : []));
-  if (refused.length > 0 && !hasLostQuorum) {
+  if (refused.length > 0 && doubt === undefined) {
     const members = configuration.members.map(({ id }) => id).join(', ');
     throw new SeqError({
       code: 'NOT_MEMBER',
@@ -38,11 +38,7 @@ export async function checkNodeList(cluster: OpenCluster, log: HostLog, hasLostQ
       ],
     });
   }
-  for (const {
-    port,
-    name,
-    excuse = 'the cluster has lost its quorum, so the membership may be out of date',
-  } of strangers)
+  for (const { port, name, excuse = doubt } of strangers)
     log.line(
       'warn',
       `${name} is not a member of the cluster, and is ignored: ${excuse}`,

@@ -17,6 +17,8 @@ export interface StartSettings extends HostSettings {
   storeDir(cluster: string, lane: string): string;
   /** The stores that this sequencer has at the usual place. [] when its store is named. */
   formerStores(): string[];
+  /** The node list comes from the record of the last start, so the members may have changed since. */
+  repeatsNodes?: boolean;
   bootstrap: boolean;
   /** The sequencers that create the cluster together if all their stores are empty. */
   bootstrapWith: readonly string[];

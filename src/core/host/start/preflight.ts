@@ -156,7 +156,7 @@ async function usable(
   let seen = replies.flatMap(({ node, reply }): Seen[] =>
     reply.outcome === 'accepted' ? [{ port: node, view: reply.value }] : [],
   );
-  await checkNodeList(cluster, log, hasLostQuorum(cluster, replies));
+  await checkNodeList(cluster, log, whyListMayDiffer(cluster, replies, settings));
   const faults = [...(await deniedNodes(cluster, replies)), ...unsupportedNodes(replies), ...unfitNodes(cluster, seen)];
   tolerate(cluster, replies, faults, log);
   seen = seen.filter(({ port }) => !faults.some(({ node }) => node === port));
@@ -215,6 +215,15 @@ function hasLostQuorum({ quorum }: FoundCluster, replies: readonly Answer[]): bo
   const views = replies.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value : []));
   if (views.length < quorum) return haveAllRestarted(views);
   return views.filter(({ admission }) => admission === 'admitted').length < quorum;
+}
+
+function whyListMayDiffer(
+  cluster: FoundCluster,
+  replies: readonly Answer[],
+  { repeatsNodes }: StartSettings,
+): string | undefined {
+  if (hasLostQuorum(cluster, replies)) return 'the cluster has lost its quorum, so the membership may be out of date';
+  return repeatsNodes ? 'the node list is that of the last start' : undefined;
 }
 
 /** The nodes may name members that were removed long ago, and that never answer. */

@@ -5,8 +5,9 @@ import { SeqError } from '../../base/errors.js';
 import type { StoreFolder } from '../../base/store-folder.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { parsePost } from '../../format/roster-text.js';
-import { parseConfiguration } from '../../protocol/configuration.js';
+import { parseConfiguration, type Member } from '../../protocol/configuration.js';
 import { isOn } from '../../protocol/roster.js';
+import { readOwnStore, storeDirFor } from './own-store.js';
 import { FLEET_STORE, type Remembered, type StartPorts, type StartSettings } from './ports.js';
 import type { Listing } from '../../nodes/identity.js';
 
@@ -44,4 +45,21 @@ export async function rememberedCluster(
     }
   }
   return found.length === 1 ? found[0]! : null;
+}
+
+/** The members that the store last knew, if a leader has given one of them an address that the list lacks. */
+export async function movedMembers(
+  listed: Listing,
+  settings: StartSettings,
+  ports: Pick<StartPorts, 'readStore'>,
+): Promise<readonly Member[] | undefined> {
+  const config = await readOwnStore(
+    ports,
+    storeDirFor(settings, listed),
+    (folder) => folder.chainOf(listed.lane)?.config,
+  );
+  const members = parseConfiguration(config ?? '')?.members;
+  const isMoved = ({ url, since }: Member): boolean =>
+    since !== undefined && !listed.nodes.some((node) => node.url === url);
+  return members?.some(isMoved) ? members : undefined;
 }

@@ -5,6 +5,7 @@ import { advice, blank, essential, manual, seq } from '../../../base/steps.js';
 import type { AdviceStep, NextStep, SeqStep, StepFlags } from '../../../base/steps.js';
 import { GUARDS } from '../../../format/settings-summary.js';
 import type { SeenReport } from '../../../format/start-report.js';
+import { retypedStart } from '../../../nodes/retyped-start.js';
 import { list, runStep, type Facts } from '../findings/facts.js';
 import type { Restart } from '../findings/intents.js';
 import { rosterOf } from '../findings/known-stores.js';
@@ -46,7 +47,8 @@ export function restartSteps(intent: Restart, lane: LaneContext): NextStep[] {
 
 function restartStep(id: string, intent: Restart, lane: LaneContext): NextStep {
   const action = { type: 'start-sequencers', ids: [id] } as const;
-  const lock = findStoreLock(id, lane);
+  // A start that has met the store's lock shows that the silent process exists, so another start would fail too.
+  const lock = findRefusal(id, 'STORE_LOCKED', lane);
   // The start stays at the end of the step, because the report outlives the process that holds the lock.
   const first = lock && `resume (kill -CONT) or end the process of ${id}, because ${lock.message}; once it has ended`;
   const start = knownStart(id, intent, lane);
@@ -67,13 +69,17 @@ function restartStep(id: string, intent: Restart, lane: LaneContext): NextStep {
 function knownStart(
   id: string,
   { seat, unregistered }: Restart,
-  { facts, options }: LaneContext,
+  lane: LaneContext,
 ): Pick<AdviceStep, 'text' | 'command'> | undefined {
+  const { facts, options } = lane;
   if (unregistered?.includes(id)) {
     const problem = `the store of ${id} is not registered for automatic recovery`;
     return { text: `${problem}; if it was removed with seq store forget, start ${id} with an empty store` };
   }
   const launch = launchOf(id, facts, options.hosts);
+  const summary = findSequencer(id, facts)?.summary;
+  if (summary && launch?.by === 'command' && findRefusal(id, 'NO_LAST_START', lane))
+    return retypedStart(summary, launch.store);
   if (seat === undefined || (launch?.host === seat.host && (launch.by !== 'command' || launch.store === seat.dir)))
     return launch && startStep(id, launch);
   const text = `start ${id} on ${seat.host} with its store ${seat.dir}, by its service or else by hand`;
@@ -113,15 +119,19 @@ export function additionSteps(flags: StepFlags, lane: LaneContext): NextStep[] {
   return [start, essential(advice(`add the other flags of ${id}, above all ${list(needed)}`))];
 }
 
-/** A start that has met the store's lock shows that the silent process exists, so another start would fail too. */
-function findStoreLock(id: string, { facts, options }: LaneContext): SeenReport | undefined {
+/** The report of a start on the sequencer's own store that was refused with this code. */
+function findRefusal(
+  id: string,
+  code: 'STORE_LOCKED' | 'NO_LAST_START',
+  { facts, options }: LaneContext,
+): SeenReport | undefined {
   const { launch, seenMs } = findSequencer(id, facts) ?? {};
   return [...facts.start.reports, ...(options.fleetLockedStarts ?? [])].find(
     (report) =>
       report.id === id &&
-      report.code === 'STORE_LOCKED' &&
+      report.code === code &&
       (report.pattern !== '' || report.lane === facts.lane) &&
-      // With a mistaken --store, the lock is that of another sequencer.
+      // With a mistaken --store, the refusal concerns another sequencer.
       (launch?.by !== 'command' || [launch.store, ''].includes(report.store)) &&
       // A report from before the last heartbeat says nothing about the silence.
       report.ageMs < (seenMs ?? Infinity),

@@ -1,0 +1,33 @@
+// The start of a sequencer whose store has no record for `--again`, from the settings that it has published. Pure.
+import { DEFAULT_LANE } from '../base/default-lane.js';
+import { blank, seq, type AdviceStep, type StepFlags } from '../base/steps.js';
+import { GUARDS, type PublishedSummary } from '../format/settings-summary.js';
+import { NUMERIC_SETTINGS } from '../protocol/lane-settings.js';
+
+const FILE_FLAGS = [...GUARDS, 'http-key'];
+/** The lane's agreed settings apply without a flag, and may have changed since. */
+const OMITTED: readonly string[] = ['id', 'store', 'child', ...NUMERIC_SETTINGS.map(({ flag }) => flag)];
+
+/** File names and the child's command are never published, so they are blanks. */
+export function retypedStart({ id, host, settings }: PublishedSummary, store: string): AdviceStep {
+  const known = Object.entries(settings)
+    .filter(([name]) => !OMITTED.includes(name))
+    .map(([name, text]) => [name, flagValue(name, text)] as const);
+  const { child, lane = DEFAULT_LANE } = settings;
+  const ofChild = child === 'exec' ? { producer: 'exec' } : { apply: child === 'apply' };
+  const run = seq('run', { id, store, ...Object.fromEntries(known), ...ofChild });
+  return {
+    kind: 'advice',
+    text: `check that the disk of ${id} on ${host} is mounted, and then start it with the flags that the nodes know`,
+    command: { ...run, lane, ...(child !== undefined && { child: [blank('CMD')] }) },
+    action: { type: 'start-sequencers', ids: [id] },
+  };
+}
+
+function flagValue(name: string, text: string): StepFlags[string] {
+  if (FILE_FLAGS.includes(name)) return blank('FILE');
+  // A long value is published in part.
+  if (text.endsWith('...')) return blank('VALUE');
+  if (name === 'peer') return text.split(',');
+  return text === 'true' || text;
+}
