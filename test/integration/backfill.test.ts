@@ -69,7 +69,7 @@ test(
     expect(await failureOf('backup', 'create', backup, '--store', cluster.storeOf('b'))).toMatchObject(pending);
     expect(await failureOf('stream', 'tail', '--from', '5', '--to', '6')).toMatchObject(pending);
     await eventually(async () => {
-      const { sequencers } = (await failureOf('status')).data;
+      const { sequencers } = JSON.parse(await cluster.command(['status', '-o', 'json'])).data;
       expect(sequencers[1]).toMatchObject({ backfillHeight: '1', heightFrom: `${HELD_AT}`, canTakeOver: true });
     });
 

@@ -4,6 +4,7 @@ import type { SequencerError } from '../base/http-answer.js';
 import type { ClientTls } from '../base/http-call.js';
 import { callRoute } from '../nodes/call-route.js';
 import type { CommittedBlock } from '../base/ports.js';
+import { BlockPending } from '../base/store-backfill.js';
 import type { Height } from '../protocol/types.js';
 import { movedTo } from '../nodes/forwarding-addresses.js';
 import { fetchFromPeer, refuseTrimmed, type PeerRange } from '../nodes/peer-feed.js';
@@ -65,6 +66,7 @@ export function peerArchive(id: string, url: string, access: PeerAccess): Archiv
         if (first.outcome !== 'refused') throw new Error(first.why);
         const { error } = first;
         refuseTrimmed(url, from, error);
+        if (error.code === 'BLOCK_PENDING') throw new BlockPending(from, `the store of ${id || url}`);
         const head = typeof error.facts['head'] === 'number' ? error.facts['head'] : Infinity;
         throw error.code === 'NO_BLOCK' && head < from ? new NotReached(error.message) : new Error(error.message);
       }
