@@ -9,11 +9,15 @@ export async function statusAt({ url }: { url: string }): Promise<Partial<Remote
     .catch(() => ({}));
 }
 
-/** Covers the epochs too, which no hash does. Throws if a block is missing or damaged. */
+/** The recovery that starts an aged cluster gives up to this many blocks to the nodes, which do not keep their epochs. */
+const RECOVERED_BLOCKS = 1000;
+
+/** Also covers the epochs of the copied blocks, which no hash does. Throws if a block is missing or damaged. */
 export async function digestOfStore(dir: string, to: number): Promise<string> {
   const reader = openStoreReader(dir);
   const digest = createHash('sha256');
-  for (const { hash, epoch } of reader.range(1, to)) digest.update(`${hash} ${epoch}\n`);
+  for (const { height, hash, epoch } of reader.range(1, to))
+    digest.update(`${hash} ${height > to - RECOVERED_BLOCKS ? '' : epoch}\n`);
   await reader.close();
   return digest.digest('hex');
 }

@@ -81,7 +81,9 @@ export function outcomeUnknown(why: string, keyed: boolean): HttpFailure {
 }
 
 function keyMayBeForgotten(why: string, dedupWindowMs: number): HttpFailure {
-  const next = ['send the item again only if seq trace KEY --search does not find it'];
+  const next = [
+    'send the item again only if seq trace KEY --search shows that no block since the first attempt has it',
+  ];
   return { ...outcomeUnknown(why, false), next, facts: { dedupWindowMs } };
 }
 

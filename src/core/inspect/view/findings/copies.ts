@@ -47,7 +47,9 @@ const FINDINGS = {
       meaning: 'The backup no longer has blocks that it once had, and the sequencer has deleted them from its store.',
       causes: ['the target was emptied, or its disk is not mounted', 'a lifecycle rule of the bucket deletes files'],
       todo: [
-        'put the files back, or run `seq backup create` on a store that still has the blocks',
+        'remount the target, or run `seq backup create` on a store that still has the blocks',
+        'if you have the old files elsewhere, `seq backup restore` makes such a store from them; do not copy them ' +
+          'into a target in which a new backup has begun',
         'or accept the loss by restarting each sequencer that reports it once with `--intended backup-loss`',
       ],
     },
@@ -98,9 +100,9 @@ function lostBackup({ id, alive, backup, launch }: SequencerRow): Observation[] 
   const again =
     launch?.by === 'command' ? seq('run', { again: true, store: launch.store, intended: 'backup-loss' }) : undefined;
   const next = [
-    advice(`remount the --backup target of ${id}, or put its files back`),
+    advice(`if the --backup target of ${id} is not mounted, mount it`),
     advice(
-      'or back up a store that still has the blocks',
+      "or back up a store that has the blocks, such as a restore of the backup's old files",
       seq('backup create', blank('TARGET'), { store: blank('DIR') }),
     ),
     advice(`if the blocks are gone for good, stop ${id} and start it once with --intended backup-loss`, again),
