@@ -67,6 +67,20 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
         hashed = digest_now(state) if snapshot else None
         _say("opened", wish(state), lane=lane, height=snapshot["height"] if snapshot else 0, state=hashed)
 
+    def save_and_check(message, lane, state, hashed):
+        _write_snapshot(message["path"], state, save)
+        # A loss would otherwise show only at the next start. A state with its own digest may live elsewhere.
+        # A load without save is only checked for seq replay, because its snapshots are intact whatever it does.
+        if (save or (load and message.get("trial"))) and not digest and hashed:
+            loaded = _read_snapshot({**message, "version": version}, load)
+            if loaded is None and not save:
+                return _say("snapshotted", lane=lane, state=hashed, declined=True)
+            if digest_now(loaded) != hashed:
+                raise ValueError(LOSSY)
+            if order := _lost_order(state, loaded, "state"):
+                pathlib.Path(message["path"], ORDER_FILE).write_text(json.dumps(order))
+        _say("snapshotted", lane=lane, state=hashed)
+
     def handle(message, lane, state, digests):
         kind = message["type"]
         if kind == "committed" and "items" in message:
@@ -82,18 +96,14 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
             _say("answer", f',"answer":{_answer(query, state, message["query"])}', lane=lane, id=message["id"])
         elif kind == "snapshot":
             hashed = digest_now(state)
-            _write_snapshot(message["path"], state, save)
-            # A loss would otherwise show only at the next start. A state with its own digest may live elsewhere.
-            # A load without save is only checked for seq replay, because its snapshots are intact whatever it does.
-            if (save or (load and message.get("trial"))) and not digest and hashed:
-                loaded = _read_snapshot({**message, "version": version}, load)
-                if loaded is None and not save:
-                    return _say("snapshotted", lane=lane, state=hashed, declined=True)
-                if digest_now(loaded) != hashed:
-                    raise ValueError(LOSSY)
-                if order := _lost_order(state, loaded, "state"):
-                    pathlib.Path(message["path"], ORDER_FILE).write_text(json.dumps(order))
-            _say("snapshotted", lane=lane, state=hashed)
+            try:
+                save_and_check(message, lane, state, hashed)
+            except (Exception, SystemExit) as error:
+                # The lane survives, unless the sequencer is too old for this reply, or save has changed the state.
+                if message.get("mayFail") is not True or digest_now(state) != hashed:
+                    raise
+                traceback.print_exc()
+                _say("snapshot-failed", lane=lane, reason=repr(error))
         elif kind == "digest":
             _say("digested", lane=lane, state=digests.now(state))
         elif kind == "close":

@@ -1,5 +1,6 @@
 // The child's side of exec protocol 2 (docs/EXEC.md): one state for each lane, and the reply to each message. An error
 // of the application may have left a state half changed, so that lane is given up. The other lanes go on.
+import type { CanonicalHash } from './canonical.js';
 import { LOSSY, lostOrder } from './round-trip.js';
 import { Digests, readSnapshot, writeOrder, writeSnapshot } from './state.js';
 import { tell } from './stderr.js';
@@ -16,6 +17,8 @@ interface Snapshot {
   height: number;
   path: string;
   trial?: boolean;
+  /** The sequencer understands `snapshot-failed`. */
+  mayFail?: boolean;
 }
 
 interface Committed extends Block {
@@ -67,7 +70,7 @@ export class Lanes {
       case 'query':
         return lineOf({ type: 'answer', lane: name, id: message.id }, 'answer', await this.answer(lane, message.query));
       case 'snapshot':
-        return withUnawaited(() => this.snapshot(name, lane, message));
+        return this.snapshot(name, lane, message);
       case 'digest':
         return JSON.stringify({ type: 'digested', lane: name, state: lane.digests.now(lane.state) });
       case 'produce':
@@ -89,25 +92,42 @@ export class Lanes {
     return JSON.stringify({ type: 'opened', lane, height, state: digest, wakeAt: this.wakeAt(state) });
   }
 
+  /** The lane survives a failure, unless the digest shows that `save` or `load` has changed the state. */
+  private async snapshot(lane: string, { state }: Lane, request: Snapshot): Promise<string> {
+    const { app } = this;
+    const hashed = app.digest ? undefined : new Digests().hash(state);
+    const digest = await withUnawaited(async () => (app.digest ? app.digest(state) : hashed?.digest));
+    try {
+      const outcome = await withUnawaited(() => this.saveAndCheck(lane, state, request, hashed));
+      return JSON.stringify({ type: 'snapshotted', lane, state: digest, ...outcome });
+    } catch (error) {
+      if (request.mayFail !== true || this.digestNow(state) !== digest) throw error;
+      tell(error);
+      return JSON.stringify({ type: 'snapshot-failed', lane, reason: String(error) });
+    }
+  }
+
   /**
    * A `save` that loses data would show only at the next start, when `--keep` may have removed the blocks. So the
    * snapshot is loaded once. A state with a `digest` of its own may live elsewhere, where `load` would change it.
    * A `load` without `save` is only checked for `seq replay`, because its snapshots are intact whatever it does.
    */
-  private async snapshot(lane: string, { state }: Lane, { height, path, trial }: Snapshot): Promise<string> {
+  private async saveAndCheck(
+    lane: string,
+    state: object,
+    { height, path, trial }: Snapshot,
+    hashed: CanonicalHash | undefined,
+  ): Promise<{ declined?: true }> {
     const { app } = this;
-    const hashed = app.digest ? undefined : new Digests().hash(state);
-    const digest = app.digest ? app.digest(state) : hashed?.digest;
     await writeSnapshot(app, state, path, hashed);
-    if ((app.save || (trial === true && app.load)) && !app.digest && digest !== undefined) {
+    if ((app.save || (trial === true && app.load)) && hashed !== undefined) {
       const loaded = await readSnapshot(app, lane, { height, path, version: app.version });
-      if (loaded === undefined && !app.save)
-        return JSON.stringify({ type: 'snapshotted', lane, state: digest, declined: true });
-      if (loaded === undefined || this.digestNow(loaded) !== digest) throw new Error(LOSSY);
+      if (loaded === undefined && !app.save) return { declined: true };
+      if (loaded === undefined || this.digestNow(loaded) !== hashed.digest) throw new Error(LOSSY);
       const order = lostOrder(state, loaded);
       if (order) writeOrder(order, path);
     }
-    return JSON.stringify({ type: 'snapshotted', lane, state: digest });
+    return {};
   }
 
   /** Of a state of any size, so that `seq` can compare what is loaded with what was saved. */

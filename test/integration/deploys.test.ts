@@ -214,7 +214,7 @@ test('deploy: the child dies on its snapshot, and then at writing one → the ch
     await fetch(`${a.url}/v1/snapshots`, { method: 'POST' });
     await total(replicas, a);
   }
-  expect((await finding(replicas, 'SNAPSHOT_FAILED')).reason).toMatch(/it was writing the snapshot at .*no ink/);
+  expect((await finding(replicas, 'SNAPSHOT_FAILED')).reason).toMatch(/it was writing the snapshot: .*no ink/);
   expect(readdirSync(replicas.folder('a')).filter((name) => name.startsWith('.draft'))).toEqual([]);
 });
 

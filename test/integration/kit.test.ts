@@ -56,6 +56,7 @@ const KITS = [
     bytes: `save: ({ words }) => Buffer.from(words.join()), load: (saved) => ({ words: String(saved).split(',') })`,
     timers: `tick: (state, block) => state.words.push(block.timestamp), wakeAt: ({ words }) => (words.length > 1 ? Infinity : 7.5)`,
     notJson: 'serve({ initial: () => ({ all: new Set() }), apply() {} })',
+    destructive: `save({ words }) { words.pop(); throw new Error('late'); }, load() {}`,
     misspelt: 'querry() {}',
     outage: "import * as kit from 'seqctl/app'; kit.setUnavailable('down', 'a'); kit.setAvailable();",
     loads: { intact: 'load: (saved) => saved', lossy: 'load: () => ({ words: [] })', declines: 'load() {}' },
@@ -77,6 +78,7 @@ serve(version="1", initial=lambda lane: {"words": []}, apply=apply, query=lambda
     bytes: `save=lambda s: ",".join(s["words"]).encode(), load=lambda saved, _: {"words": saved.decode().split(",")}`,
     timers: `tick=lambda s, block: s["words"].append(block.timestamp), wake_at=lambda s: None if len(s["words"]) > 1 else 7.5`,
     notJson: 'serve(initial=lambda lane: {"all": set()}, apply=print)',
+    destructive: 'save=lambda s: s["words"].pop() / 0, load=print',
     misspelt: 'querry=print',
     loads: {
       intact: 'load=lambda s, _: s',
@@ -177,6 +179,17 @@ for (const kit of KITS)
         { type: 'failed', reason: expect.stringContaining('state["odd"]') },
       ]);
       expect(readdirSync(path)).toEqual([]);
+    });
+
+    test.each([
+      ['a state that is not JSON', 'map', '', '', ['snapshot-failed', 'ack']],
+      ['a lossy save', 'a,b', kit.saves, '', ['snapshot-failed', 'ack']],
+      ['a directory that cannot be written', 'a', '', 'missing', ['snapshot-failed', 'ack']],
+      ['a save that changes the state and throws', 'a', kit.destructive, '', ['failed']],
+    ])('a snapshot that may fail: %s', async (_, item, options, folder, types) => {
+      const snapshot = { type: 'snapshot', height: 1, path: join(newHome(), folder), mayFail: true };
+      const { replies } = await run([open(), block(1, [item]), snapshot, block(2, ['b'])], options);
+      expect(replies.slice(3).map(({ type }) => type)).toEqual(types);
     });
 
     test('a save that loses something → the snapshot fails', async () => {

@@ -23,6 +23,8 @@ export class Deployment {
   readonly stores = new Map<string, MemoryStore>();
   private readonly producers = new Map<string, { close(): Promise<void> }>();
   private readonly builds = new Map<string, Build>();
+  /** For the sequencers that start from now on. */
+  snapshotEvery = { blocks: Infinity, ms: Infinity };
   private keys = 0;
 
   constructor(rests = true) {
@@ -68,7 +70,7 @@ export class Deployment {
   private snapshotPorts(id: string): SnapshotPorts {
     return {
       folder: this.folders.get(id)!,
-      every: { blocks: Infinity, ms: Infinity },
+      every: this.snapshotEvery,
       peer: (url) => this.running.get(new URL(url).host)?.sequencer.snapshots ?? new MemorySnapshots(),
       turns: { disk: (work) => work() },
     };

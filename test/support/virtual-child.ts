@@ -20,6 +20,10 @@ export interface Build {
   declines?: string;
   /** Called when it is asked for a digest between blocks. Returns how long that takes. */
   hashMs?: () => number;
+  /** Asked at each snapshot. */
+  snapshotFault?: () => 'reply' | 'exit' | undefined;
+  /** It exits at every block with items. */
+  crashes?: boolean;
 }
 
 /** `build` is asked at each start. */
@@ -29,8 +33,7 @@ export function virtualChild(clock: Clock, build: () => Build): SpawnChild {
 
 class Child implements ChildProcess {
   stderrTail = undefined;
-  private total = 0;
-  private due: number | null = null;
+  private readonly lanes = new Map<string, { total: number; due: number | null }>();
   private freeAt = 0;
   private isGone = false;
   private hangs = false;
@@ -47,26 +50,25 @@ class Child implements ChildProcess {
   send(line: string): boolean {
     const { type, lane, id, items, timestamp, snapshot, path, digest } = JSON.parse(line);
     const { digests = true, adds = (item) => item, says = (total) => total, blockMs = 0 } = this.build;
-    if (type === 'open') this.say(0, { type: 'opened', lane, ...this.load(snapshot) });
-    if (type === 'digest') this.say(this.build.hashMs?.() ?? 0, { type: 'digested', lane, state: String(this.total) });
-    if (type === 'snapshot') {
-      saved.set(path, String(this.total));
-      this.say(0, { type: 'snapshotted', lane, state: String(this.total) });
-    }
-    if (type === 'query') this.say(0, { type: 'answer', lane, id, answer: { total: this.total, due: this.due } });
+    if (type === 'open') this.say(0, { type: 'opened', lane, ...this.load(lane, snapshot) });
+    const own = this.lanes.get(lane)!;
+    if (type === 'digest') this.say(this.build.hashMs?.() ?? 0, { type: 'digested', lane, state: String(own.total) });
+    if (type === 'snapshot') this.save(lane, path, String(own.total));
+    if (type === 'query') this.say(0, { type: 'answer', lane, id, answer: { ...own } });
     if (type !== 'committed') return true;
+    if (this.build.crashes && items.length > 0) this.crash();
     this.hangs ||= items.some(({ data }: { data: string }) => atob(data) === 'hang');
-    if (this.due !== null && timestamp >= this.due) {
-      this.due = null;
-      this.total += this.build.timerAdds ?? 0;
+    if (own.due !== null && timestamp >= own.due) {
+      own.due = null;
+      own.total += this.build.timerAdds ?? 0;
     }
     const results = items.map(({ data }: { data: string }) => {
       const text = atob(data);
-      if (text.startsWith('timer ')) return (this.due = timestamp + Number(text.slice(6)));
-      return says((this.total += adds(Number(text))));
+      if (text.startsWith('timer ')) return (own.due = timestamp + Number(text.slice(6)));
+      return says((own.total += adds(Number(text))));
     });
-    const state = digests || digest ? String(this.total) : undefined;
-    this.say(items.length > 0 ? blockMs : 0, { type: 'ack', lane, state, wakeAt: this.due, results });
+    const state = digests || digest ? String(own.total) : undefined;
+    this.say(items.length > 0 ? blockMs : 0, { type: 'ack', lane, state, wakeAt: own.due, results });
     return true;
   }
 
@@ -81,11 +83,30 @@ class Child implements ChildProcess {
     this.events.ended('ended by SIGTERM');
   }
 
-  private load(snapshot: { height: number; path: string; version?: string } | undefined): object {
+  private crash(): void {
+    this.hangs = true;
+    this.clock.after(Math.max(0, this.freeAt - this.clock.now()), () => {
+      if (this.isGone) return;
+      this.isGone = true;
+      this.events.ended('exited with code 1');
+    });
+  }
+
+  private save(lane: string, path: string, state: string): void {
+    const fault = this.build.snapshotFault?.();
+    if (fault === 'exit') return this.crash();
+    if (fault === 'reply') return this.say(0, { type: 'snapshot-failed', lane, reason: 'no ink' });
+    saved.set(path, state);
+    this.say(0, { type: 'snapshotted', lane, state });
+  }
+
+  private load(lane: string, snapshot: { height: number; path: string; version?: string } | undefined): object {
+    const own = { total: 0, due: null };
+    this.lanes.set(lane, own);
     if (snapshot === undefined) return { height: 0 };
     if ((snapshot.version ?? '') === this.build.declines) return { height: 0, declined: true };
-    this.total = Number(readSaved(snapshot.path));
-    return { height: snapshot.height, state: String(this.total) };
+    own.total = Number(readSaved(snapshot.path));
+    return { height: snapshot.height, state: String(own.total) };
   }
 
   private say(afterMs: number, message: object): void {

@@ -3,6 +3,8 @@ import { isErrorCode } from '../../core/base/error-codes.js';
 import { EXIT, SeqError, type ExitCode } from '../../core/base/errors.js';
 import { advice, seq } from '../../core/base/steps.js';
 import type { SnapshotOutcome } from '../../core/change/take-snapshots.js';
+import { namesText } from '../../core/base/names-text.js';
+import { SNAPSHOT_RESTARTED_CHILD } from '../../core/format/snapshot.js';
 import { allKeys } from './all-keys.js';
 import type { Column, ResultOf } from './result.js';
 
@@ -24,39 +26,48 @@ const EXITS: Partial<Record<string, ExitCode>> = {
   CERTIFICATE_NEEDED: EXIT.denied,
 };
 
+type Failure = NonNullable<SnapshotOutcome['error']> & { source: string };
+
 /** Throws when nobody has taken one. */
 export function presentSnapshots(outcomes: SnapshotOutcome[]): ResultOf<'snapshot'> {
   const taken = outcomes.filter(({ snapshot }) => snapshot !== null);
   const failures = outcomes.flatMap(({ url, sequencer, lane, error }) =>
-    error === null
-      ? []
-      : { code: error.code, text: `${sequencer ?? url}${lane ? `, lane ${lane}` : ''}: ${error.why}` },
+    error === null ? [] : { ...error, source: `${sequencer ?? url}${lane ? ` in lane ${lane}` : ''}` },
   );
   const [first] = failures;
-  if (taken.length === 0) throw noneTaken(first?.code ?? 'NO_SEQUENCER', failures.slice(0, 5));
+  if (taken.length === 0) throw noneTaken(first?.code ?? 'NO_SEQUENCER', failures);
   const rows = taken.map(({ snapshot, sequencer, lane, url }) => ({
     sequencer,
     lane: lane || 'default',
     url,
     ...snapshot,
   }));
+  const restarted = failures.flatMap(({ source, changed }) => (changed === 'some' ? source : []));
   const reason = `${taken.length} of ${outcomes.length} snapshots taken`;
   return {
     data: { outcomes: allKeys(outcomes) },
     verdict: { verdict: first ? 'WARN' : 'OK', reason, reasonCode: first?.code ?? 'OK' },
     tables: [{ columns: rows.some(({ version }) => version) ? [...COLUMNS, { key: 'version' }] : COLUMNS, rows }],
-    warnings: failures.map(({ text }) => text),
+    warnings: [...describeFailures(failures), ...(restarted.length > 0 ? [`${namesText(restarted)}: ${SNAPSHOT_RESTARTED_CHILD}`] : [])],
     ...(first && { exit: EXIT.no, next: [seq('explain', first.code)] }),
   };
 }
 
-function noneTaken(code: string, failures: { text: string }[]): SeqError {
+/** Replicas usually fail alike, so each reason is given once. */
+function describeFailures(failures: readonly Failure[]): string[] {
+  return [...new Set(failures.map(({ why }) => why))].map(
+    (why) => `${namesText(failures.flatMap((one) => (one.why === why ? one.source : [])))}: ${why}`,
+  );
+}
+
+function noneTaken(code: string, failures: readonly Failure[]): SeqError {
+  const changed = (['some', 'unknown'] as const).find((kind) => failures.some((one) => one.changed === kind));
   return new SeqError({
     code: isErrorCode(code) ? code : 'SNAPSHOT_FAILED',
     exit: EXITS[code] ?? EXIT.precondition,
-    message: 'no snapshot was taken',
-    why: failures.map(({ text }) => text).join('; ') || 'no sequencer of the selected lanes advertises an HTTP address',
-    changed: 'nothing',
+    message: changed === 'some' ? SNAPSHOT_RESTARTED_CHILD : 'no snapshot was taken',
+    why: describeFailures(failures).slice(0, 5).join('; ') || 'no sequencer of the selected lanes advertises an HTTP address',
+    changed: changed ?? 'nothing',
     next: failures.length > 0 ? [seq('explain', code)] : [advice('start the sequencers with --http'), seq('status')],
   });
 }

@@ -24,6 +24,8 @@ export interface ChildFailure {
   otherLane?: string | undefined;
   /** The child failed at a block that no replica is known to have applied, so this build is no worse than the last. */
   isPoison?: true | undefined;
+  /** The child was writing a snapshot of this lane. */
+  isOfSnapshot?: true | undefined;
 }
 
 export interface ChildReport {

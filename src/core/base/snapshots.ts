@@ -146,6 +146,8 @@ export interface ChildState {
   readonly toldHeight: Height | null;
   /** The open child has named the feature `snapshot`. */
   readonly takesSnapshots: boolean;
+  /** How much longer scheduled snapshots are paused, because the child failed while it wrote one. */
+  readonly snapshotPauseMs: number;
   /** As in its last hello. */
   readonly version: string | undefined;
   /** It is up, but a hand-over would wait for it: how far it is behind. */

@@ -1,6 +1,7 @@
 // `seq snapshot`: asks sequencers to take a snapshot now, and reports what each did. Every sequencer keeps its own,
 // so one that fails does not hold up the others.
-import { callRoute } from '../nodes/call-route.js';
+import type { SeqError } from '../base/errors.js';
+import { callRoute, type Reply } from '../nodes/call-route.js';
 import { digestOfSnapshot, heightOfSnapshot } from '../format/snapshot.js';
 import { askStoreStatus, type SequencerAccess } from '../nodes/sequencer-client.js';
 import type { Height } from '../protocol/types.js';
@@ -16,7 +17,7 @@ export interface SnapshotOutcome {
   sequencer: string | null;
   lane: string | null;
   snapshot: { height: Height; digest: string; files: number; bytes: number; version?: string } | null;
-  error: { code: string; why: string } | null;
+  error: { code: string; why: string; changed: SeqError['changed'] } | null;
 }
 
 export interface SnapshotOrder {
@@ -55,7 +56,7 @@ async function laneAddressesAt(url: string, { access, wanted, signal }: Snapshot
 async function takeAt(url: string, { access, signal }: SnapshotOrder): Promise<SnapshotOutcome> {
   const asked = await askStoreStatus(url, access, ASK_MS, signal);
   if (!asked.answered) {
-    const error = { code: asked.code ?? 'NO_SEQUENCER', why: asked.why };
+    const error = { code: asked.code ?? 'NO_SEQUENCER', why: asked.why, changed: 'nothing' as const };
     return { url, sequencer: null, lane: null, snapshot: null, error };
   }
   const who = { url, sequencer: asked.status.id, lane: asked.status.lane };
@@ -68,5 +69,13 @@ async function takeAt(url: string, { access, signal }: SnapshotOrder): Promise<S
   const { code, why } = reply.outcome === 'refused' ? reply.error : { code: 'NO_SEQUENCER', why: reply.why };
   const error =
     code === 'NO_ROUTE' ? { code: 'NO_SNAPSHOTS', why: 'the sequencer runs an older release' } : { code, why };
-  return { ...who, snapshot: null, error };
+  return { ...who, snapshot: null, error: { ...error, changed: changeBy(reply) } };
+}
+
+function changeBy(failure: Reply<unknown>): SeqError['changed'] {
+  if (failure.outcome !== 'refused') return failure.outcome === 'not-sent' ? 'nothing' : 'unknown';
+  const { code, facts } = failure.error;
+  if (code !== 'SNAPSHOT_FAILED') return 'nothing';
+  // Releases before 0.8.0 do not say whether the attempt has restarted the child.
+  return facts['changed'] === 'nothing' || facts['changed'] === 'some' ? facts['changed'] : 'unknown';
 }

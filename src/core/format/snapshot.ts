@@ -152,12 +152,16 @@ export function snapshotDamaged(id: string, why: string): SeqError {
   });
 }
 
-export function snapshotFailed(why: string): SeqError {
+export const SNAPSHOT_RESTARTED_CHILD =
+  'no snapshot was taken, and the child process must reload its state, which ends the term on a leader';
+
+/** `changed` is `some` if the attempt has taken the lane down in the child. */
+export function snapshotFailed(why: string, changed: 'nothing' | 'some' = 'nothing'): SeqError {
   return new SeqError({
     code: 'SNAPSHOT_FAILED',
-    message: 'no snapshot was taken',
+    message: changed === 'some' ? SNAPSHOT_RESTARTED_CHILD : 'no snapshot was taken',
     why,
-    changed: 'nothing',
+    changed,
     next: [advice('fix the cause and try again; earlier snapshots are kept')],
     retryable: true,
   });

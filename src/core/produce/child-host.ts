@@ -25,6 +25,7 @@ import { PendingRequests, type ChildTraits, type Request, type RequestKind } fro
 import { Quarantine } from './quarantine.js';
 import { QueryPipe } from './queries.js';
 import { ResultMemory } from './results.js';
+import { SnapshotBackoff } from './snapshot-backoff.js';
 import { DEFAULT_TIMEOUTS, describeTimeout, FLUSH_HINT, requestOf, type Timeouts } from './timeouts.js';
 
 export interface HostOptions {
@@ -112,6 +113,7 @@ const REQUEST_OF_REPLY: Partial<Record<LaneMessage['type'], RequestKind>> = {
   'no block': 'produce',
   answer: 'query',
   snapshotted: 'snapshot',
+  'snapshot-failed': 'snapshot',
   digested: 'digest',
 };
 
@@ -122,6 +124,7 @@ export class ChildHost {
   version: string | undefined;
   readonly warnings = new ChildWarnings((text) => this.options.warn?.(text));
   readonly quarantine: Quarantine;
+  readonly snapshotBackoff: SnapshotBackoff;
   readonly digests: LateDigests;
   private readonly traits: ChildTraits = { isConcurrent: false, overlapsBlocks: false };
   readonly turns: ChildTurns = new ChildTurns(this.traits);
@@ -133,6 +136,7 @@ export class ChildHost {
 
   constructor(private readonly options: HostOptions) {
     this.quarantine = new Quarantine(options.clock);
+    this.snapshotBackoff = new SnapshotBackoff(options.clock);
     this.digests = new LateDigests(options.clock, () => this.run?.scheduler.hasRoomForDigest === false);
   }
 

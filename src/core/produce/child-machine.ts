@@ -133,6 +133,7 @@ export class ChildMachine implements StateMachine {
     });
     this.replica = new ChildReplica({
       host,
+      lane: options.identity.lane,
       scheduleSnapshot: (send) => host.scheduleSnapshot(this.session, send),
       rests: options.rests === true,
       isAtHead: () => this.acked >= head(),
@@ -300,6 +301,7 @@ export class ChildMachine implements StateMachine {
     this.replica.hasRefusedToBuild = refused !== undefined;
     this.restarts.failed(refused && refused.deadlineMs / 3);
     this.maker?.failed(why, kind);
+    if (typeof cause !== 'object') this.replica.failSnapshot(why, kind === 'reported' ? 'lane' : 'child');
     this.endSession(told);
     void this.options.host.close(this.session);
     for (const listener of this.failureListeners) listener(this.failure.why);
@@ -381,7 +383,8 @@ export class ChildMachine implements StateMachine {
       case 'digested':
         return this.digested(message.state);
       case 'snapshotted':
-        return this.replica.snapshotted(message.state);
+      case 'snapshot-failed':
+        return this.replica.finishSnapshot(message);
     }
   }
 

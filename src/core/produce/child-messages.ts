@@ -60,6 +60,8 @@ export type LaneMessage =
   | { type: 'answer'; id: number; json: string | null }
   /** `declined`: the child cannot load the trial snapshot that it has just written. */
   | { type: 'snapshotted'; state?: string; declined?: true }
+  /** The snapshot was not written, and the lane's state is intact. */
+  | { type: 'snapshot-failed'; reason: string }
   | { type: 'digested'; state?: string }
   | { type: 'failed'; reason: string }
   /** An `unavailable` in reply to `produce`. */
@@ -96,8 +98,11 @@ export type SeqMessage =
   | { type: 'digest' }
   /** `json` is one line. */
   | { type: 'query'; id: number; json: string }
-  /** `trial`: `seq replay` discards this snapshot, and only wants the child to check it. */
-  | ({ type: 'snapshot'; trial?: true } & SnapshotPlace)
+  /**
+   * `trial`: `seq replay` discards this snapshot, and only wants the child to check it.
+   * `mayFail`: the child may reply with `snapshot-failed`.
+   */
+  | ({ type: 'snapshot'; trial?: true; mayFail?: true } & SnapshotPlace)
   | { type: 'leading'; epoch: Epoch; fence?: string | undefined }
   | { type: 'produce'; request: ProduceRequest; items: readonly Item[]; maxBytes: number }
   /** `epoch`: that of the last `leading`. Null when the child was not told of this leadership. */
@@ -195,7 +200,8 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
       if (!isCount(message.height)) return garbage('opened without a height');
       return { type: 'opened', height: message.height, ...digestOf(message.state), ...wishOf(message.wakeAt) };
     case 'failed':
-      return { type: 'failed', reason: excerpt(words(message.reason), 300) };
+    case 'snapshot-failed':
+      return { type: message.type, reason: excerpt(words(message.reason), MAX_REASON_LENGTH) };
     case 'unavailable': {
       const reason = excerpt(words(message.reason ?? 'no reason was given'), MAX_REASON_LENGTH);
       return { type: 'unavailable', reason, ...(isCount(message.height) && { height: message.height }) };

@@ -3,12 +3,14 @@
 import type { ChildState, ChildWatcher, LendBlocks, SnapshotOffer } from '../base/snapshots.js';
 import type { ChildFailure, ChildReport } from '../base/child-report.js';
 import type { Applied, DigestStage } from '../base/state-history.js';
+import { snapshotFailed } from '../format/snapshot.js';
 import type { Height } from '../protocol/types.js';
 import type { ChildHost } from './child-host.js';
-import type { SeqMessage } from './child-messages.js';
+import type { LaneMessage, SeqMessage } from './child-messages.js';
 
 export interface ReplicaOptions {
   host: ChildHost;
+  lane: string;
   /** Calls `send` when it is the lane's turn to write a snapshot. */
   scheduleSnapshot(send: () => void): void;
   /** Null while no child has the lane open. */
@@ -54,6 +56,10 @@ export class ChildReplica implements ChildState {
 
   get takesSnapshots(): boolean {
     return this.toldHeight !== null && this.options.host.has('snapshot');
+  }
+
+  get snapshotPauseMs(): number {
+    return this.options.host.snapshotBackoff.remainingMs(this.options.lane);
   }
 
   get version(): string | undefined {
@@ -128,7 +134,7 @@ export class ChildReplica implements ChildState {
           return writing.end(error as Error);
         }
         writing.height = height;
-        this.options.send({ type: 'snapshot', height, path });
+        this.options.send({ type: 'snapshot', height, path, mayFail: true });
       });
     });
   }
@@ -201,10 +207,22 @@ export class ChildReplica implements ChildState {
     host.warnings.wished(wakeAt, rests && hadItems);
   }
 
-  snapshotted(state: string | undefined): void {
+  finishSnapshot(reply: Extract<LaneMessage, { type: 'snapshotted' | 'snapshot-failed' }>): void {
+    const { host, lane } = this.options;
     if (this.writing?.height === undefined)
-      this.options.fail('the child process sent a "snapshotted" message without a request');
-    else this.writing.end({ state });
+      return this.options.fail(`the child process sent a "${reply.type}" message without a request`);
+    if (reply.type === 'snapshot-failed')
+      return this.writing.end(snapshotFailed(`the child process could not save its state: ${reply.reason}`));
+    host.snapshotBackoff.recordSuccess(lane);
+    this.writing.end({ state: reply.state });
+  }
+
+  /** The lane or the whole child has failed. Does nothing unless the child was writing a snapshot. */
+  failSnapshot(why: string, extent: 'lane' | 'child'): void {
+    if (this.writing?.height === undefined) return;
+    this.options.host.snapshotBackoff.recordFailure(this.options.lane, extent);
+    // The reason has no height, so that replicas that fail alike say the same.
+    this.writing.end(snapshotFailed(`the child process failed while it was writing the snapshot: ${why}`, 'some'));
   }
 
   ended(why: string): void {

@@ -63,6 +63,7 @@ export function attributeFailure(
       isOver: false,
       replay: canReplay ? { ...replay, fromSnapshot } : undefined,
       otherLane,
+      isOfSnapshot: work.at === 'snapshot' || undefined,
       isPoison: (work.at === 'apply' && !wasApplied(work.height)) || undefined,
     },
     isStartUnusable:

@@ -65,8 +65,9 @@ export function snapshotRoutes(app: FastifyInstance, options: SnapshotRouteOptio
       const { id, height, files, bytes, version } = await snapshots.take();
       return presentBody('TakenSnapshot', { id, height, files, bytes, version, digest: digestOfSnapshot(id) });
     } catch (error) {
-      if (!(error instanceof SeqError) || error.exit !== EXIT.precondition) throw error;
-      throw new HttpError({ ...failureFrom(error), status: 409 });
+      if (!(error instanceof SeqError)) throw error;
+      const failure = { ...failureFrom(error), facts: { changed: error.changed } };
+      throw new HttpError(error.exit === EXIT.precondition ? { ...failure, status: 409 } : failure);
     }
   });
 

@@ -1,5 +1,6 @@
 // The snapshots of one lane's child (docs/EXEC.md, "Snapshots"): when one is taken, and which are kept. None is taken
 // or kept of a state that is in doubt. Which one a child is offered is for snapshot-choice.ts to say.
+import { duration } from '../../base/duration.js';
 import { SeqError } from '../../base/errors.js';
 import type { Cancel } from '../../base/schedule.js';
 import type {
@@ -24,6 +25,8 @@ import { dueHeight, dueTimeMs } from './snapshot-schedule.js';
 const KEPT = 3;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const TIMER_SLACK_MS = 5;
+/** A successful snapshot of another lane can end a pause early. */
+const PAUSE_CHECK_MS = 60_000;
 /** This many failures in a row are a finding. */
 const FAILURES_TOLD = 2;
 /** For this long after a new version has started, `--keep` spares the blocks that the versions before it would need. */
@@ -67,9 +70,8 @@ export class Snapshots implements SnapshotApi {
   /** Why the child's snapshots are of no use, while that lasts. */
   get trouble(): string | undefined {
     const { count, why } = this.failures;
-    return (
-      this.choice.trouble ?? (count < FAILURES_TOLD ? undefined : `its last ${count} snapshots have failed: ${why}`)
-    );
+    // The text has no count, so that `status` can merge the replicas that fail alike.
+    return this.choice.trouble ?? (count < FAILURES_TOLD ? undefined : `the last attempts have failed: ${why}`);
   }
 
   get name(): string {
@@ -190,7 +192,10 @@ export class Snapshots implements SnapshotApi {
   private takeUnasked(): void {
     this.cancelTimer?.();
     this.cancelTimer = null;
-    if (this.taking === null && this.mayTake) this.take().catch((error: unknown) => this.warn(error));
+    if (this.taking !== null || !this.mayTake) return;
+    const pauseMs = Math.min(this.child.snapshotPauseMs, PAUSE_CHECK_MS);
+    if (pauseMs > 0) this.cancelTimer = this.options.clock.after(pauseMs + TIMER_SLACK_MS, () => this.takeUnasked());
+    else this.take().catch((error: unknown) => this.warn(error));
   }
 
   /** The blocks above this one are spared for the versions before. */
@@ -250,7 +255,8 @@ export class Snapshots implements SnapshotApi {
       return taken;
     } catch (error) {
       const failure = error instanceof SeqError ? error : snapshotFailed((error as Error).message);
-      const why = withLastWords(failure.why, this.child.report().failure);
+      const ofChild = failure.changed === 'some' ? this.child.report().failure : undefined;
+      const why = withLastWords(failure.why, ofChild && { ...ofChild, why: failure.why });
       if (failure.code === 'SNAPSHOT_FAILED') this.failures = { count: this.failures.count + 1, why };
       throw failure;
     }
@@ -363,7 +369,10 @@ export class Snapshots implements SnapshotApi {
 
   private warn(error: unknown): void {
     const { code, message, why } = error instanceof SeqError ? error : snapshotFailed((error as Error).message);
-    if (!this.parts.role.stopping.aborted) this.options.emit({ type: 'alarm', code, reason: `${message}: ${why}` });
+    const pauseMs = this.child.snapshotPauseMs;
+    const pause = pauseMs > 0 ? `; scheduled snapshots are paused for ${duration(pauseMs)}` : '';
+    const reason = `${message}: ${why}${pause}`;
+    if (!this.parts.role.stopping.aborted) this.options.emit({ type: 'alarm', code, reason });
   }
 }
 

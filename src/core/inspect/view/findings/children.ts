@@ -85,7 +85,10 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
     ...each(
       'SNAPSHOT_FAILED',
       ({ snapshots }) => snapshots,
-      (ids, why) => [`${ids} cannot use snapshots: ${why}`],
+      (ids, why) => [
+        `${ids} cannot use snapshots: ${why}`,
+        advice(`fix that error on ${ids}, and then take a snapshot`, seq('snapshot')),
+      ],
     ),
     ...each(
       'PRODUCER_BEHIND',
