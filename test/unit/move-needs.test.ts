@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import type { SeqError } from '../../src/core/base/errors.js';
 import { given } from '../../src/core/base/steps.js';
+import { describeAvoided } from '../../src/core/change/steer/avoided-processes.js';
 import { balanceGroups, moveToGroup, type PlanContext } from '../../src/core/change/steer/group-plan.js';
 import { entryText, parseEntry, type LaneEntry } from '../../src/core/fleet/entries.js';
 import { GroupLoads } from '../../src/core/fleet/group-choice.js';
@@ -217,4 +218,20 @@ test.each([
   ['a1 a2', 0],
 ])('a move from a1 to a2 among %s → %i warnings', (processes, count) => {
   expect(handOverWarnings([{ name: 'x', from: 'a1', to: 'a2' }], contextOf(processes).processes)).toHaveLength(count);
+});
+
+test.each<[Partial<GroupMember>, Partial<LaneEntry>, string[]]>([
+  [{}, {}, []],
+  [{ cordoned: true }, {}, ['cordoned']],
+  [{ draining: true }, {}, ['draining']],
+  [{ priority: 5 }, {}, ['--priority 5']],
+  [{ runs: () => false }, {}, ['--lanes']],
+  [{ group: 'b' }, {}, ['other groups']],
+  [{ group: undefined }, {}, ['no --group']],
+  [{}, { place: { on: 'a1', pinned: true } }, ['pinned']],
+])('a balance, a process with %o and a lane with %o → it is avoided for %j', (own, lane, reasons) => {
+  const [first, second] = fleet('a1 a2');
+  expect(describeAvoided([{ name: 'x', group: 'a', ...lane }], [first!, { ...second!, ...own }])).toEqual(
+    reasons.map((reason) => expect.stringMatching(`a2.*${reason}`)),
+  );
 });

@@ -109,12 +109,13 @@ test.each<[string, Intent, Partial<Facts>, string[]]>([
 });
 
 test.each([
-  [false, ['start it', 'seq node replace']],
-  [true, ['start it']],
-])('a node is down in two lanes, and the default lane has no leader: %s', (blocksMemberChanges, texts) => {
-  const lanes = inLanes(() => [advice('start it'), seq('node replace')]);
-  const { findings } = buildReport([...lanes, { lane: null, findings: [], blocksMemberChanges }]);
-  expect(stepTexts(findings[0]!.next)).toEqual(texts);
+  [false, 1],
+  [true, 0],
+])('a node is down, and the default lane has no leader: %s → %i replacements', (isDefaultLaneLeaderless, steps) => {
+  const leader = { id: 'a' } as Facts['leader'];
+  expect(plannedSteps([{ kind: 'replace-node', id: 'r1' }], { leader }, { isDefaultLaneLeaderless })).toHaveLength(
+    steps,
+  );
 });
 
 function inLanes(next: (lane: string) => NextStep[], lanes = ['a', 'b']): LaneFindings[] {
@@ -126,6 +127,7 @@ const EMPTY = advice('if it is lost', seq('lane balance'));
 
 test.each<[string, (lane: string) => NextStep[], string[]]>([
   ['a command that reads', () => [seq('wait', { for: 'healthy' })], ['seq wait --for healthy --lanes a,b']],
+  ['a snapshot', () => [seq('snapshot')], ['seq snapshot --lanes a,b']],
   ['a change of the members', () => [seq('node admit', { on: 'r1' })], ['seq node admit --on r1']],
   ['a command without --lanes', () => [seq('resume')], ['seq resume --lane a', 'seq resume --lane b']],
   ['the end of a freeze', (lane) => [seq('lane freeze', lane, { undo: true })], ['seq lane freeze --undo --lanes a,b']],
@@ -148,7 +150,7 @@ test.each([
     ...inLanes(() => [advice('fix it')]),
     { lane: null, findings: [], unfinished: [work] },
   ]);
-  expect(stepTexts(findings[0]!.next)[0]).toBe(first);
+  expect(stepTexts(findings[0]!.next)).toEqual([first]);
 });
 
 test.each([

@@ -64,6 +64,8 @@ export type Fact = [name: string, value: Cell, forPeople?: [name: string, value:
 export interface Display {
   /** The first line. The envelope copies its three fields, and `next` with them, to the start of `data`. */
   verdict?: Omit<Judgement, 'next'>;
+  /** What a terminal shows as the reason. If they need several lines, the first clause stands alone. */
+  reasonClauses?: readonly string[];
   /** `plain` prints the verdict below the facts, because a release printed the facts first. */
   isVerdictAfterFacts?: boolean;
   findings?: ListedFinding[];

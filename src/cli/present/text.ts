@@ -238,7 +238,10 @@ function people(result: AnyResult, style: TextStyle, allWarnings: readonly strin
     return { head: [], warnings: allWarnings, body: bodyLines(result, style, false) };
   const warnings = allWarnings.filter((text) => !result.findings?.some(({ warning }) => warning === text));
   const headline = { ...result.verdict, verdict: result.terminalVerdict ?? result.verdict.verdict };
-  const verdict = [...verdictLines(headline, style), ...(result.isSummary ? bestStepLines(result, style) : [])];
+  const verdict = [
+    ...verdictLines(headline, result.reasonClauses, style),
+    ...(result.isSummary ? bestStepLines(result, style) : []),
+  ];
   const head = [...verdict, ...(result.isSummary ? findingLines(result, style) : [])];
   const body = bodyLines(result, style, true);
   // The prompt takes a line of its own.
@@ -327,15 +330,16 @@ function bodyLines(result: AnyResult, style: TextStyle, hasHead: boolean): strin
   return lines;
 }
 
-function verdictLines({ verdict, reason }: NonNullable<Display['verdict']>, style: TextStyle): string[] {
-  const { wrap = whole } = style;
-  const label = `${paint(verdict, COLOURS[verdict], style.colour)}  `;
-  const text = flat(reason);
-  const lines = wrap(label, text);
-  // A reason starts with its main clause. If it needs several lines, that clause is the headline.
-  const end = text.search(/; (?![^(]*\))/);
-  if (lines.length === 1 || end < 0) return lines;
-  return [...wrap(label, text.slice(0, end)), ...wrap(' '.repeat(verdict.length + 2), text.slice(end + 2))];
+function verdictLines(
+  { verdict, reason }: NonNullable<Display['verdict']>,
+  clauses: Display['reasonClauses'],
+  { wrap = whole, colour }: TextStyle,
+): string[] {
+  const label = `${paint(verdict, COLOURS[verdict], colour)}  `;
+  const [headline = '', ...details] = (clauses ?? [reason]).map(flat);
+  const lines = wrap(label, [headline, ...details].join('; '));
+  if (lines.length === 1 || details.length === 0) return lines;
+  return [...wrap(label, headline), ...wrap(' '.repeat(verdict.length + 2), details.join('; '))];
 }
 
 /** Lines on the terminal, which folds what is too long. */

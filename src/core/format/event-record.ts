@@ -31,6 +31,13 @@ export interface EventRecord {
   severity: Verdict;
   /** The reason of a finding that began, or what a restart has changed. */
   message: string;
+  /** The length of the finding's first statement, with which `message` begins. New in 0.8.0. */
+  headlineLength?: number | undefined;
+}
+
+/** In a record of an earlier release, only punctuation marks the end of the headline. */
+export function headlineOf({ message, headlineLength }: Pick<EventRecord, 'message' | 'headlineLength'>): string {
+  return typeof headlineLength === 'number' ? message.slice(0, headlineLength) : message.split(/; | \(/)[0]!;
 }
 
 export const READ_EVENT_LOG = { ...READ_TERM_LOG, log: 'events' } as const;

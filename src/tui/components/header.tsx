@@ -3,7 +3,7 @@ import type { ReactNode } from 'react';
 import { VERDICT_RANK } from '../../core/base/verdicts.js';
 import { describeFrozen } from '../../core/inspect/survey/scoped-report.js';
 import { countsText } from '../../core/inspect/survey/whole.js';
-import { healthyText } from '../../core/inspect/view/verdict.js';
+import { healthyClauses } from '../../core/inspect/view/verdict.js';
 import { voterCount, whyFewerVoters } from '../../core/inspect/view/write-refusal.js';
 import { useWatch } from '../hooks/use-watch.js';
 import { clausesWithLanes } from '../model/findings.js';
@@ -68,7 +68,7 @@ function headline(reading: Reading): string {
   const worst = report.findings.find(({ code }) => code === reasonCode) ?? report.findings[0];
   if (fleet?.lanes.length === 0) return 'no lane is known';
   if (!worst && fleet) return countsText(fleet.whole.counts);
-  if (!worst) return [...describeFrozen(report.unfinished), healthyText(cluster, { isBrief: true })].join('; ');
+  if (!worst) return [...describeFrozen(report.unfinished), ...healthyClauses(cluster, { isBrief: true })].join('; ');
   const [cause = ''] = clausesWithLanes(reading, worst);
   if (verdict === 'OK') return `${worst.verdict} elsewhere: ${cause}`;
   return fleet ? `${cause}; ${countsText(fleet.whole.counts)}` : cause;

@@ -109,7 +109,9 @@ function findingEvent(phase: 'began' | 'ended', { finding, beganAt, isMinAge }: 
   const record = { phase, code, node: subject.kind === 'node' ? about : '', message, at: now.wall };
   const text = eventText(
     record,
-    beganAt === null ? undefined : { ...record, at: beganAt, ...(isMinAge && { wasOngoing: true }) },
+    beganAt === null
+      ? undefined
+      : { ...record, headlineLength: texts[0]?.text.length, at: beganAt, ...(isMinAge && { wasOngoing: true }) },
   );
   const namesLanes = (!now.lane || now.others) && about === '' && lanes.length > 0;
   return {

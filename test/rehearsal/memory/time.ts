@@ -83,7 +83,8 @@ export function useVirtualTime(clock: Clock, random: Random): void {
         cancel();
         cancel = clock.after(ms, run);
       };
-      return { ...timer(() => cancel()), refresh };
+      const handle = { cancel: () => cancel(), refresh, unref: () => handle };
+      return handle;
     },
     // Only the free space of a disk is measured so, and that would go on after the end of its process.
     setInterval: () => timer(() => undefined),
@@ -116,6 +117,7 @@ export function useVirtualTime(clock: Clock, random: Random): void {
 /** A machine in memory has no config file, and no disk to measure. */
 export function useNoFiles(): void {
   const absent = Object.assign(new Error('there is no such file'), { code: 'ENOENT' });
-  Object.assign(fs.promises, { readFile: () => Promise.reject(absent), statfs: () => Promise.reject(absent) });
+  const reject = () => Promise.reject(absent);
+  Object.assign(fs.promises, { readFile: reject, stat: reject, statfs: reject });
   syncBuiltinESMExports();
 }

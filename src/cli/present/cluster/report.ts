@@ -1,5 +1,6 @@
 // The findings and notices of the cluster report, as `seq status` and `seq check all` list them. Pure.
 import { duration } from '../../../core/base/duration.js';
+import { namesText } from '../../../core/base/names-text.js';
 import { advice, isSeq, type NextStep } from '../../../core/base/steps.js';
 import { overallVerdict, type ScopedReport } from '../../../core/inspect/survey/scoped-report.js';
 import { isCauseOf, type ClusterFinding, type ClusterNotice } from '../../../core/inspect/view/cluster-report.js';
@@ -30,8 +31,13 @@ export function listFindings(
 ): ListedFinding[] {
   return [...findings.filter((one) => one !== counted[0]), ...notices]
     .filter((one) => !findings.some((effect) => isCauseOf(one, effect)))
-    .map((one: ClusterNotice & Partial<ClusterFinding>, at, all) => {
+    .flatMap((one: ClusterNotice & Partial<ClusterFinding>, at, all): ListedFinding | [] => {
       const { verdict = 'NOTICE', code, lane } = one;
+      const repeats = isBrief ? withSameError(one, [...counted.slice(0, 1), ...all]).slice(1) : [];
+      if (repeats.includes(one)) {
+        const text = `${code} also on ${namesText(repeats.map(({ subject }) => subject.id))}, for the same reason`;
+        return one === repeats[0] ? { verdict, code, text, next: [] } : [];
+      }
       const above = [...counted.slice(0, 1), ...all.slice(0, at)];
       const text = findingText(isBrief ? withoutRepetitions(one, above) : one, ownLane);
       const warning = lane === null || lane === ownLane ? text : `${code} in ${text}`;
@@ -46,6 +52,10 @@ export function listFindings(
         ...(verdict === 'NOTICE' && isNoticeOfWork(one) && { audience: 'programs' as const }),
       };
     });
+}
+
+function withSameError({ code, sharedError }: ClusterNotice, all: readonly ClusterNotice[]): ClusterNotice[] {
+  return sharedError ? all.filter((one) => one.code === code && one.sharedError === sharedError) : [];
 }
 
 /** A brief list leaves out how to extend a freeze or a hold, which needs a value from the operator. */

@@ -58,6 +58,9 @@ function withReport<Details, Row>(
   if (groups.length > 0 && !(isBrief && areLanesUnknown))
     tables.splice(isBrief ? 1 : tables.length, 0, groupTable(groups, isBrief));
   const { next, ...headline } = report.headline;
+  const clauses = isBrief
+    ? report.briefClauses.with(-1, withAge(report.briefClauses.at(-1)!, report.counted[0]))
+    : report.clauses;
   const clusterData: ClusterData = {
     ...callers,
     groups: groups.length > 0 ? groups : undefined,
@@ -67,10 +70,8 @@ function withReport<Details, Row>(
   const result: Result<Details & ClusterData, Row> = {
     ...details,
     data: { ...details.data, ...clusterData },
-    verdict: {
-      ...headline,
-      ...(isBrief && { reason: withAge(report.briefClauses.join('; '), report.counted[0]) }),
-    },
+    verdict: { ...headline, reason: clauses.join('; ') },
+    reasonClauses: clauses,
     terminalVerdict: overallVerdict(report),
     next: details.next ?? next,
     findings: [

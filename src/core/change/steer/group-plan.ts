@@ -66,6 +66,9 @@ export function balanceGroups(
     for (const excluded = [...closed]; ;) {
       // Correcting the flag of a stray group's process would stop its lanes.
       const to = loads.leastLoaded(name, [...excluded, ...stray]) ?? loads.leastLoaded(name, excluded);
+      const best = loads.leastLoaded(name, excluded);
+      if (best !== to && loads.loadOf(best!, 1) < maxLoad)
+        obstacles.add(`group ${best} was avoided, because it has no standby, and its --group may be mistyped`);
       if (to === undefined || loads.loadOf(to, 1) >= maxLoad) return false;
       lastObstacle = findObstacle(lane, to, context);
       if (lastObstacle === undefined) {

@@ -26,6 +26,7 @@ import {
   type LaneLead,
   type SteerOptions,
 } from './fleet-state.js';
+import { describeAvoided } from './avoided-processes.js';
 import { awaitMoves, type AwaitedMove } from './await-moves.js';
 import { balanceGroups, moveToGroup, type LaneToAssign, type PlanContext } from './group-plan.js';
 
@@ -106,6 +107,10 @@ export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promis
   });
   const changed = wanted.filter((entry, i) => entryText(entry) !== entryText(entries[i]!));
   warnings.push(...warningsFor(lanes, processes));
+  if (wish.verb === 'balance') {
+    const staying = processes.filter(({ group = '' }) => !wish.empty?.includes(group));
+    warnings.push(...describeAvoided(wanted, staying));
+  }
   const settings = knownSettings(summaries, processes);
   const ofMove = (entry: LaneEntry): string[] => [
     ...moveWarnings(entry, fleet),

@@ -103,7 +103,12 @@ export class EventRecorder {
     const startedAt = clock.now();
     const asking = { nodes: nodes(), limitMs: timeoutMs, clock, expectedCluster: cluster, brief: isFleetLane };
     // A busy chain has a write in flight at every sample, so the one that confirms a change lets writes finish.
-    const { view, probes } = await inspectWithProbes({ ...asking, maxWatchMs: 0, settle: this.hasUnconfirmed });
+    const { view, probes } = await inspectWithProbes({
+      ...asking,
+      observer: id,
+      maxWatchMs: 0,
+      settle: this.hasUnconfirmed,
+    });
     // The connections of a stopped lane are closed, which says nothing about the nodes.
     if (status().role === 'stopping') return;
     this.setClock(probes, view.quorum);
@@ -194,11 +199,12 @@ function findingsOf(view: ClusterView, id: string): SampledFinding[] {
     const { findings, notices } = buildReport([laneFindings('', view)]);
     const rejections = notices.filter(({ code, subject }) => code === 'REQUESTS_REJECTED' || subject.kind === 'caller');
     return [...findings, ...rejections.map((one) => ({ ...one, verdict: 'WARN' as const }))].map(
-      ({ code, subject, verdict, reason }) => ({
+      ({ code, subject, verdict, reason, texts }) => ({
         code,
         ...subjectFields(subject),
         severity: verdict,
-        message: ROUTE_CODES.includes(code) ? `${reason.replaceAll('this command', id)} (as seen by ${id})` : reason,
+        message: ROUTE_CODES.includes(code) ? `${reason} (as seen by ${id})` : reason,
+        headlineLength: texts[0]?.text.length,
       }),
     );
   }
@@ -207,14 +213,19 @@ function findingsOf(view: ClusterView, id: string): SampledFinding[] {
   const message = `the health checks of ${id} succeed on only ${reached}, and a quorum is ${quorum}`;
   const isOutage = answered > 0 && view.reasonCode === 'NO_QUORUM';
   return [
-    { code: isOutage ? 'NO_QUORUM' : 'NODES_UNREACHED', node: '', severity: isOutage ? 'CRIT' : 'UNKNOWN', message },
+    {
+      code: isOutage ? 'NO_QUORUM' : 'NODES_UNREACHED',
+      node: '',
+      severity: isOutage ? 'CRIT' : 'UNKNOWN',
+      message,
+      headlineLength: message.length,
+    },
     ...nodes
       .filter(({ state }) => state === 'DOWN' || state === 'REFUSED')
-      .map(({ id: node, state, note }): SampledFinding => ({
-        code: state === 'DOWN' ? 'NODE_DOWN' : 'NODE_REFUSED',
-        node,
-        severity: 'WARN',
-        message: `${id} cannot use ${node} (${note})`,
-      })),
+      .map(({ id: node, state, note }): SampledFinding => {
+        const headline = `${id} cannot use ${node}`;
+        const code = state === 'DOWN' ? 'NODE_DOWN' : 'NODE_REFUSED';
+        return { code, node, severity: 'WARN', message: `${headline} (${note})`, headlineLength: headline.length };
+      }),
   ];
 }

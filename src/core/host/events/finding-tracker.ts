@@ -3,7 +3,7 @@
 import { VERDICT_RANK } from '../../base/verdicts.js';
 import { findingKey, openFindings, type EventRecord } from '../../format/event-record.js';
 
-export type SampledFinding = Pick<EventRecord, 'code' | 'node' | 'about' | 'severity' | 'message'>;
+export type SampledFinding = Pick<EventRecord, 'code' | 'node' | 'about' | 'severity' | 'message' | 'headlineLength'>;
 export type Change = Omit<EventRecord, 'cluster' | 'by'>;
 
 export interface OpenFinding extends SampledFinding, Pick<EventRecord, 'at' | 'by'> {

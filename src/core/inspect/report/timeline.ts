@@ -3,7 +3,7 @@ import { duration } from '../../base/duration.js';
 import { formatDuration } from '../../base/units.js';
 import type { Verdict } from '../../base/verdicts.js';
 import { describeAnswer } from '../../format/describe-answer.js';
-import { findingKey, withStartOf, type EventRecord } from '../../format/event-record.js';
+import { findingKey, headlineOf, withStartOf, type EventRecord } from '../../format/event-record.js';
 import { readAnswer } from '../../format/leader-answer.js';
 import type { Term } from './term-timeline.js';
 import { UNKNOWN_LEADER } from './terms.js';
@@ -118,7 +118,7 @@ function isDuplicate({ phase, at, by, severity }: EventRecord, previous: EventRe
   return phase === 'ended' || (by !== previous.by && at - previous.at < SAME_EVENT_MS);
 }
 
-type DescribedEvent = Pick<EventRecord, 'phase' | 'code' | 'node' | 'message' | 'at' | 'wasOngoing'>;
+type DescribedEvent = Pick<EventRecord, 'phase' | 'code' | 'node' | 'message' | 'headlineLength' | 'at' | 'wasOngoing'>;
 
 export function eventText(
   { phase, code, node, message, at }: DescribedEvent,
@@ -131,7 +131,7 @@ export function eventText(
       if (began === undefined) return `${code} ended${node && ` (node ${node})`}`;
       return (
         `${code} ended after ${began.wasOngoing ? 'at least ' : ''}${duration(at - began.at)} ` +
-        `(was: ${began.message.split(/; | \(/)[0]})`
+        `(was: ${headlineOf(began)})`
       );
     case 'readmitted':
       return `${node} was re-admitted`;

@@ -143,7 +143,6 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
   await measureRates(set, heads, rateMs);
   const { processes = [], sources: ofProcesses = [], defaultLane } = (await set.outside('OK', coverage)) ?? {};
   layouts.push(...layoutOf(DEFAULT_LANE, defaultLane?.views ?? []));
-  const blocksMemberChanges = !!defaultLane?.views.length && defaultLane.views.every(({ lock }) => lock === null);
   const nodesOf = (lane: string): readonly NodePort[] => answering.get(lane) ?? defaultLane?.nodes ?? [];
   const [ofFleet] = await Promise.all([
     readFleetWork({ entries, processes, layouts, silentUrls, nodesOf }, set.options),
@@ -154,7 +153,7 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
     ),
   ]);
   const ofList = findingsOf(judgeWhole([], doubt));
-  sources.push({ lane: null, findings: ofList, unfinished: ofFleet, blocksMemberChanges }, ...ofProcesses);
+  sources.push({ lane: null, findings: ofList, unfinished: ofFleet }, ...ofProcesses);
   const { counts, troubles } = judgeWhole(lanes, doubt);
   const { headline, findings, notices, unfinished } = reportForPattern(sources, counts);
   const overview = {

@@ -11,6 +11,7 @@ import { declarationOf } from '../view/findings/registry.js';
 import { observeReports } from '../view/findings/start-reports.js';
 import { findingClauses, withoutRepetitions } from '../view/report-text.js';
 import { laneList, mergeWork, type UnfinishedWork } from '../view/unfinished.js';
+import { healthyClauses } from '../view/verdict.js';
 import { verb } from '../view/words.js';
 import { countsText, judgeDrains, type Whole } from './whole.js';
 import { reasonText } from '../view/statements.js';
@@ -19,7 +20,9 @@ export interface ScopedReport extends Omit<ClusterReport, 'verdict'> {
   /** The findings that count for the verdict and the exit code. The others are shown too. */
   counted: ClusterFinding[];
   headline: Judgement;
-  /** The clauses of the headline, for a screen that lists the other findings too. */
+  /** What the reason of the headline is joined from. */
+  clauses: string[];
+  /** The same, for a screen that lists the other findings too. */
   briefClauses: string[];
 }
 
@@ -29,7 +32,7 @@ interface ReportScope {
   ownLane?: string;
   counts: (one: ClusterFinding) => boolean;
   /** The headline if no finding counts. */
-  healthy: string;
+  healthy: string | string[];
   /** What precedes the worst finding in the headline. */
   summary?: string;
 }
@@ -42,25 +45,21 @@ export function scopeReport(report: Omit<ClusterReport, 'verdict'>, scope: Repor
   const clausesOf = (worst: ClusterNotice | undefined): string[] =>
     worst
       ? [...(summary ? [summary] : []), ...findingClauses(worst, ownLane ?? '')]
-      : [...describeFrozen(unfinished), healthy];
+      : [describeFrozen(unfinished), healthy].flat();
   const isElsewhere = ownLane !== undefined && findings.length > 0 && first?.lane !== ownLane;
   const next = distinct([...(first?.next ?? []), ...(isElsewhere ? [seq('status', { lanes: '*' })] : [])]);
-  const headline = { ...(first ? judgementOf(first) : ok('')), reason: clausesOf(first).join('; '), next };
-  return {
-    findings,
-    notices,
-    unfinished,
-    counted,
-    headline,
-    briefClauses: clausesOf(first && withoutRepetitions(first)),
-  };
+  const clauses = clausesOf(first);
+  const briefClauses = clausesOf(first && withoutRepetitions(first));
+  const headline = { ...(first ? judgementOf(first) : ok('')), reason: clauses.join('; '), next };
+  return { findings, notices, unfinished, counted, headline, clauses, briefClauses };
 }
 
 /** For a command without `--lanes`. `others` are the other lanes, which only the default lane reports on. */
 export function reportForLane(ownLane: string, view: ClusterView, others: readonly LaneFindings[] = []): ScopedReport {
   const own = laneFindings(ownLane, view);
   const report = buildReport([own, ...others.map((one) => withoutRepeats(one, own))]);
-  const healthy = report.verdict === 'OK' ? view.reason : 'the default lane is healthy, but other lanes have warnings';
+  const healthy =
+    report.verdict === 'OK' ? healthyClauses(view) : 'the default lane is healthy, but other lanes have warnings';
   const counts = (one: ClusterFinding): boolean => one.lanes.includes(ownLane) || countsBeyondItsLane(one);
   return scopeReport(report, { ownLane, healthy, counts });
 }

@@ -1,7 +1,7 @@
-// The planner's part for the whole cluster. It merges the findings of any number of lanes into one ranked list, drops
-// the steps that another lane would defeat, and orders the rest. Pure.
+// The planner's part for the whole cluster. It merges the findings of any number of lanes into one ranked list, puts
+// them under the unfinished work that causes them, and orders their steps. Pure.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { isSeq, seqIn, type NextStep } from '../../base/steps.js';
+import { isSeq, type NextStep } from '../../base/steps.js';
 import type { Finding as BareFinding, Impact, Subject, Verdict } from '../../base/verdicts.js';
 import type { ClusterView, Finding, FindingDetails, Notice } from './cluster-view.js';
 import { laneLoad } from './lane-load.js';
@@ -11,7 +11,8 @@ import { byUrgency, impactOf, withServiceFindings } from './service.js';
 import { mergeWork, workInLane, workSteps, type UnfinishedWork } from './unfinished.js';
 import { isSameFact, statementText } from './statements.js';
 
-export interface ClusterNotice extends Omit<BareFinding, 'verdict'>, Pick<Finding, 'cause' | 'statements'> {
+export interface ClusterNotice
+  extends Omit<BareFinding, 'verdict'>, Pick<Finding, 'cause' | 'statements' | 'sharedError'> {
   /** The same in every report for as long as the cause lasts. */
   key: string;
   subject: Subject;
@@ -48,8 +49,6 @@ export interface LaneFindings {
   findings: readonly (BareFinding & FindingDetails)[];
   notices?: readonly Notice[];
   unfinished?: readonly UnfinishedWork[];
-  /** The default lane has no leader, which a change of the members needs. */
-  blocksMemberChanges?: boolean;
   /** The share of a shared child process's time that this lane takes. */
   childPercent?: number | undefined;
   /** By code, the reason that an operator gave. A freeze or a hold for another reason is another cause. */
@@ -69,13 +68,19 @@ export function laneFindings(lane: string, view: ClusterView): LaneFindings {
   };
 }
 
+const STUCK_CHILD_CODES = ['PRODUCER_FAILED', 'PRODUCER_UNAVAILABLE', 'SNAPSHOT_FAILED', 'STATE_DIVERGED'];
+
 export function buildReport(lanes: readonly LaneFindings[]): ClusterReport {
   // Of equal findings, those of the default lane come first, and then those of no lane, which often explain the rest.
   const orderOf = ({ lane }: LaneFindings): string => lane ?? ' ';
   const sorted = lanes.toSorted((a, b) => (orderOf(a) < orderOf(b) ? -1 : Number(a.lane !== b.lane)));
+  // All lanes share a store, so one lane's child keeps it over its bound in every lane.
+  const isChildStuck = lanes.some(({ findings }) => findings.some(({ code }) => STUCK_CHILD_CODES.includes(code)));
+  const rank = (one: Occurrence): number =>
+    isChildStuck && one.found.code === 'STORE_OVER_BOUND' ? Number.MAX_SAFE_INTEGER : rankOf(one);
   const findings = groupByCause(sorted, (lane) => lane.findings)
     .map((group) => ({ group, worst: group.reduce((a, b) => (isMoreTelling(b, a) ? b : a)) }))
-    .sort((a, b) => byUrgency(a.worst.found, b.worst.found) || rankOf(a.worst) - rankOf(b.worst))
+    .sort((a, b) => byUrgency(a.worst.found, b.worst.found) || rank(a.worst) - rank(b.worst))
     .map(({ group, worst }): ClusterFinding => ({
       verdict: worst.found.verdict,
       ...merge(group, worst),
@@ -86,31 +91,23 @@ export function buildReport(lanes: readonly LaneFindings[]): ClusterReport {
   // Past failovers matter less than anything that is happening now.
   notices.sort((a, b) => Number(a.code === 'LEADER_FLAPPING') - Number(b.code === 'LEADER_FLAPPING'));
   const unfinished = mergeWork(sorted.flatMap((lane) => lane.unfinished ?? []));
-  const isBlocked = lanes.some((lane) => lane.blocksMemberChanges);
-  const planned = findings.map((one, at) => ({
-    ...one,
-    next: planOf(one, isBlocked, at === 0 ? findings : [], unfinished),
-  }));
+  const planned = findings.map((one, at) => ({ ...one, next: planOf(one, at === 0 ? findings : [], unfinished) }));
   return { verdict: findings[0]?.verdict ?? 'OK', findings: planned, notices, unfinished };
 }
 
 /** The steps of a finding, after those of `others` that its callers need first. */
 function planOf(
-  finding: ClusterFinding,
-  blocksMemberChanges: boolean,
+  { subject, lanes, impact, next }: ClusterFinding,
   others: readonly ClusterFinding[],
   unfinished: readonly UnfinishedWork[],
 ): NextStep[] {
-  const { code, subject, lanes, impact } = finding;
-  // The node's trouble is only in the lanes that a change of this node has not reached.
+  // The node's trouble is only in the lanes that a change of this node has not reached, so the change ends it.
   const work = unfinished.find(
     (one) =>
       [one.subject, subject].every(({ kind, id }) => kind === 'node' && id === subject.id) &&
       lanes.every((lane) => one.lanes.includes(lane)),
   );
-  const canReplace = work === undefined && !(blocksMemberChanges && code === 'NODE_DOWN');
-  const next = finding.next.filter((step) => canReplace || seqIn(step)?.command !== 'node replace');
-  if (work) return [...workSteps(work).slice(0, 1), ...next];
+  if (work) return workSteps(work).slice(0, 1);
   // A process hands over all its lanes, so the obstacles of any lane are in its way.
   const isDrain = lanes.length === 0 && stageOf(next[0]) === 'hand-over';
   const relevant = others.filter((one) => isDrain || (impact === 'callers' && one.impact === 'callers'));
@@ -180,7 +177,7 @@ function isMoreTelling<T extends Found & BareFinding>(one: Occurrence<T>, other:
 }
 
 function merge(group: readonly Occurrence[], { key, found, source: { lane } }: Occurrence): ClusterNotice {
-  const { code, reason, nodes, cause, statements = [reason] } = found;
+  const { code, reason, nodes, cause, sharedError, statements = [reason] } = found;
   const next = stepsForAllLanes(
     { lane: lane ?? DEFAULT_LANE, next: found.next },
     group.flatMap(({ found: { next }, source: { lane } }) => (lane === null ? [] : { lane, next })),
@@ -200,6 +197,7 @@ function merge(group: readonly Occurrence[], { key, found, source: { lane } }: O
     nodes,
     next,
     ...(cause && { cause }),
+    ...(sharedError && { sharedError }),
     subject: subjectOf(found, lane ?? ''),
     lanes: namesOf(group),
     lane,

@@ -47,6 +47,8 @@ export interface FindingDetails {
   statements?: readonly Statement[];
   /** The default is its only node, or else its lane. Lanes that report one code of one subject share a finding. */
   subject?: Subject;
+  /** The subject's own error. A terminal states it for only one of the subjects that report it under this code. */
+  sharedError?: string | undefined;
   /** The default is that of the declaration, or else `callers` for CRIT and `margin` for the rest. */
   impact?: Impact;
   /** How long ago it began, by a fact on the nodes. Never the time for which the observer has seen it. */
@@ -215,6 +217,8 @@ export interface SummarizeOptions {
     /** The highest block that a sequencer had announced then: q nodes held it. */
     announced?: { id: string; height: Height };
   };
+  /** The sequencer that has probed the nodes. Absent for a command. */
+  observer?: string;
   /** The leader has committed a block while this command, which reaches no quorum, was watching. */
   hasSeenCommit?: boolean;
   /** Where the streams part. Without it, a divergence is reported at the head of the node. */
@@ -229,6 +233,8 @@ export interface SummarizeOptions {
   wasRemoved?: boolean;
   /** The default lane has lost its quorum, so the `fitting` processes cannot read the list of lanes. */
   isHomeLost?: boolean;
+  /** A change of the members needs that leader. Read only for one of many lanes, while a node is down. */
+  isDefaultLaneLeaderless?: boolean;
   /** The command that starts a node's server, when it is known. */
   startCommand?: (nodeId: string) => NextStep | undefined;
   /** The commands that start the cluster's sequencers again, when they are known. */

@@ -38,6 +38,7 @@ type FleetFacts = Pick<
   | 'isListed'
   | 'wasRemoved'
   | 'isHomeLost'
+  | 'isDefaultLaneLeaderless'
   | 'waiting'
   | 'start'
   | 'summaries'
@@ -50,8 +51,14 @@ type FleetFacts = Pick<
 
 /** Undefined: there is nothing to add. */
 export async function fleetFacts(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
-  const [facts, summaries] = await Promise.all([faultFacts(view, asking), missingSummaries(view, asking)]);
-  return summaries.length === 0 ? facts : { ...facts, summaries };
+  const [facts, summaries, ofDefaultLane] = await Promise.all([
+    faultFacts(view, asking),
+    missingSummaries(view, asking),
+    view.leader && view.nodes.some(({ state }) => state === 'DOWN') ? asking.readDefaultLane?.() : undefined,
+  ]);
+  const isLeaderless = ofDefaultLane?.length && ofDefaultLane.every(({ lock }) => lock === null);
+  const all = isLeaderless ? { ...facts, isDefaultLaneLeaderless: true } : facts;
+  return summaries.length === 0 ? all : { ...all, summaries };
 }
 
 /** A survey reads those of the fleet once for all lanes, but its brief probes lack those of a lane's own processes. */
@@ -90,7 +97,7 @@ async function silentProcessFacts(view: ClusterView, asking: Asking): Promise<Fl
   if (asking.lane === DEFAULT_LANE || !down.some(({ lanes }) => lanes === 'many')) return undefined;
   const views = await (asking.readDefaultLane?.() ?? viewsIn(DEFAULT_LANE, answeringNodes(view, asking), asking));
   const marks = marksIn(views);
-  const locked = reportsIn(views).filter(({ code, pattern }) => code === 'STORE_LOCKED' && pattern !== '');
+  const locked = reportsIn(views).filter(({ pattern }) => pattern !== '');
   return marks.length + locked.length > 0 ? { fleetCordons: marks, fleetLockedStarts: locked } : undefined;
 }
 

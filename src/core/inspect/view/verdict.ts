@@ -17,7 +17,7 @@ export function judge(facts: Facts, options: SummarizeOptions): Diagnosis {
   const told = new Set(observations.flatMap(({ toldAbsent = [] }) => toldAbsent.map(({ id }) => id)));
   const untoldFailures = facts.absent.filter(({ id, lastWord }) => lastWord !== undefined && !told.has(id));
   const { availability, service, notices } = planByKind(observations, { facts, options });
-  const judgement = judgeFindings(availability, healthyText(facts));
+  const judgement = judgeFindings(availability, healthyClauses(facts).join('; '));
   // Without a leader nothing repairs the nodes, so the plan has those steps too.
   const repairs = availability.map(({ next }) => next.filter((step) => stageOf(step) === 'repair'));
   const next = planSteps(judgement.next, judgement.reasonCode === 'NO_LEADER' ? repairs : []);
@@ -44,7 +44,7 @@ function planByKind(observations: readonly Observation[], lane: LaneContext) {
   return groups;
 }
 
-export function healthyText(view: Omit<ClusterView, keyof Diagnosis>, { isBrief = false } = {}): string {
+export function healthyClauses(view: Omit<ClusterView, keyof Diagnosis>, { isBrief = false } = {}): string[] {
   const { leader, committed, margin, locksOnly, configured, sequencers } = view;
   const state = locksOnly ? LOCKS_ONLY : `${leader?.id} leads in epoch ${leader?.epoch}`;
   const height = locksOnly ? '' : `, height ${committed?.height ?? 0} is committed`;
@@ -52,5 +52,5 @@ export function healthyText(view: Omit<ClusterView, keyof Diagnosis>, { isBrief 
     isBrief ? state : `${state}${height}, ${configured} of ${configured} nodes agree`,
     ...(margin < 1 ? ['any node failure would stop the cluster'] : []),
     ...(sequencers.length === 1 ? ['there is no standby sequencer'] : []),
-  ].join('; ');
+  ];
 }

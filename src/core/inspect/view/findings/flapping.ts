@@ -7,7 +7,6 @@ import type { Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { fact, time } from '../statements.js';
 import { lastingFailure } from '../../../format/child-report.js';
-import { quoteChild } from '../why-unable.js';
 
 const WINDOW = duration(FLAPPING.windowMs);
 const SINCE = formatDuration(FLAPPING.windowMs);
@@ -58,11 +57,13 @@ function repeatedFailovers({ sequencers }: Facts): Observation[] {
   if (best === undefined || best.ages.length < FLAPPING.minFailovers) return [];
   const { ages, lastFailover } = best;
   const count = `${ages.length}${ages.length < FLAPPING.maxFailovers ? '' : ' or more'}`;
-  const failing = sequencers.find(({ alive, child }) => alive && lastingFailure(child));
-  const cause = lastFailover ? fact` (${quoteChild(lastFailover.cause, failing?.child)})` : '';
+  const { code, cause: full } = lastFailover ?? {};
+  const isReported =
+    code === 'PRODUCER_FAILED' && sequencers.some(({ alive, child }) => alive && lastingFailure(child));
+  const cause = full ? fact` (${isReported ? [{ full, brief: 'the child process failed' }] : full})` : '';
   const latest = fact`${time(ages[0]!, 'rounded')} ago${cause}`;
   const reason = [fact`${count} unplanned failovers in the last ${WINDOW}, the latest ${latest}`];
-  const isHarmful = lastFailover?.code.startsWith('PRODUCER_') && isOngoing(ages);
+  const isHarmful = code?.startsWith('PRODUCER_') && isOngoing(ages);
   return [
     observed(isHarmful ? 'PRODUCER_FLAPPING' : 'LEADER_FLAPPING', reason, [], [seq('history', { since: SINCE })]),
   ];

@@ -30,11 +30,11 @@ function failingNodes({ links = [] }: SequencerRow): string[] {
   return links.flatMap(({ node, failures }) => (failures > 0 ? node : []));
 }
 
-/** Adds the links that a fleet's processes report only in the default lane. */
-export function withHostLinks(facts: Facts, { hosts = [] }: SummarizeOptions): Facts {
+/** Adds what a fleet's processes report only in the default lane. */
+export function withHostReports(facts: Facts, { hosts = [] }: SummarizeOptions): Facts {
   const sequencers = facts.sequencers.map((one) => {
-    const links = one.lanes && hosts.find(({ id }) => id === one.id)?.links;
-    return links ? { ...one, links } : one;
+    const host = one.lanes && hosts.find(({ id }) => id === one.id);
+    return host ? { ...one, links: host.links ?? one.links, backupFailure: host.backupFailure } : one;
   });
   return { ...facts, sequencers };
 }

@@ -112,14 +112,15 @@ function quorumDenied(denied: readonly NodeRow[], facts: Facts, options: Summari
   const leader = findDistantLeader(facts);
   const alive = facts.sequencers.filter((one) => one.alive);
   const ids = idsOf(denied);
+  const { observer = 'this command' } = options;
   // A node that lets us in shows what the sequencers say, and that settles it.
   if (alive.length > 0 && alive.every(isLockedOut)) {
-    const cause = `there is no quorum, because access to ${list(ids)} is denied to this command and to every sequencer`;
+    const cause = `there is no quorum, because access to ${list(ids)} is denied to ${observer} and to every sequencer`;
     const next = [...deniedNext(denied), ...waitForRecovery(facts, options)];
     return observed('NO_QUORUM', [cause, ...alive.map(whyUnable)], ids, next);
   }
   const reason = [
-    `the quorum is unknown, because this command cannot log in to ${list(ids)}`,
+    `the quorum is unknown, because ${observer} cannot log in to ${list(ids)}`,
     ...new Set(denied.map((n) => n.note)),
     leader && `the leader ${leader.id} reports a quorum`,
   ];

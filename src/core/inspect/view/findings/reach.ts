@@ -58,7 +58,8 @@ export function nodesUnreached(facts: Facts, options: SummarizeOptions): Observa
   if (unreached.length < missing || (leader === undefined && !isUndisputed)) return null;
   const state = options.hasSeenCommit ? 'is still committing' : 'reports a quorum';
   const outcome = leader === undefined ? 'so the quorum is unknown' : `but the leader ${leader.id} ${state}`;
-  const reason = [`this command cannot reach ${list(idsOf(unreached))}, ${outcome}`, describeErrors(unreached)];
+  const { observer = 'this command' } = options;
+  const reason = [`${observer} cannot reach ${list(idsOf(unreached))}, ${outcome}`, describeErrors(unreached)];
   // The servers are running, so the commands that start them are not offered.
   const steps = unreached.map((node) => letIn(node, {}));
   const elsewhere = leader?.host ? [advice(`or run this command on ${leader.host}, where ${leader.id} runs`)] : [];

@@ -9,7 +9,7 @@ import type { SequencerRow } from '../presence.js';
 import { count } from '../words.js';
 import { idsOf, list, members, type Facts } from './facts.js';
 import { deniedForwarding } from './credentials.js';
-import { handOverSteps, withHostLinks } from './hand-over.js';
+import { handOverSteps, withHostReports } from './hand-over.js';
 import { locateSlowness } from './links.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { fact, time } from '../statements.js';
@@ -147,7 +147,7 @@ const FINDINGS = {
 export const SLOWNESS: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
   rule: ({ facts, options }) =>
-    facts.sequencers.some(hasProblem) ? slownessFindings(withHostLinks(facts, options)) : [],
+    facts.sequencers.some(hasProblem) ? slownessFindings(withHostReports(facts, options)) : [],
 };
 
 const MIN_FORWARDING_OVERHEAD_MS = 500;

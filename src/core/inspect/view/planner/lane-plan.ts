@@ -16,7 +16,7 @@ import { additionSteps, restartSteps } from './starts.js';
 
 /** `all` are the observations of the lane, including this one. */
 export function planFinding(found: Observation, all: readonly Observation[], lane: LaneContext): Notice {
-  const { code, nodes, ageMs } = found;
+  const { code, nodes, ageMs, sharedError } = found;
   const sharesNodes = (other: Observation): boolean =>
     nodes.length === 0 || other.nodes.length === 0 || other.nodes.some((id) => nodes.includes(id));
   const cause = all.find((other) => other.explains?.includes(code) && sharesNodes(other));
@@ -36,6 +36,7 @@ export function planFinding(found: Observation, all: readonly Observation[], lan
       cause: { code: cause.code, reason: reasonText(cause.statements), statements: cause.statements },
     }),
     ...(subject && { subject }),
+    ...(sharedError && { sharedError }),
     ...(ageMs !== undefined && { ageMs }),
   };
 }
@@ -75,7 +76,8 @@ function stepsFor(intent: Intent, inMaintenance: readonly string[], lane: LaneCo
     case 'replace-node': {
       const flags = { on: intent.id, to: blank('URL'), 'old-server-is-gone': true, 'dry-run': true };
       const text = 'if its host is permanently lost, start an empty Redis server, and move the node to it';
-      return lane.facts.leader === null ? [] : [essential(advice(text, seq('node replace', flags)))];
+      const isBlocked = lane.facts.leader === null || lane.options.isDefaultLaneLeaderless;
+      return isBlocked ? [] : [essential(advice(text, seq('node replace', flags)))];
     }
     default:
       return [intent];

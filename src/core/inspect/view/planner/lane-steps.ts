@@ -62,6 +62,6 @@ function widen(step: SeqStep, lane: string, names: readonly string[]): SeqStep |
   const list = names.join();
   if (step.command === 'lane freeze') return { ...step, args: [], flags: { ...step.flags, lanes: list } };
   const isOfOneChain = String(step.flags['for']).startsWith('height=');
-  if (!readsLanes(step) || isOfOneChain) return undefined;
+  if (!(readsLanes(step) || step.command === 'snapshot') || isOfOneChain) return undefined;
   return { ...step, flags: { ...step.flags, lanes: list.length > MAX_PATTERN_LENGTH ? '*' : list } };
 }
