@@ -1,4 +1,5 @@
 // What `seq snapshot` answers.
+import { groupBy } from '../../core/base/group-by.js';
 import { isErrorCode } from '../../core/base/error-codes.js';
 import { EXIT, SeqError, type ExitCode } from '../../core/base/errors.js';
 import { advice, seq } from '../../core/base/steps.js';
@@ -48,15 +49,18 @@ export function presentSnapshots(outcomes: SnapshotOutcome[]): ResultOf<'snapsho
     data: { outcomes: allKeys(outcomes) },
     verdict: { verdict: first ? 'WARN' : 'OK', reason, reasonCode: first?.code ?? 'OK' },
     tables: [{ columns: rows.some(({ version }) => version) ? [...COLUMNS, { key: 'version' }] : COLUMNS, rows }],
-    warnings: [...describeFailures(failures), ...(restarted.length > 0 ? [`${namesText(restarted)}: ${SNAPSHOT_RESTARTED_CHILD}`] : [])],
+    warnings: [
+      ...describeFailures(failures),
+      ...(restarted.length > 0 ? [`${namesText(restarted)}: ${SNAPSHOT_RESTARTED_CHILD}`] : []),
+    ],
     ...(first && { exit: EXIT.no, next: [seq('explain', first.code)] }),
   };
 }
 
 /** Replicas usually fail alike, so each reason is given once. */
 function describeFailures(failures: readonly Failure[]): string[] {
-  return [...new Set(failures.map(({ why }) => why))].map(
-    (why) => `${namesText(failures.flatMap((one) => (one.why === why ? one.source : [])))}: ${why}`,
+  return [...groupBy(failures, ({ why }) => why)].map(
+    ([why, alike]) => `${namesText(alike.map(({ source }) => source))}: ${why}`,
   );
 }
 
@@ -66,7 +70,9 @@ function noneTaken(code: string, failures: readonly Failure[]): SeqError {
     code: isErrorCode(code) ? code : 'SNAPSHOT_FAILED',
     exit: EXITS[code] ?? EXIT.precondition,
     message: changed === 'some' ? SNAPSHOT_RESTARTED_CHILD : 'no snapshot was taken',
-    why: describeFailures(failures).slice(0, 5).join('; ') || 'no sequencer of the selected lanes advertises an HTTP address',
+    why:
+      describeFailures(failures).slice(0, 5).join('; ') ||
+      'no sequencer of the selected lanes advertises an HTTP address',
     changed: changed ?? 'nothing',
     next: failures.length > 0 ? [seq('explain', code)] : [advice('start the sequencers with --http'), seq('status')],
   });

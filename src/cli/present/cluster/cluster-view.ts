@@ -1,5 +1,6 @@
 // One lane's details in `seq status`: its data, nodes and sequencers. Pure.
 import { remarksOn } from '../../../core/format/child-report.js';
+import { groupBy } from '../../../core/base/group-by.js';
 import { serverName } from '../../../core/base/server-name.js';
 import type { Finding } from '../../../core/base/verdicts.js';
 import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
@@ -69,7 +70,7 @@ export function laneDetails(
     warnings: [
       // While another sequencer stands by, one that failed is no finding. Somebody should still hear of it.
       ...view.untoldFailures.map((one) => statementText(lastSeen(one))),
-      ...aboutChildren(view),
+      ...aboutChildren(view, isBrief),
     ],
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
@@ -104,8 +105,15 @@ export function isShownInDetails({ code, nodes }: Finding, view: ClusterView): b
   return code === 'NODE_NOT_ADMITTED' && view.nodes.some(({ id, state }) => id === nodes[0] && state === 'EMPTY');
 }
 
-function aboutChildren({ sequencers }: ClusterView): string[] {
-  return sequencers.flatMap(({ id, child }) => remarksOn(id, child));
+/** A terminal gets the same remarks of several replicas once, and leaves a failure to the finding about snapshots. */
+function aboutChildren({ sequencers }: ClusterView, isBrief: boolean): string[] {
+  if (!isBrief) return sequencers.flatMap(({ id, child }) => remarksOn(id, child));
+  const rows = sequencers.map(({ id, child }) => ({
+    id,
+    child: child?.snapshots ? { warnings: child.warnings } : child,
+  }));
+  const groups = groupBy(rows, ({ child }) => remarksOn('', child).join());
+  return [...groups.values()].flatMap((alike) => remarksOn(alike.map(({ id }) => id).join(', '), alike[0]!.child));
 }
 
 /** The same view, nodes only (`seq node list`). */

@@ -1,4 +1,5 @@
 // The settings on which the running sequencers of a lane differ, for `seq doctor`. Pure.
+import { groupBy } from '../../../core/base/group-by.js';
 import type { SequencerRow } from '../../../core/inspect/view/presence.js';
 import type { Table } from '../result.js';
 
@@ -24,12 +25,10 @@ export function compareSettings(sequencers: readonly SequencerRow[], perHost: re
   names.delete('id');
   const differences = [...names].sort().flatMap((setting) => {
     const isPerHost = perHost.includes(setting);
-    const byValue = new Map<string | null, string[]>();
-    for (const { id, settings } of summaries) {
-      const value = Object.hasOwn(settings, setting) ? (isPerHost ? 'set' : settings[setting]!) : null;
-      byValue.set(value, [...(byValue.get(value) ?? []), id]);
-    }
-    const values = [...byValue].map(([value, ids]) => ({ value, sequencers: ids }));
+    const byValue = groupBy(summaries, ({ settings }) =>
+      Object.hasOwn(settings, setting) ? (isPerHost ? 'set' : settings[setting]!) : null,
+    );
+    const values = [...byValue].map(([value, alike]) => ({ value, sequencers: alike.map(({ id }) => id) }));
     return values.length > 1 ? { setting, values } : [];
   });
   // A single sequencer has no peer to differ from.

@@ -5,7 +5,7 @@ import { factOf, runsManyLanes } from '../../format/presence.js';
 import { summariesIn, type SettingsSummary } from '../../format/settings-summary.js';
 import type { Presence } from '../../protocol/types.js';
 import type { Declarations } from '../view/findings/topic.js';
-import { heartbeatsOf, type CheckedNode, type DoctorObservation, type DoctorTopic } from './doctor-finding.js';
+import { viewsOf, heartbeatsOf, type CheckedNode, type DoctorObservation, type DoctorTopic } from './doctor-finding.js';
 
 const FINDINGS = {
   NO_BACKUP: {
@@ -39,7 +39,7 @@ function missingBackups(nodes: readonly CheckedNode[]): DoctorObservation<keyof 
 
 /** The running sequencers that share their lanes with no writer of a backup, not even a stopped one. */
 export function groupsWithoutBackup(nodes: readonly CheckedNode[]): Presence[][] {
-  const summaries = summariesIn(nodes.flatMap(({ view }) => (view.outcome === 'accepted' ? view.value : [])));
+  const summaries = summariesIn(viewsOf(nodes));
   const keyOf = ({ isFleet, settings }: Pick<SettingsSummary, 'isFleet' | 'settings'>): string =>
     `${isFleet} ${settings['group'] ?? ''}`;
   const backedUp = new Set(summaries.filter(({ settings }) => settings['backup']).map(keyOf));

@@ -1,8 +1,8 @@
 // Certificates that are near their expiry, as the sequencers report them. An expired one is a finding of `seq status`.
 // Pure.
+import { groupBy } from '../../base/group-by.js';
 import { seq } from '../../base/steps.js';
 import { factOf } from '../../format/presence.js';
-import type { Presence } from '../../protocol/types.js';
 import { heartbeatsOf, type CheckedNode, type DoctorObservation, type DoctorTopic } from './doctor-finding.js';
 import type { Declarations } from '../view/findings/topic.js';
 
@@ -15,11 +15,8 @@ type Found = DoctorObservation<keyof typeof FINDINGS>;
 export const EXPIRING_CERTIFICATES: DoctorTopic<typeof FINDINGS> = { findings: FINDINGS, rule: ofCertificates };
 
 function ofCertificates(nodes: readonly CheckedNode[]): Found[] {
-  const sequencers = heartbeatsOf(nodes);
-  const textOf = (one: Presence): string | undefined => factOf(one, 'certificateExpiring');
-  return [...new Set(sequencers.flatMap((one) => textOf(one) ?? []))].map((text) => {
-    const ids = sequencers.filter((one) => textOf(one) === text).map(({ id }) => id);
-    const what = `${text} (reported by ${ids.join(', ')})`;
+  return [...groupBy(heartbeatsOf(nodes), (one) => factOf(one, 'certificateExpiring'))].map(([text, alike]) => {
+    const what = `${text} (reported by ${alike.map(({ id }) => id).join(', ')})`;
     return { code: 'CERTIFICATE_EXPIRING', what, fix: seq('explain', 'CERTIFICATE_EXPIRING') };
   });
 }

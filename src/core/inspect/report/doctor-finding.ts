@@ -58,8 +58,13 @@ export interface DoctorTopic<Declared extends Declarations> {
   rule: (nodes: readonly CheckedNode[], options: DoctorOptions) => DoctorObservation<keyof Declared>[];
 }
 
+/** Of the nodes that have responded. */
+export function viewsOf(nodes: readonly CheckedNode[]): NodeView[] {
+  return nodes.flatMap(({ view }) => (view.outcome === 'accepted' ? view.value : []));
+}
+
 /** One heartbeat for each sequencer. */
 export function heartbeatsOf(nodes: readonly CheckedNode[]): Presence[] {
-  const all = nodes.flatMap(({ view }) => (view.outcome === 'accepted' ? view.value.sequencers : []));
+  const all = viewsOf(nodes).flatMap(({ sequencers }) => sequencers);
   return [...new Map(all.map((one) => [one.id, one])).values()];
 }

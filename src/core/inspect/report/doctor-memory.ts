@@ -7,7 +7,7 @@ import { duration } from '../../base/duration.js';
 import { formatSize } from '../../base/units.js';
 import { factOf } from '../../format/presence.js';
 import type { NodeView } from '../../protocol/types.js';
-import type { CheckedNode, DoctorObservation, DoctorTopic } from './doctor-finding.js';
+import { viewsOf, type CheckedNode, type DoctorObservation, type DoctorTopic } from './doctor-finding.js';
 import type { Declarations } from '../view/findings/topic.js';
 
 const FINDINGS = {
@@ -45,7 +45,7 @@ const COMFORT = 0.9;
 const MIB = 1024 * 1024;
 
 export function forecastOf(nodes: readonly CheckedNode[]): MemoryForecast[] {
-  const views = nodes.flatMap(({ view }) => (view.outcome === 'accepted' ? [view.value] : []));
+  const views = viewsOf(nodes);
   const leader = views
     .flatMap((view) => view.sequencers)
     .find((one) => one.role === 'leader' && (factOf(one, 'blockBytes') ?? -1) >= 0);

@@ -9,7 +9,8 @@ import { producerText } from '../../protocol/producers.js';
 import { newest } from '../../protocol/configuration.js';
 import type { Presence } from '../../protocol/types.js';
 import { wrongClockText } from '../../nodes/node-clocks.js';
-import type { CheckedNode, DoctorObservation, DoctorTopic } from './doctor-finding.js';
+import { describeDifference } from '../view/words.js';
+import { heartbeatsOf, viewsOf, type CheckedNode, type DoctorObservation, type DoctorTopic } from './doctor-finding.js';
 import type { Declarations } from '../view/findings/topic.js';
 
 const FINDINGS = {
@@ -72,38 +73,11 @@ export const SEQUENCERS: DoctorTopic<typeof FINDINGS> = { findings: FINDINGS, ru
 
 const AHEAD_MS = 1000;
 
-interface Seen {
-  one: Presence;
-  aheadMs: number;
-}
-
 function ofSequencers(nodes: readonly CheckedNode[]): Found[] {
-  const seen = new Map<string, Seen>();
-  for (const { view } of nodes) {
-    if (view.outcome !== 'accepted') continue;
-    for (const one of view.value.sequencers) {
-      const aheadMs = (factOf(one, 'seenAtMs') ?? NaN) - view.value.timeMs;
-      const known = seen.get(one.id);
-      // Takes the smallest difference over all nodes. One node whose clock is behind would make every sequencer seem
-      // ahead.
-      seen.set(one.id, {
-        one,
-        aheadMs: Math.min(known?.aheadMs ?? Infinity, Number.isFinite(aheadMs) ? aheadMs : Infinity),
-      });
-    }
-  }
-  const all = [...seen.values()];
+  const all = heartbeatsOf(nodes);
   const differ = (code: Found['code'], what: string, of: (one: Presence) => string, fix: NextStep): Found[] => {
-    const groups = new Map<string, string[]>();
-    for (const { one } of all) if (of(one) !== '') groups.set(of(one), [...(groups.get(of(one)) ?? []), one.id]);
-    if (groups.size < 2) return [];
-    return [
-      {
-        code,
-        what: `${what}: ${[...groups].map(([value, ids]) => `${ids.join(', ')} with ${value}`).join('; ')}`,
-        fix,
-      },
-    ];
+    const sides = describeDifference(all, of);
+    return sides.length === 0 ? [] : [{ code, what: `${what}: ${sides.join('; ')}`, fix }];
   };
   const told =
     (words: [name: string, fact: FactName, unit: string][]) =>
@@ -153,14 +127,14 @@ function ofSequencers(nodes: readonly CheckedNode[]): Found[] {
     ),
     ...ofReleases(nodes),
     ...ofProducer(nodes),
-    ...all.flatMap(({ one }) => ofChild(one)),
-    ...all.flatMap(({ one, aheadMs }) => ofClock(one, aheadMs)),
+    ...all.flatMap(ofChild),
+    ...all.flatMap((one) => ofClock(one, nodes)),
   ];
 }
 
 /** An upgrade that is under way: the sequencers differ in their release, or the format level is not raised yet. */
 function ofReleases(nodes: readonly CheckedNode[]): Found[] {
-  const views = nodes.flatMap(({ view }) => (view.outcome === 'accepted' ? [view.value] : []));
+  const views = viewsOf(nodes);
   const sequencers = releasesOf(views).filter(({ version }) => version !== '');
   if (new Set(sequencers.map(({ version }) => version)).size > 1) {
     const what = `the sequencers run different releases: ${releasesText(sequencers)}`;
@@ -182,8 +156,7 @@ function ofReleases(nodes: readonly CheckedNode[]): Found[] {
 
 /** Has the lane agreed on a producer? Only a lane of an older version, or one that nobody has led yet, has not. */
 function ofProducer(nodes: readonly CheckedNode[]): Found[] {
-  const shown = nodes.flatMap(({ view }) => (view.outcome === 'accepted' ? [view.value.config] : []));
-  const agreed = newest(...shown)?.settings.producer;
+  const agreed = newest(...viewsOf(nodes).map(({ config }) => config))?.settings.producer;
   if (agreed !== '') return [];
   const what = 'this lane has no recorded --producer setting yet; the next leader records its own setting';
   return [
@@ -200,7 +173,14 @@ function ofChild(one: Presence): Found[] {
 }
 
 /** Uses the sequencer's own statement, which it measured. Without one, uses the time that its record states. */
-function ofClock(one: Presence, aheadMs: number): Found[] {
+function ofClock(one: Presence, nodes: readonly CheckedNode[]): Found[] {
+  const seenAt = (records: readonly Presence[]) =>
+    factOf(
+      records.find(({ id }) => id === one.id),
+      'seenAtMs',
+    ) ?? Infinity;
+  // The smallest difference counts, because one node whose clock is behind would make every sequencer seem ahead.
+  const aheadMs = Math.min(...viewsOf(nodes).map(({ sequencers, timeMs }) => seenAt(sequencers) - timeMs));
   const offMs = factOf(one, 'clockOffMs') ?? NaN;
   const isAhead = aheadMs > AHEAD_MS && aheadMs < Infinity;
   if (!Number.isFinite(offMs) && !isAhead) return [];

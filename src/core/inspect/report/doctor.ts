@@ -64,24 +64,15 @@ export interface CheckedFacts {
 export function factsOf(nodes: readonly CheckedNode[]): CheckedFacts[] {
   const forecasts = forecastOf(nodes);
   return nodes.map(({ id, checkup }) => {
-    if (checkup.outcome !== 'accepted')
-      return {
-        node: id,
-        roundTripMs: null,
-        clockMs: null,
-        uptimeSeconds: null,
-        usedBytes: null,
-        limitBytes: null,
-        fullBytes: null,
-      };
-    const trips = checkup.value.roundTripsMs.map((ms) => Number(ms.toFixed(3))).sort((a, b) => a - b);
-    const forecast = forecasts.find(({ node }) => node === id);
+    const reading = checkup.outcome === 'accepted' ? checkup.value : undefined;
+    const trips = reading?.roundTripsMs.map((ms) => Number(ms.toFixed(3))).sort((a, b) => a - b) ?? [];
+    const forecast = reading && forecasts.find(({ node }) => node === id);
     return {
       node: id,
       roundTripMs:
         trips.length === 0 ? null : { p50: partOf(trips, 0.5), p95: partOf(trips, 0.95), max: trips.at(-1)! },
-      clockMs: checkup.value.clockMs,
-      uptimeSeconds: Number(checkup.value.info['uptime_in_seconds'] ?? 0),
+      clockMs: reading?.clockMs ?? null,
+      uptimeSeconds: reading ? Number(reading.info['uptime_in_seconds'] ?? 0) : null,
       usedBytes: forecast?.usedBytes ?? null,
       limitBytes: forecast?.limitBytes ?? null,
       fullBytes: forecast?.fullBytes ?? null,

@@ -1,5 +1,6 @@
 // Reads what `seq history` shows: the terms of a lane (term-timeline.ts), its events, and the operators' changes from
 // the audit records (docs/PROTOCOL.md section 2).
+import { groupBy } from '../../base/group-by.js';
 import type { Entry, Epoch, Hash, Height } from '../../protocol/types.js';
 import { readLane, type LaneOptions, type LaneSet, type ReadLane } from '../survey/survey.js';
 import { judgeWhole, laneVerdict } from '../survey/whole.js';
@@ -244,10 +245,7 @@ function termOf({ record, ...span }: Span, next: Span | undefined, view: Cluster
 }
 
 function byHash(entries: ReadonlyMap<string, readonly Entry[]>): Map<Hash, Entry[]> {
-  const found = new Map<Hash, Entry[]>();
-  for (const of of entries.values())
-    for (const entry of of) found.set(entry.hash, [...(found.get(entry.hash) ?? []), entry]);
-  return found;
+  return groupBy([...entries.values()].flat(), ({ hash }) => hash);
 }
 
 /** An operator's command or a fatal error says more than the code with which the term ended. */

@@ -1,5 +1,6 @@
 // The unfinished work that no single lane shows: drains, moves between groups, and changes that have reached only some
 // lanes. No command stores its progress, so the lanes are compared, and the audit log says who changed them. Pure.
+import { groupBy } from '../../base/group-by.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { blank, seq, type SeqStep } from '../../base/steps.js';
 import type { LaneEntry } from '../../fleet/entries.js';
@@ -53,7 +54,8 @@ export function findDrains(processes: readonly FleetMember[], auditOf: AuditOf):
 
 export function findMoves(entries: readonly LaneEntry[], auditOf: AuditOf): UnfinishedWork[] {
   const moving = entries.filter(({ state, group, movingFrom }) => state === 'open' && group && movingFrom);
-  return groupBy(moving, ({ group, movingFrom }) => `move ${group} ${movingFrom!.join()}`).map(([key, group]) => {
+  const moves = groupBy(moving, ({ group, movingFrom }) => `move ${group} ${movingFrom!.join()}`);
+  return [...moves].map(([key, group]) => {
     const { group: to = '', movingFrom: [from = ALL_GROUPS] = [], by, atMs } = group[0]!;
     const lanes = group.map(({ name }) => name);
     const names = lanes.length > MAX_LANES_IN_STEP ? [blank('LANES')] : lanes;
@@ -80,7 +82,7 @@ export function findMoves(entries: readonly LaneEntry[], auditOf: AuditOf): Unfi
 
 /** One lane of each layout, whose audit log tells which layout is the new one. Empty if all lanes agree. */
 export function lanesToCompare(layouts: readonly LaneLayout[]): string[] {
-  const groups = groupBy(layouts, ({ members, level }) => JSON.stringify([level, members.map(addressOf)]));
+  const groups = [...groupBy(layouts, ({ members, level }) => JSON.stringify([level, members.map(addressOf)]))];
   return groups.length < 2 ? [] : groups.map(([, [first]]) => first!.lane);
 }
 
@@ -112,7 +114,7 @@ function partialReplace(
   silentUrls: ReadonlySet<string>,
 ): UnfinishedWork[] {
   const holders = layouts.filter((one) => memberIn(one, id));
-  const sides = groupBy(holders, (one) => memberIn(one, id)!.url).map(([, side]) => side);
+  const sides = [...groupBy(holders, (one) => memberIn(one, id)!.url).values()];
   const moved = sides.filter((side) => side.some((one) => memberIn(one, id)!.since !== undefined));
   if (sides.length < 2 || moved.length === 0) return [];
   const { done, record } = findChangedSide(moved, 'node replace', auditOf);
@@ -189,14 +191,4 @@ function findChangedSide(sides: LaneLayout[][], command: string, auditOf: AuditO
     })
     .sort((a, b) => b.rank - a.rank);
   return latest!;
-}
-
-function groupBy<T>(all: readonly T[], keyOf: (one: T) => string): [string, T[]][] {
-  const groups = new Map<string, T[]>();
-  for (const one of all) {
-    const key = keyOf(one);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key)!.push(one);
-  }
-  return [...groups];
 }

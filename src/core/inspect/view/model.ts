@@ -2,6 +2,7 @@
 // and what to do next. Pure: the same answers give the same view for `seq status`, `watch`, `check` and `wait`. All
 // counts are over the members of the cluster's configuration (membership.ts). A node without an answer has a row and
 // counts as lost. It never counts as a "no", or as empty. docs/PROTOCOL.md sections 1, 7, 8 and 9.
+import { groupBy } from '../../base/group-by.js';
 import { levelOf } from '../../format/level.js';
 import { summariesIn } from '../../format/settings-summary.js';
 import { releasesOf } from '../../format/skew.js';
@@ -9,7 +10,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { quorumOf } from '../../base/config.js';
 import { isOfRemovedLane } from '../../format/generation.js';
 import { shownBy } from '../../protocol/copies.js';
-import { sequencerOf, type EntriesRead, type NodeReply, type NodeView, type Owner } from '../../protocol/types.js';
+import { sequencerOf, type EntriesRead, type NodeReply, type NodeView } from '../../protocol/types.js';
 import type { ClusterView, LeaderRow, SummarizeOptions } from './cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { copiedNodes } from './copied-node.js';
@@ -191,17 +192,13 @@ function findLeader(
   sequencers: readonly SequencerRow[],
   { configured, quorum, unanswered }: { configured: number; quorum: number; unanswered: number },
 ): { leader: LeaderRow | null; known: boolean } {
-  const byOwner = new Map<Owner, { id: string; view: NodeView; pttlMs: number }[]>();
-  for (const { id, view } of admitted) {
-    if (view.lock === null || view.claimant !== view.lock.owner) continue;
-    byOwner.set(view.lock.owner, [...(byOwner.get(view.lock.owner) ?? []), { id, view, pttlMs: view.lock.pttlMs }]);
-  }
+  const byOwner = groupBy(admitted, ({ view }) => (view.claimant === view.lock?.owner ? view.claimant : undefined));
   for (const [owner, held] of byOwner) {
     // One node's epoch may have been raised under the lock. The leader goes on with the others.
     const epoch = held.map((h) => h.view.epoch).sort((a, b) => b - a)[quorum - 1] ?? 0;
     const holding = held.filter((h) => h.view.epoch === epoch);
     if (holding.length < quorum) continue;
-    const ttls = holding.map((h) => h.pttlMs).sort((a, b) => b - a);
+    const ttls = holding.map((h) => h.view.lock!.pttlMs).sort((a, b) => b - a);
     const id = sequencerOf(owner);
     const left = ttls[quorum - 1] ?? 0;
     const { ttlMs } = leaseTiming(id, sequencers);
@@ -243,9 +240,8 @@ function onQuorum<T extends { pttlMs: number }>(
   quorum: number,
   key: (mark: T) => string,
 ): (Omit<T, 'pttlMs'> & { ttlMs: number; nodes: number }) | null {
-  const groups = new Map<string, T[]>();
-  for (const mark of marks) if (mark !== null) groups.set(key(mark), [...(groups.get(key(mark)) ?? []), mark]);
-  for (const group of groups.values()) {
+  const present = marks.filter((mark) => mark !== null);
+  for (const group of groupBy(present, key).values()) {
     if (group.length < quorum) continue;
     const { pttlMs, ...rest } = group.reduce((a, b) => (b.pttlMs > a.pttlMs ? b : a));
     return { ...rest, ttlMs: pttlMs, nodes: group.length };

@@ -1,6 +1,7 @@
 // Expired and untrusted certificates, as the sequencers report them. Their open connections hide both. Pure.
+import { groupBy } from '../../../base/group-by.js';
 import { seq } from '../../../base/steps.js';
-import { list, type Facts } from './facts.js';
+import { idsOf, list, type Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
@@ -35,29 +36,19 @@ const FINDINGS = {
 
 export const CERTIFICATES: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
-  rule: ({ facts }) => certificateFindings(facts),
+  rule: ({ facts }) => [
+    ...reported(facts, 'CERTIFICATE_EXPIRED', 'certificateExpired', ', so new connections will fail'),
+    ...reported(facts, 'CERTIFICATE_UNTRUSTED', 'certificateUntrusted'),
+  ],
 };
 
-function certificateFindings(facts: Facts): Observation[] {
-  const finding = (code: keyof typeof FINDINGS, reason: string): Observation =>
-    observed(code, reason, [], [seq('explain', code)]);
-  return [
-    ...reportsOf(facts, 'certificateExpired').map(({ text, by }) =>
-      finding('CERTIFICATE_EXPIRED', `${text}, so new connections will fail (reported by ${by})`),
-    ),
-    ...reportsOf(facts, 'certificateUntrusted').map(({ text, by }) =>
-      finding('CERTIFICATE_UNTRUSTED', `${text} (reported by ${by})`),
-    ),
-  ];
-}
-
-function reportsOf(
+function reported(
   { sequencers }: Facts,
+  code: keyof typeof FINDINGS,
   fact: 'certificateExpired' | 'certificateUntrusted',
-): { text: string; by: string }[] {
-  const running = sequencers.filter(({ alive }) => alive);
-  return [...new Set(running.flatMap((one) => one[fact] ?? []))].map((text) => ({
-    text,
-    by: list(running.filter((one) => one[fact] === text).map(({ id }) => id)),
-  }));
+  effect = '',
+): Observation[] {
+  return [...groupBy(sequencers, (one) => (one.alive ? one[fact] : undefined))].map(([text, alike]) =>
+    observed(code, `${text}${effect} (reported by ${list(idsOf(alike))})`, [], [seq('explain', code)]),
+  );
 }

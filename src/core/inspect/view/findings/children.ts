@@ -1,5 +1,6 @@
 // What the sequencers say about their children (docs/EXEC.md): one that fails, is behind, has no snapshots that serve,
 // or replays blocks to something else than was recorded. Pure.
+import { groupBy } from '../../../base/group-by.js';
 import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { describeRewrite, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../../format/child-report.js';
 import type { ChildReport } from '../../../base/child-report.js';
@@ -63,11 +64,12 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
     textOf: (child: ChildReport) => string | undefined,
     describe: (ids: string, text: string, child: ChildReport) => [reason: string, ...next: NextStep[]],
   ): Observation[] =>
-    [...new Set(running.flatMap(({ child = {} }) => textOf(child) ?? []))].map((text) => {
-      const alike = running.filter(({ child = {} }) => textOf(child) === text);
+    [...groupBy(running, ({ child = {} }) => textOf(child))].map(([text, alike]) => {
       const [reason, ...next] = describe(list(idsOf(alike)), text, alike[0]!.child!);
       const found = observed(code, reason, [], next);
       if (code !== 'SNAPSHOT_FAILED' && alike.some(({ id }) => id === leader?.id)) found.impact = 'callers';
+      if (code === 'SNAPSHOT_FAILED' && alike.some(({ child }) => child?.failure?.isOfSnapshot))
+        found.explains = ['PRODUCER_FLAPPING'];
       return alike.length === 1 ? aboutSequencer(alike[0]!.id, found) : found;
     });
   return [

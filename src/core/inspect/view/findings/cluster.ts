@@ -1,4 +1,5 @@
 // Findings about the cluster as a whole: whether it is one cluster with one chain, and whether a quorum can vote. Pure.
+import { groupBy } from '../../../base/group-by.js';
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, manual, seq, type NextStep } from '../../../base/steps.js';
 import { clusterNamed, familyOf, isRetired } from '../../../format/generation.js';
@@ -361,10 +362,6 @@ function notInitialised(facts: Facts, options: SummarizeOptions): Observation | 
 }
 
 function sameServer(nodes: readonly NodeRow[]): string[][] {
-  const byRun = new Map<string, string[]>();
-  for (const n of nodes) {
-    const run = serverOf(n.runId);
-    if (run !== '') byRun.set(run, [...(byRun.get(run) ?? []), n.id]);
-  }
-  return [...byRun.values()].filter((ids) => ids.length > 1);
+  const byRun = groupBy(nodes, ({ runId }) => serverOf(runId) || undefined);
+  return [...byRun.values()].map(idsOf).filter((ids) => ids.length > 1);
 }

@@ -1,4 +1,5 @@
 // Notices about errors that a sequencer reports and that need not be a fault of the cluster. Pure.
+import { groupBy } from '../../../base/group-by.js';
 import { seq } from '../../../base/steps.js';
 import { REPORT_WINDOW_MS } from '../../../format/host-reports.js';
 import type { SequencerRow } from '../presence.js';
@@ -43,22 +44,22 @@ function rejectedRequests(sequencers: readonly SequencerRow[]): Observation[] {
       .filter(({ code }) => !(code === 'BUSY' && load?.sustained.busy) && code !== 'OUTCOME_UNKNOWN')
       .map((error) => ({ id, ...error })),
   );
-  return errors.flatMap((error): Observation[] => {
-    const { code, caller, callers } = error;
-    const same = errors.filter((other) => other.code === code && other.caller === caller);
-    if (same[0] !== error) return [];
+  return [...groupBy(errors, ({ code, caller }) => JSON.stringify([code, caller])).values()].map((same) => {
+    const { code, caller, callers } = same[0]!;
     const names = (field: 'id' | 'route'): string => list([...new Set(same.map((one) => one[field]))]);
     const requests = same.reduce((sum, one) => sum + one.requests, 0);
     const reason =
       `${names('id')} rejected ${requests} requests (${names('route')})${callers ? ` from ${callers}` : ''} ` +
       `with ${code} in the last ${REPORT_WINDOW_MS / 1000}s`;
     const found = observed('REQUESTS_REJECTED', reason, [], [seq('explain', code)]);
-    return [caller === undefined ? found : { ...found, subject: { kind: 'caller', id: caller } }];
+    return caller === undefined ? found : { ...found, subject: { kind: 'caller', id: caller } };
   });
 }
 
 function failedBackup({ id, backupFailure, backupBehind }: SequencerRow): Observation[] {
   if (backupFailure === undefined || backupBehind !== undefined) return [];
   const reason = `the latest backup run of ${id} failed (${backupFailure})`;
-  return [{ subject: { kind: 'backup', id }, ...observed('BACKUP_RUN_FAILED', reason, [], []) }];
+  return [
+    { subject: { kind: 'backup', id }, sharedError: backupFailure, ...observed('BACKUP_RUN_FAILED', reason, [], []) },
+  ];
 }
