@@ -39,6 +39,12 @@ function countChildren(output) {
 }
 
 /** @param {string} output */
+function countCopies(output) {
+  const { seeds, aboveCap, withLoss, anomalous } = JSON.parse(output.trimEnd().split('\n').at(-1));
+  return { seeds, 'above the cap': aboveCap, 'that lose receipts': withLoss, 'with anomalies': anomalous };
+}
+
+/** @param {string} output */
 function countChaos(output) {
   const { faults, counts, stalls, ttlMs, anomalies } = JSON.parse(output).data;
   return {
@@ -55,6 +61,7 @@ const countLanes = matching(
   /^(?<seeds>\d+) seeds, (?<simulated_seconds>\d+) simulated seconds, (?<anomalies>\d+) anomalies/gm,
 );
 const countFleets = matching(/^(?<seeds>\d+) seeds, (?<lanes>\d+) lanes, .* anomalies in (?<with_anomalies>\d+)/gm);
+const countStories = matching(/^(?<stories_passed>\d+) passed, (?<failed>\d+) failed$/gm);
 
 /** The runs are due again after a change of these paths. */
 export const CHECKED_PATHS = [
@@ -111,13 +118,37 @@ export const RUNS = [
     count: countChildren,
   },
   {
+    name: 'sim-copies',
+    title: 'Simulation of trimming and destroyed machines',
+    steps: inChunks('scripts/sim.mjs --copies --seed', 200, 100),
+    count: countCopies,
+  },
+  {
     name: 'rehearsal',
     title: '[Rehearsal](#rehearsal) in virtual time',
     steps: inChunks('scripts/rehearse.mjs --whole --from', 5000, 250),
     count: (output) => ({
-      ...matching(/^(?<stories_passed>\d+) passed, (?<failed>\d+) failed$/gm)(output),
+      ...countStories(output),
       ...matching(/^(?<met_a_stated_limit>\d+) stories meet a stated limit/gm)(output),
     }),
+  },
+  {
+    name: 'rehearsal-applications',
+    title: 'Rehearsal of [everyday faults](#everyday-faults) with an application',
+    steps: inChunks('scripts/rehearse.mjs --everyday --applications --from', 2000, 250),
+    count: countStories,
+  },
+  {
+    name: 'rehearsal-copies',
+    title: 'Rehearsal of [trimming and lost stores](#trimming-and-lost-stores)',
+    steps: inChunks('scripts/rehearse.mjs --copies --from', 200, 50),
+    count: countStories,
+  },
+  {
+    name: 'rehearsal-gaps',
+    title: 'Rehearsal of [gaps](#trimming-and-lost-stores)',
+    steps: ['scripts/rehearse.mjs --gaps'],
+    count: countStories,
   },
   {
     name: 'chaos-child',

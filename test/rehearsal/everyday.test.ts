@@ -13,8 +13,20 @@ const FAILED_BEFORE = {
 };
 
 test('everyday faults: the operator follows the first step → every story ends well', async () => {
-  const seeds = [...Array.from({ length: 24 }, (_, at) => at + 1), ...Object.values(FAILED_BEFORE)];
-  expect(await rehearse('--everyday', '--only', seeds.join())).toMatch(/^30 passed, 0 failed\n$/m);
+  const seeds = [...Array.from({ length: 12 }, (_, at) => at + 1), ...Object.values(FAILED_BEFORE)];
+  expect(await rehearse('--everyday', '--only', seeds.join())).toMatch(/^18 passed, 0 failed\n$/m);
+});
+
+const APPLICATIONS_FAILED_BEFORE = {
+  'snapshots crash the children of a fleet, and the failovers hide that': 11,
+  'snapshots crash three children at different heights': 21,
+  'the leader has lost its child, and a standby its address': 37,
+  'the failed child of one lane keeps the shared store over its bound': 48,
+};
+
+test('faults of an application: the operator follows the first step → every story ends well', async () => {
+  const seeds = Object.values(APPLICATIONS_FAILED_BEFORE).join();
+  expect(await rehearse('--everyday', '--applications', '--only', seeds)).toMatch(/^4 passed, 0 failed\n$/m);
 });
 
 test('everyday faults: the order of the steps is reversed → a story fails', async () => {

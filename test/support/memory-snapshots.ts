@@ -26,6 +26,8 @@ export class MemorySnapshots implements SnapshotFolder {
   private readonly manifests = new Map<string, Buffer>();
   private dispute: Dispute | null = null;
 
+  constructor(private readonly chain = { cluster: CLUSTER, lane: '' }) {}
+
   held = async () => newestFirst([...this.manifests.keys()]);
   list = async () => givenOut(await this.held(), this.dispute);
   pathOf = (id: string) => id;
@@ -51,7 +53,7 @@ export class MemorySnapshots implements SnapshotFolder {
       publish: async (about) => {
         const text = readSaved(path);
         const files = [{ path: FILE, bytes: text.length, sha256: sha256(text, 'hex') }];
-        const { id, bytes } = encodeManifest({ cluster: CLUSTER, lane: '', ...about, folders: [], files });
+        const { id, bytes } = encodeManifest({ ...this.chain, ...about, folders: [], files });
         this.manifests.set(id, bytes);
         saved.set(id, text);
         return { id, height: about.height, files: 1, bytes: text.length };

@@ -24,6 +24,8 @@ export interface Build {
   snapshotFault?: () => 'reply' | 'exit' | undefined;
   /** It exits at every block with items. */
   crashes?: boolean;
+  /** Asked twice a second. While it returns true, the child reports that it is unavailable. */
+  hasOutage?: () => boolean;
 }
 
 /** `build` is asked at each start. */
@@ -45,6 +47,7 @@ class Child implements ChildProcess {
   ) {
     const { features = ['query', 'empty-blocks'], version } = this.build;
     this.say(0, { type: 'hello', protocol: 2, features, version });
+    if (build.hasOutage) this.watchOutage(false);
   }
 
   send(line: string): boolean {
@@ -81,6 +84,13 @@ class Child implements ChildProcess {
     this.isGone = true;
     await Promise.resolve();
     this.events.ended('ended by SIGTERM');
+  }
+
+  private watchOutage(hadOutage: boolean): void {
+    const hasOutage = this.build.hasOutage!();
+    if (hasOutage !== hadOutage)
+      this.say(0, hasOutage ? { type: 'unavailable', reason: 'no ink' } : { type: 'available' });
+    if (!this.isGone) this.clock.after(500, () => this.watchOutage(hasOutage));
   }
 
   private crash(): void {

@@ -2,9 +2,10 @@
 import type { Prng } from '../../sim/random.js';
 import type { Server } from '../memory/servers.js';
 import type { Service } from '../site.js';
+import type { Defect } from './application.js';
 import type { EverydaySite, Layout } from './site.js';
 
-interface Fault {
+export interface Fault {
   /** The default is every layout. */
   layouts?: readonly Layout[];
   /** A node loses its vote until it is re-admitted. Two such faults need a recovery, which other stories rehearse. */
@@ -127,6 +128,8 @@ export const EVERYDAY_FAULTS: Record<string, Fault> = {
     async strike(site, random) {
       const group = someGroup(site, random);
       if (site.services.some(({ state }) => state === 'lost') || group.some((one) => site.paused.has(one))) return;
+      // Otherwise the loss leaves a gap, which `--gaps` rehearses.
+      if (site.application && !(await site.isFullyBackedUp())) return;
       await stop(site, group, 'SIGKILL');
       site.note('# their hosts are lost for good');
       for (const service of group) service.state = 'lost';
@@ -190,6 +193,78 @@ export const EVERYDAY_FAULTS: Record<string, Fault> = {
     costsVote: true,
     async strike(site, random) {
       await interrupt(site, random, ['cluster', 'resize', '--add', `r9=${await site.startServer('r9')}`]);
+    },
+  },
+};
+
+async function restart(site: EverydaySite, service: Service): Promise<void> {
+  await stop(site, [service], 'SIGTERM');
+  site.start(service);
+  await site.stage.sleep(1000);
+}
+
+const oneOrAll = (site: EverydaySite, random: Prng): Service[] =>
+  random.chance(0.5) ? site.working() : someSequencer(site, random);
+
+const someStandby = (site: EverydaySite, random: Prng): Service[] =>
+  site.runnersOf(random.pick(site.servedLanes())).slice(-1);
+
+function childDefect(defect: Defect, choose = oneOrAll): Fault {
+  return {
+    async strike(site, random) {
+      for (const service of choose(site, random)) {
+        site.note(`# the child of ${service.id} gets the defect "${defect}"`);
+        site.application!.defects.set(service.id, defect);
+        if (defect === 'crash' || defect === 'other results') await restart(site, service);
+      }
+      await site.growChains();
+    },
+  };
+}
+
+function droppedFlag(flag: string, choose = oneOrAll): Fault {
+  return {
+    async strike(site, random) {
+      for (const service of choose(site, random)) {
+        site.mistakes.set(service.id, { flag });
+        await restart(site, service);
+      }
+      await site.growChains();
+    },
+  };
+}
+
+export const APPLICATION_FAULTS: Record<string, Fault> = {
+  'crashing build': childDefect('crash'),
+  // A leader with other results makes them the history, which only the application's owner can judge.
+  'changed build': { ...childDefect('other results', someStandby), layouts: ['one lane'] },
+  'unavailable child': childDefect('outage'),
+  'failing snapshots': childDefect('snapshot error'),
+  'crashing snapshots': childDefect('snapshot crash'),
+  'dropped child': droppedFlag('--apply'),
+  'dropped backup': droppedFlag('--backup'),
+  // Without a peer that still has it, a missing --keep looks like a decision.
+  'dropped keep': droppedFlag('--keep', someSequencer),
+  'failing backup': {
+    async strike(site) {
+      site.note('# the backup target is full');
+      site.stage.backups.failure = 'ENOSPC';
+      await site.growChains();
+    },
+  },
+  'long stop': {
+    async strike(site, random) {
+      await stop(site, someSequencer(site, random), 'SIGTERM');
+      await site.growChains();
+    },
+  },
+  'emptied store': {
+    async strike(site, random) {
+      for (const service of someSequencer(site, random)) {
+        await stop(site, [service], anySignal(random));
+        site.note(`# the store of ${service.id} is deleted`);
+        site.stage.removeStore(service.dir);
+      }
     },
   },
 };

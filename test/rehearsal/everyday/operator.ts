@@ -13,6 +13,8 @@ const MAX_ROUNDS = 16;
 const ALARM_MS = 3500;
 /** Until then, a sequencer that has died may look alive. */
 const DETECTION_MS = 8000;
+/** A finding about snapshots needs two failures, with a pause between them. */
+const APPLICATION_DETECTION_MS = 24_000;
 const MAX_REPEATS = 2;
 /** Between a step and the next look at the screen. */
 const READING_MS = 1500;
@@ -30,6 +32,8 @@ export class EverydayOperator {
   /** How often all steps of a remedy have needed a lost host. */
   private readonly impossible = new Map<string, number>();
   private lastScreen = '';
+  /** For how long an OK has hidden harm to the application since the last step. */
+  private hiddenMs = 0;
 
   constructor(
     private readonly site: EverydaySite,
@@ -40,7 +44,7 @@ export class EverydayOperator {
     const { site } = this;
     const detectedAt = site.stage.now() + DETECTION_MS;
     await site.stage.sleep(ALARM_MS);
-    for (let round = 0; ; round++) {
+    for (let round = 0; ;) {
       const isEarly = site.stage.now() < detectedAt;
       const screen = await this.look();
       const offered = screen.remedies.filter(([first]) => screen.verdict !== 'OK' || ENDS_WORK.test(first!.text));
@@ -48,17 +52,19 @@ export class EverydayOperator {
         offered.find((one) => (this.impossible.get(JSON.stringify(one)) ?? 0) <= MAX_REPEATS) ?? offered[0];
       if (remedy === undefined && screen.verdict === 'OK') {
         const failure = await this.checkOk();
-        if (failure === undefined) return;
+        if (failure === undefined && (await this.isApplicationWell())) return;
+        if (failure === undefined) continue;
         if (!isEarly) throw failure;
         await site.stage.sleep(READING_MS);
         continue;
       }
       if (remedy === undefined) throw new Failure(2, 'the screen has no step');
-      if (round >= MAX_ROUNDS) throw new Failure(2, `the steps lead nowhere at ${kindOf(remedy[0]!)}`);
+      if (round++ >= MAX_ROUNDS) throw new Failure(2, `the steps lead nowhere at ${kindOf(remedy[0]!)}`);
       const led = site.servedLanes().filter((lane) => site.leaderOf(lane) !== undefined);
       const failing = await site.failingLanes(0, led);
       const committing = led.filter((lane) => !failing.includes(lane));
       const step = await this.follow(remedy);
+      if (step !== undefined) this.hiddenMs = 0;
       await site.stage.sleep(step === undefined ? 2 * READING_MS : READING_MS);
       const [stopped] = step === undefined ? [] : await site.failingLanes(PATIENCE_MS, committing);
       if (stopped !== undefined) throw new Failure(4, `a lane stops after ${kindOf(step!)}`, nameOf(stopped));
@@ -83,6 +89,20 @@ export class EverydayOperator {
       if (why !== undefined) return new Failure(3, `OK while a lane ${why}`, nameOf(lane));
     }
     return undefined;
+  }
+
+  /** If it is not, callers go on for a while, so that the harm can end or be reported. */
+  private async isApplicationWell(): Promise<boolean> {
+    const { site } = this;
+    for (const lane of site.servedLanes()) {
+      const harm = await site.application?.findHarm(lane, site.runnersOf(lane));
+      if (harm === undefined) continue;
+      if (this.hiddenMs >= APPLICATION_DETECTION_MS) throw new Failure(3, `OK while a lane ${harm}`, nameOf(lane));
+      await site.stage.sleep(READING_MS);
+      this.hiddenMs += READING_MS;
+      return false;
+    }
+    return true;
   }
 
   /** Returns the step that has changed something. */
@@ -112,6 +132,19 @@ export class EverydayOperator {
     if ((match = /^start (\w) on |^seq run .*--id (\w) /.exec(text))) return this.start(match[1] ?? match[2]!);
     if ((match = /^(?:restart|stop) (\w) .*?with (--\w+)/.exec(text))) return this.correctFlag(match[1]!, match[2]!);
     if ((match = /^seq run .*<NEW>.* --group (\S+)/.exec(text))) return this.addProcess(match[1]!);
+    if (text.startsWith('start a sequencer whose store has')) {
+      const outcomes = await Promise.all(site.services.map(({ id }) => this.start(id)));
+      return outcomes.includes('changed') ? 'changed' : 'nothing';
+    }
+    if (/^check .*the --backup target/.test(text)) return this.fixBackup();
+    if ((match = /^restore the service that the child process of (.*) needs/.exec(text)))
+      return this.fixChildren(match[1]!);
+    // The replay shows the bug, and the sequencer starts the corrected build by itself.
+    if ((match = /^seq replay --store \S+\/(\w)-/.exec(text))) return this.fixChildren(match[1]!);
+    if ((match = /^restart (\w) with the (earlier )?build/.exec(text)))
+      return this.fixChildren(match[1]!) === 'changed' ? this.restart(match[1]!) : 'nothing';
+    // The corrected build goes to every host.
+    if (text.startsWith('fix that error on')) this.fixChildren(site.services.map(({ id }) => id).join(', '));
     if ((match = /^for lane in (.*); do seq (.*); done$/.exec(text))) {
       for (const lane of wordsOf(match[1]!)) await this.type(wordsOf(match[2]!.replace('$lane', lane)));
       return 'changed';
@@ -190,11 +223,29 @@ export class EverydayOperator {
     return 'changed';
   }
 
+  private fixBackup(): Outcome {
+    const { site } = this;
+    if (site.stage.backups.failure === undefined) return 'nothing';
+    site.note('# the backup target gets space');
+    site.stage.backups.failure = undefined;
+    return 'changed';
+  }
+
+  private fixChildren(names: string): Outcome {
+    const fixed = names.split(/, | and /).filter((id) => this.site.application!.defects.delete(id));
+    for (const id of fixed) this.site.note(`# the child of ${id} is fixed`);
+    return fixed.length > 0 ? 'changed' : 'nothing';
+  }
+
   private async correctFlag(id: string, flag: string): Promise<Outcome> {
+    if (this.site.mistakes.get(id)?.flag !== flag) return 'nothing';
+    this.site.mistakes.delete(id);
+    return this.restart(id);
+  }
+
+  private async restart(id: string): Promise<Outcome> {
     const { site } = this;
     const service = site.services.find((one) => one.id === id)!;
-    if (site.mistakes.get(id)?.flag !== flag) return 'nothing';
-    site.mistakes.delete(id);
     await site.end(service, site.paused.delete(service) ? 'SIGKILL' : 'SIGTERM');
     return this.start(id);
   }

@@ -6,6 +6,7 @@ import { nameOf } from '../ledger.js';
 import type { MemoryStage } from '../memory/stage.js';
 import { ScriptedSite } from '../scripted.js';
 import { Failure, NODE_LIMIT_MS, type Service } from '../site.js';
+import { APPLICATION_FLAGS, TRIMMING_BLOCKS, type Application } from './application.js';
 
 export type Layout = 'one lane' | 'fleet' | 'groups';
 
@@ -21,11 +22,12 @@ export class EverydaySite extends ScriptedSite {
   /** Servers whose hosts will not come back. */
   readonly lostServers = new Set<string>();
   layout: Layout = 'one lane';
+  application: Application | undefined;
 
   async setUp(): Promise<void> {
-    const { nodes, lanes, sequencers, autoRecover } = this.deployment;
+    const { nodes, lanes, sequencers, autoRecover, initFlags } = this.deployment;
     for (let at = 1; at <= nodes; at++) this.listed.set(`r${at}`, await this.startServer(`r${at}`));
-    await this.succeed('cluster', 'init', ...(autoRecover ? ['--auto-recover'] : []));
+    await this.succeed('cluster', 'init', ...initFlags, ...(autoRecover ? ['--auto-recover'] : []));
     for (const [at, duty] of sequencers.entries()) {
       const { id } = await this.add(duty);
       if (this.layout === 'groups') this.flags.set(id, { group: at < 2 ? 'one' : 'two' });
@@ -41,6 +43,25 @@ export class EverydaySite extends ScriptedSite {
     if (failing.length > 0) throw new Failure(0, 'a new deployment does not commit', failing.map(nameOf).join());
     // Each sequencer has announced itself in each lane by then.
     await this.stage.sleep(600);
+    if (this.application) await this.growChains();
+  }
+
+  /** Long enough for snapshots, a round of the backup and a trim. */
+  async growChains(): Promise<void> {
+    for (let block = 0; block < TRIMMING_BLOCKS; block++) {
+      await this.failingLanes(0);
+      await this.stage.sleep(150);
+    }
+  }
+
+  /** Waits for one more round of the backup. */
+  async isFullyBackedUp(): Promise<boolean> {
+    await this.stage.sleep(2500);
+    for (const lane of this.lanes) {
+      const head = Math.max(...this.services.map((service) => this.headOf(service, lane) ?? 0));
+      if ((await this.stage.backedUpTo(lane)) < head) return false;
+    }
+    return this.mistakes.size === 0;
   }
 
   override runWords(service: Service): string[] {
@@ -49,6 +70,9 @@ export class EverydaySite extends ScriptedSite {
       ...Object.entries(this.flags.get(service.id) ?? {}).flatMap(([name, value]) => [`--${name}`, value]),
     ];
     const { flag, value } = this.mistakes.get(service.id) ?? {};
+    if (flag === '--apply') return words;
+    if (this.application) words.push(...APPLICATION_FLAGS.child);
+    if (flag === '--backup') return words.toSpliced(words.indexOf(flag), 4);
     return flag === undefined ? words : words.toSpliced(words.indexOf(flag), 2, ...(value ? [flag, value] : []));
   }
 

@@ -6,11 +6,13 @@ import { memoryStages, optionsOf, say } from '../run.js';
 import { DEPLOYMENT } from '../scripted.js';
 import { Failure } from '../site.js';
 import type { Deployment, Story } from '../story.js';
-import { EVERYDAY_FAULTS } from './faults.js';
+import { Application, APPLICATION_FLAGS } from './application.js';
+import { APPLICATION_FAULTS, EVERYDAY_FAULTS, type Fault } from './faults.js';
 import { EverydayOperator } from './operator.js';
 import { EverydaySite, type Layout } from './site.js';
 
 const USAGE = `npm run rehearse -- --everyday [--from SEED] [--seeds N] [--only SEED,SEED] [--minutes M] [OPTION…]
+  --applications  adds a child, snapshots, a backup and --keep, and begins with one of their faults
   --fault    puts a fault of test/rehearsal/faults.mjs into the source, such as steps-reversed
   --first    stops at the first story that fails
   --with=F   plays only the seeds that draw this fault, such as --with='lost node'
@@ -28,32 +30,39 @@ function drawDeployment(layout: Layout, faults: readonly string[], random: Prng)
   return { ...common, lanes: ['l1', 'l2'], sequencers: Array.from({ length }, () => FLEET) };
 }
 
-function drawFaults(layout: Layout, random: Prng): string[] {
-  const fitting = Object.entries(EVERYDAY_FAULTS).filter(([, { layouts }]) => layouts?.includes(layout) ?? true);
-  const [first, { costsVote }] = random.pick(fitting);
+function drawFaults(layout: Layout, hasApplication: boolean, random: Prng): string[] {
+  const inLayout = (faults: Record<string, Fault>) =>
+    Object.entries(faults).filter(([, { layouts }]) => layouts?.includes(layout) ?? true);
+  const fitting = inLayout(EVERYDAY_FAULTS);
+  const [first, { costsVote }] = random.pick(hasApplication ? inLayout(APPLICATION_FAULTS) : fitting);
   const [second] = random.pick(fitting.filter(([name, fault]) => name !== first && !(costsVote && fault.costsVote)));
   return random.chance(0.7) ? [first, second] : [first];
 }
 
-function drawStory(seed: number) {
+function drawStory(seed: number, hasApplication: boolean) {
   const random = new Prng(seed, 'everyday');
   const layout = random.pick<Layout>(['one lane', 'one lane', 'one lane', 'fleet', 'groups', 'groups']);
-  const faults = drawFaults(layout, random);
+  const faults = drawFaults(layout, hasApplication, random);
   const deployment = drawDeployment(layout, faults, random);
+  if (hasApplication) {
+    deployment.initFlags = APPLICATION_FLAGS.init;
+    deployment.runFlags = [...deployment.runFlags, ...APPLICATION_FLAGS.run];
+  }
   const status = layout !== 'one lane' && random.chance(0.3) ? ['status', '--lanes', '*'] : ['status'];
-  return { random, layout, faults, deployment, status };
+  return { seed, hasApplication, random, layout, faults, deployment, status };
 }
 
-async function perform(seed: number, commands: Commands, traces: boolean) {
-  const { random, layout, faults, deployment, status } = drawStory(seed);
+async function perform(story: ReturnType<typeof drawStory>, commands: Commands, traces: boolean) {
+  const { seed, hasApplication, random, layout, faults, deployment, status } = story;
   const tell = traces ? (line: string) => say(`${(stage.now() / 1000).toFixed(3).padStart(9)}  ${line}`) : undefined;
   const stage: MemoryStage = new MemoryStage({ seed, deployment } as Story, commands, tell);
   const site = new EverydaySite(stage, deployment, tell);
   site.layout = layout;
+  if (hasApplication) site.application = new Application(stage);
   const play = async (): Promise<undefined> => {
     await site.setUp();
     for (const name of faults) {
-      await EVERYDAY_FAULTS[name]!.strike(site, random);
+      await (EVERYDAY_FAULTS[name] ?? APPLICATION_FAULTS[name]!).strike(site, random);
       await stage.sleep(random.pick([0, 300]));
     }
     await new EverydayOperator(site, status).work();
@@ -70,7 +79,7 @@ async function perform(seed: number, commands: Commands, traces: boolean) {
 /** Returns the exit code. */
 export async function rehearse(args: string[], commands: Commands): Promise<number> {
   const wanted = args.find((arg) => arg.startsWith('--with='))?.slice('--with='.length);
-  const options = optionsOf(args.filter((arg) => !/^--(everyday$|with=)/.test(arg)));
+  const options = optionsOf(args.filter((arg) => !/^--(everyday$|applications$|with=)/.test(arg)));
   if (options === undefined || options.real) {
     say(USAGE);
     return 64;
@@ -80,8 +89,9 @@ export async function rehearse(args: string[], commands: Commands): Promise<numb
   let passed = 0;
   for (const seed of options.seeds) {
     if (process.uptime() > 60 * options.minutes || (options.first && kinds.size > 0)) break;
-    if (wanted !== undefined && !drawStory(Number(seed)).faults.includes(wanted)) continue;
-    const { title, failure, transcript } = await perform(Number(seed), commands, options.trace);
+    const story = drawStory(Number(seed), args.includes('--applications'));
+    if (wanted !== undefined && !story.faults.includes(wanted)) continue;
+    const { title, failure, transcript } = await perform(story, commands, options.trace);
     if (failure === undefined) passed += 1;
     else say(`seed ${seed} (${title}) fails: ${failure.message.replace(/^\d+: /, '')}`);
     if (!options.trace && (options.whole || (failure && !kinds.has(failure.kind))))

@@ -1,21 +1,25 @@
 // The backups of a story: the shipped writer and reader on targets in memory. The writer runs inside the sequencer's
-// process, because the stage starts no other one. It neither prunes nor fails.
+// process, because the stage starts no other one. It does not prune.
 import { folderSource } from '../../../src/cli/compose/backups.js';
 import type { RunMachine } from '../../../src/cli/compose/run-machine.js';
 import { BackupReader } from '../../../src/core/backup/backed-blocks.js';
 import { readCatalog } from '../../../src/core/backup/catalog.js';
+import { chainFolder } from '../../../src/core/backup/files.js';
 import { headOf } from '../../../src/core/backup/holdings.js';
 import { BackupWriter } from '../../../src/core/backup/save.js';
+import { BackedSnapshots } from '../../../src/core/backup/snapshots.js';
 import type { BackupTarget } from '../../../src/core/backup/target.js';
 import { memoryTarget, watcher } from '../../support/backups.js';
-import { MemorySnapshots } from '../../support/memory-snapshots.js';
 import type { Disks } from './disks.js';
 import type { Life } from './time.js';
 
 const FIRST_ROUND_MS = 2000;
 const EARLY_ROUND_MS = 1000;
+const BEHIND_ROUNDS = 3;
 
 export class Backups {
+  /** While it is set, every round fails with it. */
+  failure: string | undefined;
   private readonly targets = new Map<string, BackupTarget>();
 
   constructor(private readonly disks: Disks) {}
@@ -24,6 +28,10 @@ export class Backups {
   async heightOf(lane: string): Promise<number> {
     const catalogs = await Promise.all([...this.targets.values()].map((target) => readCatalog(target, {})));
     return Math.max(0, ...catalogs.flatMap(({ chains }) => chains.filter((one) => one.lane === lane).map(headOf)));
+  }
+
+  snapshotsIn(target: string, chain: { cluster: string; lane: string }): BackedSnapshots {
+    return new BackedSnapshots(this.targets.get(target)!, chainFolder(chain));
   }
 
   /** The rounds end with `life`. */
@@ -36,10 +44,15 @@ export class Backups {
       const startedAtMs = life.wall();
       const saved = new Map<string, number>();
       let isEarly = false;
+      let failedRounds = 0;
       const round = async (): Promise<void> => {
         isEarly = false;
         cancel = life.after(everyMs, () => void round());
-        const source = folderSource(this.disks.read(dir), () => new MemorySnapshots());
+        failedRounds = this.failure === undefined ? 0 : failedRounds + 1;
+        facts.backupFailure = this.failure;
+        facts.backupBehind = failedRounds < BEHIND_ROUNDS ? undefined : `lately: ${this.failure}`;
+        if (failedRounds > 0) return saved.clear();
+        const source = folderSource(this.disks.read(dir), (chain) => this.disks.snapshotsOf(dir, chain));
         if (source.chains.length === 0) return;
         const { lanes, asOfMs } = await writer.save(target, source, watcher);
         for (const { lane, height } of lanes) saved.set(lane, height);

@@ -7,6 +7,7 @@ import { folderIn } from '../../../src/core/adapters/store/lmdb-reader.js';
 import { readNodeList, readRosterRecord } from '../../../src/core/adapters/store/roster-record.js';
 import { absent, locked } from '../../../src/core/adapters/store/store-errors.js';
 import type { StoreFolder } from '../../../src/core/base/store-folder.js';
+import { MemorySnapshots } from '../../support/memory-snapshots.js';
 import type { CopyKind } from '../stage.js';
 import type { Life } from './time.js';
 
@@ -72,6 +73,8 @@ class Table {
 interface StoreFile {
   inode: bigint;
   tables: Table[];
+  /** By lane. A copy of the store has none. */
+  snapshots?: Map<string, MemorySnapshots>;
   restoredAtMs?: number;
   writer?: Life | undefined;
 }
@@ -101,6 +104,12 @@ export class Disks {
     const { text: roster, isCopy } = readRosterRecord(home) ?? {};
     const records = { roster, isCopy, nodeList: readNodeList(home), restoredAtMs: file.restoredAtMs };
     return { ...folderIn(environment, dir), ...records, close: async () => undefined };
+  }
+
+  snapshotsOf(dir: string, chain: { cluster: string; lane: string }): MemorySnapshots {
+    const folders = (this.files.get(dir)!.snapshots ??= new Map<string, MemorySnapshots>());
+    if (!folders.has(chain.lane)) folders.set(chain.lane, new MemorySnapshots(chain));
+    return folders.get(chain.lane)!;
   }
 
   copy(from: string, to: string, kind: CopyKind): void {

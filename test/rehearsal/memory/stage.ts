@@ -1,6 +1,7 @@
 // A stage in memory and in virtual time. One seed gives one history.
 import { setImmediate } from 'node:timers';
 import type { RunMachine } from '../../../src/cli/compose/run-machine.js';
+import { snapshotsOf } from '../../../src/cli/compose/run-snapshots.js';
 import { Interrupted } from '../../../src/cli/support/interrupt.js';
 import type { BundleLine } from '../../../src/core/adapters/bundle/format.js';
 import { lineOf } from '../../../src/core/adapters/log/lines.js';
@@ -8,9 +9,10 @@ import type { SeqLog } from '../../../src/core/adapters/log/log.js';
 import type { StoredRunRecord } from '../../../src/core/adapters/store/run-record-file.js';
 import type { SeqEvent } from '../../../src/core/base/events.js';
 import type { Item, NodePort, Receipt, SequencerApi } from '../../../src/core/base/ports.js';
+import { familyOf } from '../../../src/core/format/generation.js';
 import { Prng } from '../../sim/random.js';
 import { SimClock } from '../../sim/sim-clock.js';
-import { virtualChild } from '../../support/virtual-child.js';
+import { virtualChild, type Build } from '../../support/virtual-child.js';
 import type { CopyKind, Running, Stage } from '../stage.js';
 import type { Story } from '../story.js';
 import { Backups } from './backups.js';
@@ -28,11 +30,13 @@ export class MemoryStage implements Stage {
   readonly slowness = 1;
   /** The blocks of each finished bundle, by its path. */
   readonly bundles = new Map<string, BundleLine[]>();
+  /** The build of a sequencer's next child. Without it, children take no snapshots. */
+  buildOf: ((id: string) => Build) | undefined;
   private readonly time = new SimClock();
   private readonly world = new Life(this.time);
   private readonly web = new Web(this.world);
   private readonly disks = new Disks();
-  private readonly backups = new Backups(this.disks);
+  readonly backups = new Backups(this.disks);
   /** By sequencer, the URL of a server that it cannot reach. */
   private readonly blocked = new Map<string, string>();
   private readonly servers = new Map<string, Server>();
@@ -217,7 +221,8 @@ export class MemoryStage implements Stage {
         };
       },
       openStores: (dir) => this.disks.open(dir, life),
-      loadChildSpawner: async () => () => virtualChild(life, () => ({ adds: () => 1 })),
+      loadChildSpawner: async () => () => virtualChild(life, () => this.buildOf?.(id) ?? { adds: () => 1 }),
+      snapshotsOf: this.buildOf && this.snapshotsInMemory,
       startBackup: this.backups.starterFor(life),
       runRecords: {
         read: (dir) => (this.disks.has(dir) ? this.runRecords.get(dir) : undefined),
@@ -242,6 +247,16 @@ export class MemoryStage implements Stage {
       onHangup: () => undefined,
     };
   }
+
+  private readonly snapshotsInMemory: typeof snapshotsOf = (settings, host) => {
+    const onDisk = snapshotsOf(settings, host);
+    const target = settings.backup?.target;
+    return (identity) => {
+      const chain = { cluster: familyOf(identity.cluster), lane: identity.lane };
+      const backup = target === undefined ? undefined : async () => this.backups.snapshotsIn(target, chain);
+      return { ...onDisk(identity), folder: this.disks.snapshotsOf(host.dir, chain), backup };
+    };
+  };
 
   private logOf(words: readonly string[], life: Life): SeqLog {
     const who = idIn(words);

@@ -3,16 +3,19 @@
 import { EventEmitter } from 'node:events';
 import { syncBuiltinESMExports } from 'node:module';
 import net from 'node:net';
+import { text } from 'node:stream/consumers';
 import type { FastifyRequest } from 'fastify';
 import { envelope, failureFrom, unavailable } from '../../../src/core/routing/envelope.js';
 import { blockLine } from '../../../src/core/adapters/serve/feed.js';
 import { laneNeeded, laneOf, laneUrl, storedRows } from '../../../src/core/adapters/serve/lanes.js';
 import { listenError, type Listen } from '../../../src/core/adapters/serve/listen.js';
 import type { Clock, SequencerApi } from '../../../src/core/base/ports.js';
+import { noSnapshots } from '../../../src/core/format/snapshot.js';
 import type { LaneDirectory } from '../../../src/core/host/directory.js';
 import type { Life } from './time.js';
 
 const LATENCY_MS = 1;
+const SNAPSHOT_ID = /(?<=\/snapshots\/)[^/]+/;
 
 interface Listener {
   life: Life;
@@ -48,7 +51,8 @@ export class Web {
     const write = async (request: Buffer): Promise<void> => {
       const { life, lanes } = this.at(address)!;
       const forget = life.onEnd(() => fail('read ECONNRESET'));
-      const { statusCode, body } = await answer(lanes, new URL(`http://${address}${request.toString().split(' ')[1]}`));
+      const [method, path] = request.toString().split(' ');
+      const { statusCode, body } = await answer(lanes, method!, new URL(`http://${address}${path}`));
       forget();
       socket.emit('data', Buffer.concat([Buffer.from(`HTTP/1.1 ${statusCode} \r\n\r\n`), body]));
       socket.emit('end');
@@ -61,14 +65,18 @@ export class Web {
   }
 }
 
-async function answer(lanes: LaneDirectory, target: URL): Promise<{ statusCode: number; body: Buffer }> {
+async function answer(
+  lanes: LaneDirectory,
+  method: string,
+  target: URL,
+): Promise<{ statusCode: number; body: Buffer }> {
   const [, lane, path] = /^(?:\/v1(?:\/lanes\/([^/]+))?)?(\/.*)$/.exec(laneUrl(target.pathname))!;
-  const route = ROUTES[path!.replace(/\d+$/, 'H')];
+  const route = ROUTES[path!.replace(SNAPSHOT_ID, 'ID').replace(/\d+$/, 'H')];
   if (route === undefined) throw new Error(`the rehearsal does not serve ${target.pathname}`);
   const asked = { method: 'GET', url: target.pathname, headers: {}, params: { lane } } as FastifyRequest;
   const api = () => (lane === undefined ? (lanes.only ?? laneNeeded()) : laneOf(lanes)(asked));
   try {
-    const body = await route({ lanes, api, target });
+    const body = await route({ lanes, api, method, target });
     return { statusCode: 200, body: Buffer.from(typeof body === 'string' ? body : JSON.stringify(body)) };
   } catch (error) {
     const failure = failureFrom(error);
@@ -76,7 +84,10 @@ async function answer(lanes: LaneDirectory, target: URL): Promise<{ statusCode: 
   }
 }
 
-const ROUTES: Record<string, (asked: { lanes: LaneDirectory; api: () => SequencerApi; target: URL }) => unknown> = {
+const ROUTES: Record<
+  string,
+  (asked: { lanes: LaneDirectory; api: () => SequencerApi; method: string; target: URL }) => unknown
+> = {
   '/status': ({ api }) => ({ ...api().status(), limits: { maxItemBytes: 0 } }),
   '/lanes': ({ lanes }) => ({ lanes: lanes.list().map(({ api }) => api.status()), stored: storedRows(lanes) }),
   '/leader': ({ lanes }) => {
@@ -88,6 +99,14 @@ const ROUTES: Record<string, (asked: { lanes: LaneDirectory; api: () => Sequence
     if (head.confirmed) return head;
     throw unavailable('NOT_CONFIRMED', 'the committed head could not be confirmed', head.why);
   },
+  '/snapshots': async ({ api, method }) => {
+    const { snapshots } = api();
+    if (method === 'GET') return { snapshots: ((await snapshots?.list()) ?? []).map((id) => ({ id })) };
+    if (snapshots === undefined) throw noSnapshots('this sequencer runs no child process');
+    return snapshots.take();
+  },
+  '/snapshots/ID': async ({ api, target }) => String(await api().snapshots!.manifest(snapshotIn(target))),
+  '/snapshots/ID/content': ({ api, target }) => text(api().snapshots!.content(snapshotIn(target))),
   '/blocks/H': ({ api, target }) => {
     const height = Number(target.pathname.split('/').at(-1));
     if (height > api().status().height) throw unavailable('NO_BLOCK', `there is no block ${height} here`, 'not yet');
@@ -96,6 +115,8 @@ const ROUTES: Record<string, (asked: { lanes: LaneDirectory; api: () => Sequence
   '/blocks': ({ api, target: { searchParams } }) =>
     feed(api(), Number(searchParams.get('from')), Number(searchParams.get('to'))),
 };
+
+const snapshotIn = ({ pathname }: URL): string => SNAPSHOT_ID.exec(pathname)![0];
 
 async function feed(api: SequencerApi, from: number, to: number): Promise<string> {
   let lines = '';

@@ -82,7 +82,7 @@ export const HOST_SETTINGS: Topic<typeof FINDINGS> = {
       ...running.flatMap(failingRelay),
     ];
     return [
-      ...harms,
+      ...harms.map((one) => afterAddresses(one, serving)),
       ...running.flatMap((one) => [...droppedSettings(one, serving, facts, harms), ...changedPort(one)]),
     ];
   },
@@ -230,12 +230,21 @@ function lostAddress({ id, summary, lanes }: SequencerRow, serving: readonly Seq
     ...(serving.every(lacksAddress) ? [`no sequencer${lanes ? ' of the lane' : ''} accepts callers now`] : []),
     ...(others.length > 0 ? [`${list(others.map(nameOf))} also ${verb(others, 'runs', 'run')} without --http`] : []),
   ];
-  const restarts = others.flatMap((other) => {
-    const address = lossOf(other, 'http')?.value;
-    return address === undefined ? [] : restartWith(other, 'http', address).slice(0, 1);
-  });
+  const restarts = others.flatMap(restoreAddress);
   const found = observed('ADDRESS_LOST', reason, [], restartWith(summary, 'http', before).toSpliced(1, 0, ...restarts));
   return [aboutSequencer(id, { ...found, explains: ['LEADER_UNREACHED'] })];
+}
+
+function restoreAddress(summary: SettingsSummary): NextStep[] {
+  const address = lossOf(summary, 'http')?.value;
+  return address === undefined ? [] : restartWith(summary, 'http', address).slice(0, 1);
+}
+
+/** The advised restart could hand the lane to a standby that has lost its `--http`, so that is corrected first. */
+function afterAddresses(found: Observation, serving: readonly SequencerRow[]): Observation {
+  if (found.code !== 'CHILD_MISSING' && found.code !== 'BACKUP_DROPPED') return found;
+  const others = serving.filter((one) => one.id !== found.subject?.id && lacksAddress(one));
+  return { ...found, next: [...others.flatMap(({ summary }) => restoreAddress(summary!)), ...found.next] };
 }
 
 function lacksAddress({ summary }: SequencerRow): boolean {
