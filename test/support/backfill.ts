@@ -9,7 +9,7 @@ export async function statusAt({ url }: { url: string }): Promise<Partial<Remote
     .catch(() => ({}));
 }
 
-/** The recovery that starts an aged cluster gives up to this many blocks to the nodes, which do not keep their epochs. */
+/** A follower reads up to this many blocks from the recovered nodes, which cannot prove their epochs. */
 const RECOVERED_BLOCKS = 1000;
 
 /** Also covers the epochs of the copied blocks, which no hash does. Throws if a block is missing or damaged. */
