@@ -312,7 +312,10 @@ function makeFollower(options: SequencerOptions, membership: Membership, parts: 
       return parts.commits.follow(block, epoch);
     },
     onProbe: (seen, at) => parts.review.probed(seen, at),
-    onConfiguration: (configuration) => parts.window.shown(configuration),
+    onConfiguration: (configuration) => {
+      parts.window.shown(configuration);
+      parts.laneSettings.observe(configuration);
+    },
     onAnomaly: (anomaly) => parts.contradictions.found(anomaly),
     onDamaged: (node, incarnation, why) => parts.damage.found(node, incarnation, why),
     onCut: (node, why) => emit({ type: 'alarm', code: 'READS_CUT', node: nodes[node]!.id, reason: why }),
