@@ -10,6 +10,7 @@ import { openStoreReader, type StoreReader } from '../../src/core/adapters/store
 import { heightKey } from '../../src/core/adapters/store/records.js';
 import { readingAhead } from '../../src/core/base/state-history.js';
 import { generateAgedStore } from '../support/aged-store.js';
+import { ChainMaker, keyed } from '../support/blocks.js';
 import { openStore } from '../support/open-store.js';
 
 let dir: string;
@@ -36,6 +37,22 @@ test('range: a lane between two others, read past its head → its own blocks', 
     await generateAgedStore(dir, { blocks: 700, cluster: 'c1', lane, itemBytes: 2500 });
   const reader = openReader('b');
   expect([...reader.range(3, 9000)]).toEqual(heights(3, 700).map(reader.get));
+});
+
+test('load: sparse keys → the same key window as appends give', async () => {
+  const maker = new ChainMaker();
+  const blocks = heights(1, 300).map((height) => maker.block(height % 20 < 2 ? keyed(`k${height}`) : []));
+  for (const way of ['load', 'append']) {
+    const options = { dir: join(dir, way), cluster: 'c1', lane: '', keepItems: 3, journal: false };
+    const writer = await openStore(options);
+    for (const chunk of [blocks.slice(0, 270), blocks.slice(270)])
+      await (way === 'load' ? writer.load(chunk) : Promise.all(chunk.map((block) => writer.append(block))));
+    await writer.close();
+    const store = await openStore(options);
+    const found = [store.keysFrom(), store.receipt('k261'), store.receipt('k280'), store.lastEviction()];
+    await store.close();
+    expect(found).toMatchObject([280, undefined, { height: 280 }, { height: 261, cause: 'count' }]);
+  }
 });
 
 test('range: large blocks → a chunk holds few of them', async () => {

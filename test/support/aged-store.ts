@@ -1,6 +1,6 @@
 // Generates the store of a lane that has run for a long time, for benchmarks and tests.
 import { randomBytes, randomUUID } from 'node:crypto';
-import type { Item } from '../../src/core/base/ports.js';
+import type { CommittedBlock, Item } from '../../src/core/base/ports.js';
 import { FORMAT_LEVEL } from '../../src/core/format/level.js';
 import { parseConfiguration, type Configuration } from '../../src/core/protocol/configuration.js';
 import { ChainMaker } from './blocks.js';
@@ -40,7 +40,7 @@ export async function generateAgedStore(dir: string, options: AgedOptions): Prom
     const maker = Object.assign(new ChainMaker(cluster, lane), store.head());
     const startMs = Date.now() - 1000 * (blocks + 1);
     while (maker.height < stopAt) {
-      const appends: Promise<void>[] = [];
+      const chunk: CommittedBlock[] = [];
       const last = Math.min(stopAt, maker.height + MAX_TRANSACTION.blocks);
       for (let bytes = 0; maker.height < last && bytes < MAX_TRANSACTION.bytes;) {
         const height = maker.height + 1;
@@ -49,10 +49,10 @@ export async function generateAgedStore(dir: string, options: AgedOptions): Prom
         // Real timers are a few milliseconds late, which makes a backup less compressible.
         const timestamp = startMs + 1000 * height + parseInt(maker.hash[0]!, 16);
         const block = maker.block(itemsAt(height, options), { epoch, timestamp });
-        appends.push(store.append(block));
+        chunk.push(block);
         bytes += block.data.length;
       }
-      await Promise.all(appends);
+      await store.load(chunk);
     }
   } finally {
     await store.close();

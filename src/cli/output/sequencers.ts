@@ -157,6 +157,7 @@ export const sequencerRow = fields(
     certificateDeniedBy: texts,
     tokenFileProblem: text.describe('Why its token file cannot be loaded.'),
     backupFailure: text.describe('Why its latest backup run failed.'),
+    backupProgress: text.describe('The progress, rate and time left of a backup run that takes long.'),
     lastFailover: optionalFields({ code: text, cause: text }).describe(
       'How the term before the latest unplanned failover ended.',
     ),

@@ -296,6 +296,7 @@ export class RunningBackup {
     const lagMs = Math.max(0, Math.round(systemClock.wall() - this.asOfMs));
     facts.backupLagMs = lagMs;
     facts.backupAsOfMs = this.asOfMs;
+    facts.backupProgress = this.progress.latest;
     const failure = this.failure || this.earlierFailure;
     facts.backupFailure = failure.slice(0, MOST_REASON_CHARACTERS) || undefined;
     const maxLagMs = Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs);

@@ -11,6 +11,8 @@ import type { BackupTarget } from './target.js';
 
 const RECORD_BYTES = 20;
 const PARENT_BYTES = 32;
+/** Shared by all empty blocks. A view would keep their whole file in memory. */
+const NO_DATA = Buffer.alloc(0);
 /** What a block weighs besides its payload. Empty blocks count for what they take in memory. */
 export const BLOCK_WEIGHT: number = 16 * RECORD_BYTES;
 /** Segments are merged up to this weight. Two full ones are above it, and a full one and a small one below. */
@@ -82,7 +84,7 @@ export function decodeBlocks({ from, to, ends }: Range & { ends?: string }, plai
     const timestamp = readU64(plain, at);
     const epoch = readU64(plain, at + 8);
     const end = at + RECORD_BYTES + plain.readUInt32BE(at + 16);
-    const data = plain.subarray(at + RECORD_BYTES, end);
+    const data = end === at + RECORD_BYTES ? NO_DATA : plain.subarray(at + RECORD_BYTES, end);
     const hash = blockHash({ height, parent, timestamp, data });
     blocks.push({ height, parent, timestamp, data, hash, epoch });
     parent = hash;

@@ -204,7 +204,7 @@ export function keysOf(data: Uint8Array): KeyedItem[] {
 
 /** Only the keys: cheaper than `keysOf` where no digest is needed. */
 export function keyNamesOf(data: Uint8Array): string[] {
-  return readBlockKeys(data).keys.filter((key) => key !== undefined);
+  return data.length === 0 ? [] : readBlockKeys(data).keys.filter((key) => key !== undefined);
 }
 
 /** How many items a block holds (an exec child: how many it took). 0 when the data is malformed. */

@@ -109,6 +109,8 @@ const HOST = {
   unreachedGroups: rows(readUnreachedGroups),
   /** Why the latest backup run failed. */
   backupFailure: text,
+  /** How far the current backup run is, once it takes long. */
+  backupProgress: text,
   /** What the store holds, and its growth once that is measured. */
   storeBytes: number,
   storeBytesPerDay: number,

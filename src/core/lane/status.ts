@@ -163,6 +163,7 @@ function processReports({ facts, hostFacts, identity }: SequencerOptions): Seque
     consumers: own?.consumers,
     unreachedGroups: own?.unreachedGroups,
     backupFailure: own?.backupFailure,
+    backupProgress: own?.backupProgress,
   };
 }
 

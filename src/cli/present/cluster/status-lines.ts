@@ -55,13 +55,16 @@ export function statusLines(status: Status, isBrief: boolean): Fact[] {
   return [...lines, ...loadLines(status, !isBrief || view.leader !== null), ...otherLaneLines(status)];
 }
 
-/** Only a terminal and `-o wide` have this line. */
-export function copiesLines({ own: { view }, others, isPattern, fleet }: Status): Fact[] {
+/** Only a terminal and `-o wide` have these lines. */
+export function copiesLines({ own: { view }, others, isPattern, fleet, processes }: Status): Fact[] {
   const lanes = [
     ...(isPattern || fleet || view.locksOnly ? [] : [laneCopies(view)]),
     ...(others?.survey?.copies ?? []),
   ];
-  return lanes.length === 0 ? [] : [['copies', copiesText(lanes)]];
+  const backups = (processes ?? view.sequencers).flatMap(({ id, alive, backupProgress }): Fact[] =>
+    alive && backupProgress ? [['backup', `${id} ${backupProgress}`]] : [],
+  );
+  return lanes.length === 0 ? backups : [['copies', copiesText(lanes)], ...backups];
 }
 
 /** Covers all the lanes that were read. */

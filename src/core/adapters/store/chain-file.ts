@@ -70,7 +70,7 @@ export interface MetaTable extends Table {
   report(key: TableKey, outcome: RecordDamage['outcome']): void;
 }
 
-type Root = Pick<RootDatabase<Buffer, Buffer>, 'batch' | 'resetReadTxn'>;
+type Root = Pick<RootDatabase<Buffer, Buffer>, 'batch' | 'transaction' | 'resetReadTxn'>;
 
 export interface ChainFile {
   root: Root;
@@ -305,7 +305,7 @@ export function readBlock(file: ChainFile, height: Height): CommittedBlock | und
 /** Call it inside a transaction. */
 export function putBlock({ blocks, headers }: ChainFile, header: StoredHeader, data: Uint8Array): void {
   const key = heightKey(header.height);
-  void blocks.put(key, Buffer.from(data.buffer, data.byteOffset, data.byteLength));
+  void blocks.put(key, Buffer.isBuffer(data) ? data : Buffer.from(data.buffer, data.byteOffset, data.byteLength));
   void headers.put(key, encodeHeader(header));
 }
 

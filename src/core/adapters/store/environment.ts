@@ -186,8 +186,14 @@ function chainFile(environment: Environment, prefix: Buffer): ChainFile {
 
 function tableUnder(table: () => Plain, prefix: Buffer): Table {
   const prefixText = prefix.toString();
-  const within = (key: TableKey): Buffer =>
-    typeof key === 'string' ? Buffer.from(prefixText + key) : Buffer.concat([prefix, key]);
+  const within = (key: TableKey): Buffer => {
+    if (typeof key === 'string') return Buffer.from(prefixText + key);
+    // `Buffer.concat` is slower for so few bytes.
+    const joined = Buffer.allocUnsafe(prefix.length + key.length);
+    joined.set(prefix);
+    joined.set(key, prefix.length);
+    return joined;
+  };
   const beyond = Buffer.concat([prefix.subarray(0, -1), Buffer.of(END + 1)]);
   const upwards = prefix.length === 0 ? {} : { start: prefix, end: beyond };
   const downwards = { reverse: true, ...(prefix.length === 0 ? {} : { start: beyond, end: prefix }) };

@@ -60,6 +60,8 @@ export class LmdbStore implements ChainStore {
   private readonly floors: RetainedFloor;
   private readonly firstBlock: FirstBlock;
   private readonly tail: ChainTail;
+  /** The headers that `load` is writing, in order. */
+  private loading: StoredHeader[] = [];
   private closing: Promise<void> | undefined;
   private isClosed = false;
   private readonly proven: ProvenBlocks;
@@ -212,7 +214,7 @@ export class LmdbStore implements ChainStore {
 
   /** The highest block that LMDB has. */
   storedHeight(): Height {
-    const { lowest } = this.tail;
+    const lowest = this.loading[0]?.height ?? this.tail.lowest;
     return lowest === undefined ? this.head().height : lowest - 1;
   }
 
@@ -279,6 +281,36 @@ export class LmdbStore implements ChainStore {
     const keys = this.keys.add(header, names);
     this.top = header;
     return this.tail.append({ lane: this.lane, block, header, keys });
+  }
+
+  /**
+   * For a restore: writes consecutive blocks, whose hashes the caller has computed, straight to LMDB. Nothing else may
+   * use the lane until this resolves, and after a failure it must be closed. Throws STORE_WRITE_FAILED.
+   */
+  async load(blocks: readonly CommittedBlock[]): Promise<void> {
+    this.mustBeOpen();
+    const { file } = this;
+    let bytes = 0;
+    for (const block of blocks) {
+      const { height, hash } = this.head();
+      invariant(block.height === height + 1 && block.parent === hash, 'I5: a loaded block does not follow the head');
+      const names = keyNamesOf(block.data);
+      this.top = headerOf(block, names.length);
+      this.loading.push(this.top);
+      this.keys.add(this.top, names);
+      bytes += block.data.length;
+    }
+    const keys = this.keys.writesOf(this.keys.snapshot());
+    const release = this.commits.reserve(bytes);
+    // Unlike `batch`, it does not queue each record for another thread.
+    const transaction = file.root.transaction(() => {
+      keys.put();
+      this.loading.forEach((header, at) => putBlock(file, header, blocks[at]!.data));
+      void file.meta.put(META.head, Buffer.from(String(this.head().height)));
+    });
+    await written(this.options.dir, transaction).finally(release);
+    this.loading = [];
+    keys.done();
   }
 
   /** Resolves when LMDB has every block that was appended so far. Throws STORE_WRITE_FAILED. */
@@ -372,7 +404,8 @@ export class LmdbStore implements ChainStore {
   }
 
   private headerAt(height: Height): StoredHeader {
-    const header = this.tail.at(height)?.header ?? readHeader(this.file, height);
+    const loaded = this.loading[height - (this.loading[0]?.height ?? 0)];
+    const header = loaded ?? this.tail.at(height)?.header ?? readHeader(this.file, height);
     invariant(header !== undefined, `I6: the store has no header at height ${height}`);
     return header;
   }

@@ -46,7 +46,7 @@ export interface Restoring {
   chains: RestoredChain[];
   registry: RegistryCopy | undefined;
   tombstones?: readonly Tombstone[];
-  /** The blocks above those that the draft has. Each lane's come in order. */
+  /** The blocks above those that the draft has. Each lane's come in order, with verified hashes. */
   blocks(heads: Map<string, { height: Height; hash: Hash }>): AsyncIterable<{ lane: string; blocks: CommittedBlock[] }>;
   /** Encoded. Of two records for one height, the later one counts. */
   history(): AsyncIterable<{ lane: string; entries: { height: Height; record: Buffer }[] }>;
@@ -119,29 +119,22 @@ function mayContinue(draft: string, { key, chains }: Restoring): boolean {
 async function fillDraft(draft: string, restoring: Restoring): Promise<void> {
   const { key, chains, registry } = restoring;
   const stores = await LaneStores.open(draft, { journal: false });
+  // One part is synced while the next is read.
+  let syncing: Promise<unknown> = Promise.resolve();
   try {
     writeFileSync(join(draft, PLAN), JSON.stringify({ key, chains }), { flush: true });
     const opened = await Promise.all(chains.map(async (chain) => ({ chain, store: await openLane(stores, chain) })));
     const lanes = new Map(opened.map((one) => [one.chain.lane, one]));
     const resident = new ResidentPages();
     const heads = new Map(opened.map(({ chain, store }) => [chain.lane, store.head()]));
-    // One part is synced while the next is read.
-    let syncing: Promise<unknown> = Promise.resolve();
     for await (const some of transactionsOf(restoring.blocks(heads))) {
       await syncing;
       if (resident.isDue()) await stores.mapAgain();
-      const appends: Promise<void>[] = [];
-      for (const { lane, block } of some) {
+      for (const [lane, blocks] of some) {
         const { chain, store } = lanes.get(lane)!;
-        if (block.height > store.head().height + 1) await store.begin(block, chain.keysWholeAt);
-        else {
-          const append = store.append(block);
-          // Its failure is thrown with the others of its transaction.
-          append.catch(() => undefined);
-          appends.push(append);
-        }
+        if (blocks[0]!.height > store.head().height + 1) await store.begin(blocks.shift()!, chain.keysWholeAt);
       }
-      syncing = Promise.all(appends);
+      syncing = Promise.all([...some].map(([lane, blocks]) => lanes.get(lane)!.store.load(blocks)));
       syncing.catch(() => undefined);
     }
     await syncing;
@@ -153,6 +146,7 @@ async function fillDraft(draft: string, restoring: Restoring): Promise<void> {
     if (registry) await stores.keepRegistry(registry, restoring.tombstones);
     await stores.noteRestored(Date.now());
   } finally {
+    await syncing.catch(() => undefined);
     await stores.close();
   }
 }
@@ -181,21 +175,21 @@ async function openLane(stores: LaneStores, { cluster, lane, generation, config 
   return store;
 }
 
-async function* transactionsOf(
-  parts: ReturnType<Restoring['blocks']>,
-): AsyncGenerator<{ lane: string; block: CommittedBlock }[]> {
-  let some: { lane: string; block: CommittedBlock }[] = [];
+async function* transactionsOf(parts: ReturnType<Restoring['blocks']>): AsyncGenerator<Map<string, CommittedBlock[]>> {
+  let some = new Map<string, CommittedBlock[]>();
   let bytes = 0;
   try {
     for await (const { lane, blocks } of parts)
       for (const block of blocks) {
         // A copy, so that the file of a whole round is not kept for one block of it.
-        const isSmallPart = blocks.length * block.data.length < block.data.buffer.byteLength / 8;
-        some.push({ lane, block: isSmallPart ? { ...block, data: Buffer.from(block.data) } : block });
+        const isSmallPart =
+          block.data.length > 0 && blocks.length * block.data.length < block.data.buffer.byteLength / 8;
+        if (!some.has(lane)) some.set(lane, []);
+        some.get(lane)!.push(isSmallPart ? { ...block, data: Buffer.from(block.data) } : block);
         bytes += block.data.length + BLOCK_BYTES;
         if (bytes < BYTES_AT_ONCE) continue;
         yield some;
-        some = [];
+        some = new Map();
         bytes = 0;
       }
   } catch (error) {

@@ -85,6 +85,7 @@ export interface SequencerRow extends CopyFacts {
   unreachedGroups?: readonly UnreachedGroup[];
   /** Why its latest backup run failed. */
   backupFailure?: string;
+  backupProgress?: string;
   /** The leaders to which it cannot forward. Absent when there are none. */
   unreached?: readonly string[];
   /** The leaders to which it could forward earlier, and no longer can. Absent when there are none. */
@@ -246,6 +247,7 @@ const OPTIONAL_FACTS = [
   'consumers',
   'unreachedGroups',
   'backupFailure',
+  'backupProgress',
   'tokenDeniedBy',
   'certificateDeniedBy',
   'tokenFileProblem',

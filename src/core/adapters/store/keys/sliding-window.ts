@@ -29,6 +29,8 @@ export interface WindowChain {
 const MAX_KEYLESS_BLOCKS = 1000;
 /** Their bytes that one append reads, to confirm that they have no keys. */
 const MAX_KEYLESS_BYTES = 16 * 1024 * 1024;
+/** A shorter run of blocks without keys is not worth remembering. */
+const MIN_KEYLESS_RUN = 8;
 /** How far below the window `searchEviction` looks. At the default pace, that is more than an hour. */
 const MAX_SEARCHED_BLOCKS = 4096;
 
@@ -40,6 +42,10 @@ export function unknownEviction({ height, timestamp }: { height: Height; timesta
 export class SlidingWindow {
   /** The header at which the window began at its last check. */
   private oldest: StoredHeader | undefined;
+  /** The newest block with keys that `slide` has seen. */
+  private lastKeyed: Height = 0;
+  /** The first height of each run without keys that `slide` has seen in the window → the height after that run. */
+  private readonly keylessRuns = new Map<Height, Height>();
 
   constructor(
     private readonly chain: WindowChain,
@@ -54,6 +60,7 @@ export class SlidingWindow {
   slide(head: StoredHeader, { dedupItems, dedupMs }: KeyLimits): void {
     let { from, keyed, evicted } = this.state;
     keyed += head.keyed;
+    if (head.keyed > 0) this.noteKeyed(head.height);
     for (let keyless = 0, readBytes = 0; from < head.height;) {
       if (this.oldest?.height !== from) this.oldest = this.chain.header(from);
       const { oldest } = this;
@@ -69,9 +76,17 @@ export class SlidingWindow {
       }
       if (oldest.keyed > 0) evicted = { height: from, timestamp: oldest.timestamp, cause: isTooOld ? 'age' : 'count' };
       keyed -= oldest.keyed;
-      from++;
+      from = this.keylessRuns.get(from + 1) ?? from + 1;
+      this.keylessRuns.delete(oldest.height + 1);
     }
     this.state = { from, keyed, evicted };
+  }
+
+  private noteKeyed(height: Height): void {
+    const { lastKeyed } = this;
+    if (lastKeyed >= this.state.from && height - lastKeyed > MIN_KEYLESS_RUN)
+      this.keylessRuns.set(lastKeyed + 1, height);
+    this.lastKeyed = height;
   }
 
   /** Replaces an unknown eviction with what the headers below the window show. Earlier releases recorded none. */
