@@ -142,6 +142,7 @@ describe('alerts of a lab', () => {
       const paged = (await prometheus.paged(startedAt)).filter((name) => !earlier.includes(name));
       process.stdout.write(`${page.title}: paged ${paged.join(', ') || 'nobody'}\n`);
       if (wanted.length === 0) expect(paged).toEqual([]);
+      expect(await prometheus.copyAlerts(startedAt)).toEqual([]);
     },
     900_000,
   );

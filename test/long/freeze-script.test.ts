@@ -5,8 +5,11 @@ import { expect, test } from 'vitest';
 import { builtRelease, SIXTH } from '../../scripts/releases.mjs';
 import { answerOf } from '../released/stage.js';
 import { openFreezeSite } from '../support/freeze-site.js';
+import { scaled, scaledTimeout } from '../support/scale.js';
 
 const GIVE_UP_MS = 60_000;
+/** A rare hang shows only in many runs. With those around the kills, the two layouts make at least 50. */
+const PLAIN_RUNS = scaled(25, 7);
 
 /** Matches the samples on which a paging rule fires, even before its `for` has passed. */
 function pagingSamples(rules: string): RegExp {
@@ -41,6 +44,7 @@ test.each(['one lane', 'a fleet'] as const)(
       expect(await runScript()).toMatchObject({ end: 0 });
     }
     expect(kills).toBeGreaterThanOrEqual(8);
+    for (let run = 0; run < PLAIN_RUNS; run++) expect(await runScript()).toMatchObject({ end: 0 });
     const expired = await runScript('[[ $2 != verify ]] || sleep 8', { FREEZE_FOR: '6s' });
     expect(expired).toMatchObject({ end: 1, stderr: expect.stringContaining('ended early') });
 
@@ -51,5 +55,5 @@ test.each(['one lane', 'a fleet'] as const)(
     expect(totals.flatMap(({ failures }) => failures)).toEqual([]);
     expect(scrapes.flat()).toEqual([]);
   },
-  1_200_000,
+  scaledTimeout(1_800_000),
 );

@@ -14,6 +14,8 @@ const RUNS = scaled(200, 10);
 const CALLERS = 8;
 const HANDOVER_PAUSE_MS = 2000;
 const TIMEOUT_MS = 60_000;
+/** A busy machine needs minutes to commit 5,000 blocks. */
+const FILL_TIMEOUT_MS = 7 * TIMEOUT_MS;
 const RUNS_PER_PROCESS = 25;
 const ENV = { SEQ_NODE_TIMEOUT: '2s', SEQ_TIMEOUT: '50s' };
 
@@ -52,8 +54,10 @@ function withBusyChain(lane: string, retainBlocks: number, body: (ask: Ask, lab:
         await lab.http(lab.sequencers[at % 2]!.name, 'POST', path, { body: 'x'.repeat(100) }).catch(() => delay(50));
     });
     try {
-      await until('the retention limit', async () =>
-        (await ask('status')).nodes.every(({ floor }) => Number(floor) > 0),
+      await until(
+        'the retention limit',
+        async () => (await ask('status')).nodes.every(({ floor }) => Number(floor) > 0),
+        FILL_TIMEOUT_MS,
       );
       await body(ask, lab);
     } finally {

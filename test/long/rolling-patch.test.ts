@@ -31,6 +31,7 @@ test.each([
     console.info({ kills, ...load });
     expect(kills).toBeGreaterThan(6 * hosts.length);
     expect(await prometheus.paged()).toEqual([]);
+    expect(await prometheus.copyAlerts()).toEqual([]);
     expect((await processes()).filter(({ pid }) => before.some((old) => old.pid === pid))).toEqual([]);
     expect((await runSeq(home, ['status', '-c', 'lab'])).stdout).not.toContain('cordoned');
   },

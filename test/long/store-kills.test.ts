@@ -19,17 +19,28 @@ import { scaled } from '../support/scale.js';
 const KILLS = scaled(20, 2);
 const LIMIT_MS = 60_000 + KILLS * 10_000;
 const BLOCKS = 1500;
+/** The job `trim` prints a line for every five blocks. */
+const LINES_UNTIL_TRIMMED = (2 * CHURN.keepBlocks) / 5;
 const base = mkdtempSync(join(tmpdir(), 'seq-kills-'));
 const at = (name: string): string => join(base, name);
 let program: string;
 
-/** Runs a job of the program. With `withinMs`, it is killed at a random moment after it has begun its work. */
-async function run(args: string[], withinMs?: number): Promise<{ killed: boolean; ms: number; said: string[] }> {
+/** Runs a job of the program. With `withinMs`, it is killed at a random moment after it has printed `afterLines`. */
+async function run(
+  args: string[],
+  withinMs?: number,
+  afterLines = 1,
+): Promise<{ killed: boolean; ms: number; said: string[] }> {
   const child = spawn(process.execPath, [program, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
   let output = '';
-  child.stdout.on('data', (text) => (output += text));
+  const begun = new Promise<void>((resolve) =>
+    child.stdout.on('data', (text) => {
+      output += text;
+      if (output.split('\n').length > afterLines) resolve();
+    }),
+  );
   const closed = once(child, 'close');
-  await Promise.race([once(child.stdout, 'data'), closed]);
+  await Promise.race([begun, closed]);
   const begunAt = performance.now();
   if (withinMs !== undefined) void setTimeout(Math.random() * withinMs).then(() => child.kill('SIGKILL'));
   const [code, signal] = await closed;
@@ -107,7 +118,8 @@ test(
   async () => {
     let first = 1;
     for (let kills = 0; kills < KILLS; kills++) {
-      const { said } = await run(['trim', at('trimmed')], 400);
+      // On a busy machine, opening the store takes all of the 400 ms. So every other kill waits for the first trims.
+      const { said } = await run(['trim', at('trimmed')], 400, kills % 2 === 0 ? LINES_UNTIL_TRIMMED : 1);
       const held = await expectWhole(at('trimmed'));
       expect(held.head).toBeGreaterThanOrEqual(Number(said.at(-1) ?? 0));
       expect(held.first).toBeGreaterThanOrEqual(first);

@@ -32,8 +32,9 @@ export async function runChaosCommand(args: string[], limitMs: number): Promise<
     );
   }
   if (document.data?.anomalies?.length !== 0) {
+    const anomalies = (document.data?.anomalies ?? []).map(({ what }) => `${what}\n`).join('');
     throw new Error(
-      `seq chaos ${args.join(' ')}:\n${JSON.stringify(document, null, 1).slice(0, 6000)}\n${ran.stderr.slice(-6000)}`,
+      `seq chaos ${args.join(' ')}:\n${anomalies}${JSON.stringify(document, null, 1).slice(0, 6000)}\n${ran.stderr.slice(-6000)}`,
     );
   }
   return { ran, temporary, document };

@@ -26,6 +26,8 @@ export interface Prometheus {
   firing(matchers?: string): Promise<string[]>;
   /** The names of the alerts that have paged since the start, or since `sinceMs`, even if they have resolved. */
   paged(sinceMs?: number): Promise<string[]>;
+  /** The alerts about lost copies of blocks that have been pending or firing since then. They do not page. */
+  copyAlerts(sinceMs?: number): Promise<string[]>;
   /** Waits until the rules have seen the present state, and no alert that matches is pending or firing. */
   untilQuiet(matchers?: string): Promise<void>;
   stop(): Promise<void>;
@@ -84,6 +86,8 @@ export async function startPrometheus(urls: readonly string[], options: Promethe
     firing: (matchers = '') => names(`ALERTS{alertstate="firing",${matchers}}`),
     paged: (sinceMs = scrapedAt) =>
       names(`count_over_time(ALERTS{alertstate="firing",page="now"}[${Date.now() - sinceMs + 1}ms])`),
+    copyAlerts: (sinceMs = scrapedAt) =>
+      names(`count_over_time(ALERTS{alertname=~"SeqSingleCopy|SeqBackupLost"}[${Date.now() - sinceMs + 1}ms])`),
     async untilQuiet(matchers = '') {
       // One interval for a scrape, and one for the evaluation after it.
       await delay(2000 * (options.intervalSeconds ?? INTERVAL_SECONDS));
