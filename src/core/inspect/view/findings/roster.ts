@@ -156,7 +156,10 @@ export function recoveryFinding(
   }
   const subject = isGivenUp ? 'the chain' : 'them';
   const doing = hasBegun ? `are recovering ${subject}` : `will recover ${subject} if they are running`;
-  return found([lost, `the sequencers ${doing}`], [...revivals, wait, IF_IT_LASTS]);
+  const progress = live.flatMap(({ id, progress: text }) =>
+    text ? `${seen.roster.stores.get(id)?.name ?? id} ${text}` : [],
+  );
+  return found([lost, `the sequencers ${doing}`, ...progress], [...revivals, wait, IF_IT_LASTS]);
 }
 
 /** A node that restarted with its files has no vote either, but it may lack only its last write, or nothing. */
