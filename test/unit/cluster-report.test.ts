@@ -339,6 +339,7 @@ test.each([
 
 const FAILED: Row = {
   ready: false,
+  blockedByChild: true,
   why: 'the producer failed: BOOM',
   child: { failure: { why: 'BOOM', isOver: false } },
 };
@@ -366,19 +367,34 @@ test('one cause has two effects → a terminal states it once', () => {
   expect([head.match(/descriptors/g)!.length, head.match(/FORWARD_DENIED/g)!.length]).toEqual([1, 2]);
 });
 
+test('a standby has another obstacle, whose words resemble the error of its child → a terminal shows it', () => {
+  expect(headOf(viewOf({}, { ...FAILED, blockedByChild: undefined, why: 'BOOM-DISK hangs' }))).toContain('BOOM-DISK');
+});
+
 test("a child's error has a semicolon → the headline is not broken there", () => {
   const head = headOf(viewOf({}, { child: { snapshots: `x; y ${'and more '.repeat(9)}` } }));
   expect(head.split('\n')[0]).toContain('x; y');
 });
 
-test.each<Row>([{ backupFailure: 'BOOM' }])(
-  'both sequencers report %j → a terminal states it once and names both, and programs get both',
-  (row) => {
-    const view = viewOf(row, row);
-    expect(headOf(view).match(/BOOM|also on seq-b/g)).toEqual(['BOOM', 'also on seq-b']);
-    expect([...view.findings, ...view.notices]).toHaveLength(2);
-  },
-);
+test.each([
+  ['an intact store', {}, 'restart'],
+  ['a deleted store', { storeDeleted: true }, 'keep'],
+  ['a store that is not ready', { ready: false }, 'keep'],
+])("the leader's store is deleted, and the standby has %s → %j, %s", (_, standby, action) => {
+  const [found] = viewOf({ storeDeleted: true }, standby).serviceFindings!;
+  expect(found).toMatchObject({ code: 'STORE_DELETED', subject: { id: 'seq-a' } });
+  expect(found!.next[0]).toMatchObject({ text: expect.stringContaining(`${action} seq-a`) });
+});
+
+test.each<Row>([
+  { backupFailure: 'BOOM' },
+  { backupFailure: 'BOOM', backupBehind: 'since 1: BOOM' },
+  { overBound: 'BOOM' },
+])('both sequencers report %j → a terminal states it once and names both, and programs get both', (row) => {
+  const view = viewOf(row, row);
+  expect(headOf(view).match(/BOOM|also on seq-b/g)).toEqual(['BOOM', 'also on seq-b']);
+  expect([...view.findings, ...view.notices]).toHaveLength(2);
+});
 
 test.each([
   [undefined, 1],

@@ -1,6 +1,7 @@
 // How much space is left on a local disk? For a sequencer's presence record that is the store's disk. For `seq doctor`
 // it is the disk of a node on this machine.
-import { statfs } from 'node:fs/promises';
+import { stat, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
 import { MIB } from '../../core/base/config.js';
 import type { HostFacts } from '../../core/format/presence.js';
 
@@ -33,9 +34,20 @@ export function isDiskLow({ freeBytes, totalBytes }: DiskSpace): boolean {
   return freeBytes < Math.min(256 * MIB, totalBytes / 5);
 }
 
-/** Keeps `facts.storeFreeBytes` and `facts.diskLow` up to date. Returns a function that stops it. */
+/** Null if the store has no file, and undefined if that is unknown. */
+function readStoreInode(dir: string): Promise<bigint | null | undefined> {
+  return stat(join(dir, 'lanes.mdb'), { bigint: true }).then(
+    ({ ino }) => ino,
+    ({ code }: NodeJS.ErrnoException) => (code === 'ENOENT' || code === 'ENOTDIR' ? null : undefined),
+  );
+}
+
+/** Keeps the facts about the disk of an open store up to date. Returns a function that stops it. */
 export async function watchDisk(dir: string, facts: HostFacts): Promise<() => void> {
+  const openInode = await readStoreInode(dir);
   const measure = async (): Promise<void> => {
+    const inode = await readStoreInode(dir);
+    if (openInode && inode !== undefined) facts.storeDeleted = inode !== openInode || undefined;
     const space = await readDiskSpace(dir);
     if (space === null) return;
     facts.storeFreeBytes = space.freeBytes;

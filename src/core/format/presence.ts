@@ -99,6 +99,8 @@ const HOST = {
   storeFreeBytes: number,
   /** Present while the disk of the store is almost full. */
   diskLow: yesOrNo,
+  /** Present while the file that the process writes is no longer in the directory of its store. */
+  storeDeleted: yesOrNo,
   /** Present while the process cannot open a file or accept a connection. */
   outOfDescriptors: yesOrNo,
   /** What the process has seen of its nodes, callers and consumers. A fleet writes these only in the default lane. */
@@ -155,6 +157,8 @@ const SEQUENCER = {
   /** Whether it could lead, and what stands in its way. */
   ready: yesOrNo,
   why: text,
+  /** Present while `why` is about its child. Absent in the records of releases before 0.8.0. */
+  blockedByChild: yesOrNo,
   /** False when it runs with --no-readmit. */
   readmit: yesOrNo,
   /** The time between two renewals of the lease while the lane rests. */

@@ -121,6 +121,7 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       ...processReports(options),
       // It does not name the holder of the lock: every follower would have to write its record at every hand-over.
       why: ready ? blocked : why,
+      blockedByChild: (!ready && isBlockedByChild(parts)) || undefined,
       readmit: options.readmit,
       nodeProblems: nodeProblemsOf(parts),
       failovers: parts.terms.failovers?.times,
@@ -151,6 +152,12 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       ...parts.own.facts(role === 'leader', parts.retention.shortage, parts.eligibility.margin),
     },
   };
+}
+
+/** For a sequencer that is not ready. */
+function isBlockedByChild({ role, disk, eligibility, child }: StatusParts): boolean {
+  if (role.current === 'leader') return disk.why === '';
+  return eligibility.lacksOnlyProducer || eligibility.why === child.obstacle;
 }
 
 /** These change often and concern the whole process, so a fleet publishes them only in its default lane. */
@@ -208,6 +215,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     options.hostFacts?.backupBehind,
     options.hostFacts?.overBound,
     options.hostFacts?.diskLow,
+    options.hostFacts?.storeDeleted,
     options.hostFacts?.outOfDescriptors,
     ...Object.values(processReports(options)),
     options.hostFacts?.certificateExpired,

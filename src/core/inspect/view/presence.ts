@@ -2,15 +2,11 @@
 // records say nothing about leadership. Pure.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Posts } from '../../nodes/roster-posts.js';
-import type { ChildReport } from '../../base/child-report.js';
 import type { Launch } from '../../base/launch.js';
 import type { LoadSummary } from '../../base/load.js';
-import type { Cordon } from '../../format/cordon.js';
-import type { CallerRow, ConsumerRow, HttpErrorCount, NodeLink, UnreachedGroup } from '../../format/host-reports.js';
 import { currentLoad } from '../../format/load-summary.js';
 import { levelKnownBy, levelOf, releasesFor } from '../../format/level.js';
-import type { NodeProblem } from '../../format/node-problems.js';
-import { factOf, runsManyLanes } from '../../format/presence.js';
+import { factOf, runsManyLanes, type SequencerFacts } from '../../format/presence.js';
 import { summaryOf, type SettingsSummary } from '../../format/settings-summary.js';
 import { saysUnconfigured } from '../../format/unready-words.js';
 import { expiresAsRecordsDo, recordTtl } from '../../nodes/announced.js';
@@ -18,7 +14,7 @@ import type { Dispute } from '../../protocol/divergence.js';
 import type { Height, NodeView, Presence } from '../../protocol/types.js';
 import { copyFacts, type CopyFacts } from './copy-facts.js';
 
-export interface SequencerRow extends CopyFacts {
+export interface SequencerRow extends CopyFacts, Pick<SequencerFacts, (typeof OPTIONAL_FACTS)[number]> {
   id: string;
   role: Presence['role'];
   height: Height;
@@ -33,8 +29,6 @@ export interface SequencerRow extends CopyFacts {
   /** False when the sequencer says that it could not lead. `why` is its reason. */
   ready: boolean;
   why: string;
-  /** Present while the sequencer is cordoned. It can still be `ready`, as the last resort. */
-  cordoned?: Cordon;
   host: string;
   /** How its process was started. Absent for an older release. */
   launch?: Launch | undefined;
@@ -44,65 +38,28 @@ export interface SequencerRow extends CopyFacts {
   retentionWhy: string;
   /** The heights at which its own store is damaged and not repaired yet. '' when there are none. */
   storeDamaged: string;
-  /** Since when its backup has not been written, and why. Absent while the backup keeps up, or where there is none. */
-  backupBehind?: string;
-  /** Names a certificate that it uses and that has expired. Absent when there is none. */
-  certificateExpired?: string;
-  /** Names a server with which a new TLS handshake fails. Absent when there is none. */
-  certificateUntrusted?: string;
-  /** Why its store holds more than `--keep` allows. Absent while it does not. */
-  overBound?: string;
-  /** What it waits for, while the nodes and its peers have trimmed the blocks that it needs. */
-  stranded?: string;
-  /** Its progress, while it fetches blocks from a peer or its backup. */
-  catchUp?: string;
   /** The lowest block of its store. Absent for an older release. */
   heightFrom?: Height;
   /** Present while it copies the blocks from this height up to `heightFrom`. */
   backfillHeight?: Height;
-  /** Present if only that backfill keeps it from being ready. */
-  canTakeOver?: true;
   /** Present while its child's state is not that of a majority. */
   dispute?: Dispute;
-  /** Present when it runs a child. */
-  child?: ChildReport;
   /** Its recent load and latency. Absent for an older release. */
   load?: LoadSummary;
   /** The free space on the disk of its store. Absent when that is unknown. */
   storeFreeBytes?: number;
+  /** Present if only that backfill keeps it from being ready. */
+  canTakeOver?: true;
   /** Present while that disk is almost full. */
   diskLow?: true;
   /** Present while its process cannot open a file or accept a connection. */
   outOfDescriptors?: true;
-  /** What its process has seen of nodes and callers. Absent while nothing is unusual, and in a fleet's lanes. */
-  links?: readonly NodeLink[];
-  httpErrors?: readonly HttpErrorCount[];
-  /** The busiest and the most rejected callers of the process. Absent for an older release, and in a fleet's lanes. */
-  callers?: readonly CallerRow[];
-  /** The slowest connected consumers of the process. */
-  consumers?: readonly ConsumerRow[];
-  /** The groups to which its process cannot relay. */
-  unreachedGroups?: readonly UnreachedGroup[];
-  /** Why its latest backup run failed. */
-  backupFailure?: string;
-  backupProgress?: string;
-  /** The leaders to which it cannot forward. Absent when there are none. */
-  unreached?: readonly string[];
-  /** The leaders to which it could forward earlier, and no longer can. Absent when there are none. */
-  lostLeaders?: readonly string[];
-  /** The leaders that reject its token, and those that reject its client certificate. */
-  tokenDeniedBy?: readonly string[];
-  certificateDeniedBy?: readonly string[];
-  /** Why its token file cannot be loaded. */
-  tokenFileProblem?: string;
   /** How long ago the lane had each of its recent unplanned failovers. Present only after repeated ones. */
   failoverAgesMs?: number[];
   /** How the term before the latest of those failovers ended. */
   lastFailover?: { code: string; cause: string };
   /** False when it runs with --no-readmit. Absent for an older release. */
   readmit?: boolean;
-  /** A leader's view of the nodes that have a problem. Absent for a follower or an older release. */
-  nodeProblems?: readonly NodeProblem[];
   /** The producer of its blocks, as lanes agree on it. '' when it does not say. */
   producer: string;
   /** Whether its store is inside the nodes' retained range, by its own statement. */
@@ -236,6 +193,8 @@ const OPTIONAL_FACTS = [
   'catchUp',
   'canTakeOver',
   'child',
+  'blockedByChild',
+  'storeDeleted',
   'diskLow',
   'unreached',
   'lostLeaders',
@@ -252,7 +211,7 @@ const OPTIONAL_FACTS = [
   'certificateDeniedBy',
   'tokenFileProblem',
   'nodeProblems',
-] as const satisfies (keyof SequencerRow)[];
+] as const;
 
 function optionalFacts(presence: Presence): Partial<SequencerRow> {
   const facts: Record<string, unknown> = {};

@@ -1,12 +1,6 @@
 // Explains why a sequencer cannot lead, and what helps. It knows only what sequencers announce on the nodes. Pure.
 import { advice, essential, manual, seq, type NextStep } from '../../base/steps.js';
-import {
-  describeRewrite,
-  lastingFailure,
-  NOT_DETERMINISTIC,
-  stepsAfter,
-  withLastWords,
-} from '../../format/child-report.js';
+import { lastingFailure, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../format/child-report.js';
 import { codeOfLastWord } from '../../format/final-record.js';
 import { saysLockedOut } from '../../format/unready-words.js';
 import type { Statement } from './cluster-view.js';
@@ -18,22 +12,21 @@ export function canLead({ alive, ready, role }: SequencerRow): boolean {
   return alive && ready && role !== 'stopping';
 }
 
-export function whyUnable({ id, role, alive, seenMs, why, child }: SequencerRow): Statement {
+export function whyUnable(sequencer: SequencerRow): Statement {
+  const { id, role, alive, seenMs, why, child } = sequencer;
   if (role === 'stopping') return `${id} is stopping`;
   if (!alive) return fact`${id} has sent no heartbeat${seenMs === null ? '' : fact` for ${time(seenMs)}`}`;
   const message = withLastWords(why || 'no reason given', lastingFailure(child));
-  return fact`${id} is not ready (${quoteChild(message, child)})`;
+  return fact`${id} is not ready (${describeObstacle(message, sequencer)})`;
 }
 
-/** For a message of a running sequencer, which may quote the error that findings/children.ts reports. */
-export function quoteChild(full: string, child: SequencerRow['child']): Statement {
-  const errors = {
-    failed: lastingFailure(child)?.why,
-    'is unavailable': child?.unavailable,
-    'differs from the recorded state': child?.rewrite && describeRewrite(child.rewrite),
-  };
-  const [state] = Object.entries(errors).find(([, error]) => error && full.includes(error)) ?? [];
-  return state ? [{ full, brief: `the child process ${state}` }] : full;
+/** A child's error has a finding of its own (findings/children.ts), so a terminal does not repeat it here. */
+export function describeObstacle(full: string, { blockedByChild, child = {} }: SequencerRow): Statement {
+  const state =
+    (child.rewrite?.replayed.version !== undefined && 'differs from the recorded state') ||
+    (child.unavailable !== undefined && 'is unavailable') ||
+    (lastingFailure(child) && 'failed');
+  return blockedByChild && state ? [{ full, brief: `the child process ${state}` }] : full;
 }
 
 export function lastSeen({ id, seenMs, lastWord, lanes, runsWith, summary }: AbsentSequencer): Statement {

@@ -14,8 +14,8 @@ export function handOverSteps(impaired: SequencerRow, others: readonly Sequencer
 }
 
 function isBetterOff(candidate: SequencerRow, impaired: SequencerRow, { nodes }: Facts): boolean {
-  const { ready, cordoned, load, diskLow, outOfDescriptors } = candidate;
-  if (!ready || cordoned || outOfDescriptors || diskLow || load === undefined) return false;
+  const { ready, cordoned, load, diskLow, storeDeleted, outOfDescriptors } = candidate;
+  if (!ready || cordoned || outOfDescriptors || diskLow || storeDeleted || load === undefined) return false;
   const { disk, cpu } = impaired.load?.sustained ?? {};
   const lostToBoth = [...idsOf(nodes.filter(isSilent)), ...failingNodes(impaired)];
   return (

@@ -8,11 +8,11 @@ import type { AbsentSequencer, SequencerRow } from '../presence.js';
 import {
   beforeStart,
   canLead,
+  describeObstacle,
   helpUnready,
   holdsOtherChain,
   isLockedOut,
   lastSeen,
-  quoteChild,
   whyUnable,
 } from '../why-unable.js';
 import { isHeld } from '../standstill.js';
@@ -164,7 +164,7 @@ function stalledLeader(facts: Facts, leader: LeaderRow, options: SummarizeOption
   if (own === undefined || own.ready) return [];
   const reason = [
     `the leader ${own.id} cannot produce blocks`,
-    quoteChild(own.why || 'it reports that it is not ready', own.child),
+    describeObstacle(own.why || 'it reports that it is not ready', own),
   ];
   const next = sequencers.some(canLead)
     ? [seq('stepdown')]

@@ -5,6 +5,7 @@ import { CLUSTER } from './cluster.js';
 import { COPIES } from './copies.js';
 import { CORDON } from './cordon.js';
 import { CREDENTIALS } from './credentials.js';
+import { DELETED_STORE } from './deleted-store.js';
 import { ERRORS } from './errors.js';
 import { FAILOVERS } from './flapping.js';
 import { FORK } from './fork.js';
@@ -49,6 +50,7 @@ export const TOPICS = [
   HOST_SETTINGS,
   COPIES,
   SHORT_WINDOW,
+  DELETED_STORE,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 

@@ -1,15 +1,17 @@
 // Findings that do not stop the cluster but still need an operator. Pure.
 import { configStep, EVICTION_CAVEAT } from '../../../base/config-step.js';
+import { groupBy } from '../../../base/group-by.js';
 import { advice, seq } from '../../../base/steps.js';
 import { producerText } from '../../../protocol/producers.js';
 import { wrongClockText } from '../../../nodes/node-clocks.js';
 import type { LeaderRow } from '../cluster-view.js';
 import { pendingStatements } from '../pending-text.js';
 import type { SequencerRow } from '../presence.js';
-import { count } from '../words.js';
+import { count, describeDifference } from '../words.js';
 import { AGREED_PRODUCERS } from '../../../protocol/producers.js';
-import { list, members, type Facts } from './facts.js';
+import { idsOf, list, members, type Facts } from './facts.js';
 import { deniedForwarding } from './credentials.js';
+import { withHostReports } from './hand-over.js';
 import { needsManualRepair } from './remedies.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { fact, time } from '../statements.js';
@@ -199,7 +201,7 @@ const FINDINGS = {
 
 export const WARNINGS: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
-  rule: ({ facts, blocker }) => softFindings(facts, blocker),
+  rule: ({ facts, options, blocker }) => softFindings(withHostReports(facts, options), blocker),
 };
 
 function softFindings(facts: Facts, blocker: Observation | undefined): Observation[] {
@@ -275,17 +277,14 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
     found.push({
       ...observed('BACKUP_BEHIND', reason, [], [fix, seq('explain', 'BACKUP_BEHIND')]),
       subject: { kind: 'backup', id: s.id },
+      sharedError: s.backupFailure,
     });
   }
-  if (s.overBound !== undefined)
-    found.push(
-      observed(
-        'STORE_OVER_BOUND',
-        `the store of ${s.id} holds ${s.overBound}`,
-        [],
-        [seq('explain', 'STORE_OVER_BOUND')],
-      ),
-    );
+  if (s.overBound !== undefined) {
+    const reason = `the store of ${s.id} holds ${s.overBound}`;
+    const next = [seq('explain', 'STORE_OVER_BOUND')];
+    found.push({ ...observed('STORE_OVER_BOUND', reason, [], next), sharedError: s.overBound });
+  }
   if (s.margin === 'falling') {
     found.push(
       observed('RETENTION_CLOSING', [behind, 'the nodes will soon trim the blocks that it needs'], [], [watch]),
@@ -332,34 +331,27 @@ function clockFindings({ clocks }: Facts): Observation[] {
 }
 
 function driftFindings({ sequencers }: Facts): Observation[] {
-  const drift = (what: string, of: (one: SequencerRow) => string, text: (value: string) => string): Observation[] => {
-    const groups = new Map<string, string[]>();
-    for (const s of sequencers) if (of(s) !== '') groups.set(of(s), [...(groups.get(of(s)) ?? []), s.id]);
-    if (groups.size < 2) return [];
-    const running = list([...groups].map(([value, ids]) => `${ids.join(', ')} with ${text(value)}`));
-    return [observed('CONFIG_DRIFT', `the sequencers run with ${what}: ${running}`, [], [seq('doctor')])];
+  const settings = {
+    'lists of nodes': describeDifference(sequencers, ({ configDigest }) => configDigest.slice(0, 8)),
+    producers: describeDifference(sequencers, ({ producer }) => producer && producerText(producer)),
   };
-  return [
-    ...drift(
-      'different lists of nodes',
-      (one) => one.configDigest,
-      (digest) => digest.slice(0, 8),
-    ),
-    ...drift('different producers', (one) => one.producer, producerText),
-  ];
+  return Object.entries(settings).flatMap(([what, sides]) => {
+    const reason = `the sequencers run with different ${what}: ${list(sides)}`;
+    return sides.length === 0 ? [] : observed('CONFIG_DRIFT', reason, [], [seq('doctor')]);
+  });
 }
 
 /** An address stands for one sequencer. One that has ended may have left its address to another. */
 function addressFindings({ sequencers }: Facts): Observation[] {
-  const at = new Map<string, string[]>();
-  for (const { id, url, alive, role } of sequencers)
-    if (url !== '' && alive && role !== 'stopping') at.set(url, [...(at.get(url) ?? []), id]);
+  const at = groupBy(sequencers, ({ url, alive, role }) => (url && alive && role !== 'stopping' ? url : undefined));
   const fix = advice(
-    'start each sequencer with --advertise http://HOST:PORT, an address that every sequencer can ' + 'reach',
+    'start each sequencer with --advertise http://HOST:PORT, an address that every sequencer can reach',
   );
   return [...at]
-    .filter(([, ids]) => ids.length > 1)
-    .map(([url, ids]) => observed('SAME_ADDRESS', `${list(ids)} advertise the same address, ${url}`, [], [fix]));
+    .filter(([, rows]) => rows.length > 1)
+    .map(([url, rows]) =>
+      observed('SAME_ADDRESS', `${list(idsOf(rows))} advertise the same address, ${url}`, [], [fix]),
+    );
 }
 
 function reachFindings({ sequencers, leader }: Facts): Observation[] {
