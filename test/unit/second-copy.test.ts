@@ -7,6 +7,8 @@ import { BACKUPS } from '../../src/core/inspect/report/doctor-backup.js';
 import { STORE_DISKS } from '../../src/core/inspect/report/doctor-disk.js';
 import type { CheckedNode, DoctorOptions } from '../../src/core/inspect/report/doctor-finding.js';
 import { copiesText, type LaneCopies } from '../../src/core/inspect/view/copies.js';
+import { OtherStores } from '../../src/core/lane/copies/other-stores.js';
+import type { NodeView } from '../../src/core/protocol/types.js';
 import { UncopiedBudget } from '../../src/core/lane/copies/uncopied-budget.js';
 import { nodeBytes, UncopiedTail } from '../../src/core/lane/copies/uncopied-tail.js';
 
@@ -142,4 +144,22 @@ test.each([
   const options = {} as DoctorOptions;
   expect(STORE_DISKS.rule(nodes, options)).toMatchObject([{ fix: { text: expect.stringMatching(advice) } }]);
   expect(BACKUPS.rule(nodes, options).map(({ code }) => code)).toEqual(lacksBackup ? ['NO_BACKUP'] : []);
+});
+
+test.each([
+  [{ firstHeight: '1' }, { height: 90, lacksTo: 0 }],
+  [{ firstHeight: '40' }, { height: 90, lacksTo: 39 }],
+  [
+    { firstHeight: '40', keep: '50' },
+    { height: 90, lacksTo: undefined },
+  ],
+  [
+    { firstHeight: '40', keep: '80', backfillTo: '1' },
+    { height: 90, lacksTo: 39 },
+  ],
+  [{ storeDeleted: 'yes' }, { height: 0, state: 'stranded' }],
+])('a standby whose heartbeat has %j → it counts as %j', (extra, store) => {
+  const others = new OtherStores('a');
+  others.learn([{ timeMs: 0, sequencers: [{ id: 'b', role: 'follower', height: 90, extra }] } as unknown as NodeView]);
+  expect(others.all).toMatchObject([store]);
 });

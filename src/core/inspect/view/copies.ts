@@ -23,7 +23,7 @@ export function laneCopies(view: ClusterView): LaneCopies {
   const running = view.sequencers.filter(({ alive, role }) => alive && role !== 'stopping');
   // Under load, some blocks always wait for the next heartbeat of a standby that already has them.
   const hasStandby = running.some((one) => one !== leader && (one.ready || one.canTakeOver));
-  const following = running.filter(({ margin }) => margin !== 'outside');
+  const following = running.filter(({ margin, storeDeleted }) => margin !== 'outside' && !storeDeleted);
   return {
     stores: following.map(({ id }) => id),
     partial: following.flatMap(({ id, heightFrom = 1, backfillHeight, summary }) =>

@@ -12,7 +12,7 @@ export interface OtherStore {
   height: Height;
   /** It is no copy of the blocks up to here. Absent if its own `--keep` is the reason. */
   lacksTo?: Height | undefined;
-  /** `stranded`: it runs, but the nodes have trimmed the next block that it needs. */
+  /** `stranded`: it runs, but the nodes have trimmed the next block that it needs, or its store was deleted. */
   state: 'ready' | 'following' | 'stranded' | 'stopped';
   /** When it last ran, by the clock of a node. */
   seenAtMs: number;
@@ -78,7 +78,8 @@ function storeIn(views: readonly NodeView[], id: string, before: OtherStore | un
     const backupId = factOf(record, 'backupId');
     const isTrimmed = factOf(record, 'keep') !== undefined && factOf(record, 'backfillTo') === undefined;
     const lacksTo = isTrimmed ? undefined : (factOf(record, 'firstHeight') ?? 1) - 1;
-    return { id, height: record.height, lacksTo, state, seenAtMs: nowMs, backupId, isFleet: runsManyLanes(record) };
+    const height = factOf(record, 'storeDeleted') ? 0 : record.height;
+    return { id, height, lacksTo, state, seenAtMs: nowMs, backupId, isFleet: runsManyLanes(record) };
   }
   const entries = views.flatMap(({ absent = [] }) => absent.filter((one) => one.id === id));
   const { seenAtMs, lanes } = entries.sort((a, b) => b.seenAtMs - a.seenAtMs)[0]!;
@@ -88,7 +89,7 @@ function storeIn(views: readonly NodeView[], id: string, before: OtherStore | un
 
 function stateOf(record: Presence): OtherStore['state'] {
   if (record.role === 'stopping') return 'stopped';
-  if (factOf(record, 'margin') === 'outside') return 'stranded';
+  if (factOf(record, 'margin') === 'outside' || factOf(record, 'storeDeleted')) return 'stranded';
   return factOf(record, 'ready') === true ? 'ready' : 'following';
 }
 
