@@ -29,7 +29,7 @@ const KNOWN = [...SETTINGS.map(({ variable }) => variable), ...OTHERS];
 /** What Kubernetes sets in every container beside a service whose name begins with `seq`. */
 const KUBERNETES = /_SERVICE_(HOST|PORT(_[A-Z0-9_]+)?)$|_PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?$/;
 /** Variables of the scripts, tests and examples of this package. */
-const OWN_SCRIPTS = /^SEQ_(TEST|LINT|CHECK)_|^SEQ_(URLS|TOKEN)$/;
+const OWN_SCRIPTS = /^SEQ_(TEST|LINT|CHECK)_|^SEQ_URLS$|^SEQ_TOKEN$/;
 
 function meantVariable(name: string): string | undefined {
   const [flag] = equivalentFlags(name.slice('SEQ_'.length).toLowerCase().replaceAll('_', '-'));
