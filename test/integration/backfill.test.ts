@@ -15,8 +15,8 @@ const KEYED = 4000;
 const HELD_AT = 2000;
 
 /** Answers as a busy peer to feeds below `lowest`, so the backfill waits without a timeout. */
-async function startGate() {
-  const gate = { url: '', upstream: '', lowest: HELD_AT };
+async function startGate(lowest = HELD_AT) {
+  const gate = { url: '', upstream: '', lowest };
   const server = createServer((incoming, response) => {
     const url = new URL(incoming.url!, gate.upstream);
     const error = { code: 'TOO_MANY_FEEDS', message: 'busy', why: '', next: [], retryable: true };
@@ -47,12 +47,10 @@ test(
       return source;
     };
     const failureOf = (...args: string[]) =>
-      cluster
-        .command([...args, '-o', 'json'])
-        .then(expect.unreachable, (error) => ({
-          exit: error.code,
-          ...JSON.parse(error.stdout.trim() || error.stderr),
-        }));
+      cluster.command([...args, '-o', 'json']).then(expect.unreachable, (error) => ({
+        exit: error.code,
+        ...JSON.parse(error.stdout.trim() || error.stderr),
+      }));
     const a = await startSource();
     await a.waitFor('/leader');
     let b = await cluster.startSequencer('b');
@@ -94,3 +92,37 @@ test(
     expect(await digestOfStore(cluster.storeOf('c'), BLOCKS)).toBe(await digestOfStore(cluster.storeOf('a'), BLOCKS));
   },
 );
+
+test('in a fleet, SIGTERM hands a lane to a half-filled store, and a drain supplies the rest first', async () => {
+  const cluster = await AgedCluster.create({ blocks: 1 });
+  onTestFinished(() => cluster.stop());
+  const gate = await startGate(10);
+  const flags = ['--lanes', 't', '--eager', '--retain-blocks', '10', '--drain-timeout', '5m'];
+  const startSource = async () => {
+    const source = await cluster.startSequencer('a', [...flags, '--advertise', gate.url]);
+    gate.upstream = source.url;
+    await source.waitFor('/readyz');
+    return source;
+  };
+  await cluster.command(['lane', 'add', 't']);
+  const a = await startSource();
+  const submit = () => fetch(`${a.url}/v1/lanes/t/submit`, { method: 'POST', body: 'item' });
+  for (let count = 0; count < 40; count++) await eventually(async () => expect((await submit()).status).toBe(200));
+  const b = await cluster.startSequencer('b', flags);
+  const expectLane = (status: object) =>
+    eventually(async () => expect(await (await fetch(`${b.url}/v1/lanes/t/status`)).json()).toMatchObject(status));
+  await expectLane({ firstHeight: 10, canTakeOver: true });
+
+  await a.stop('SIGTERM');
+  await expectLane({ role: 'leader' });
+
+  const returned = await startSource();
+  // A slow restart may have suspended the backfill, and one more block resumes it.
+  gate.lowest = 9;
+  await expectLane({ firstHeight: 9, backfillTo: 1 });
+  const drain = cluster.command(['lane', 'drain', 'a', '--yes', '--wait', '--timeout', '2m']);
+  await returned.waitFor('/readyz', 503);
+  gate.lowest = 1;
+  await drain;
+  await expectLane({ firstHeight: 1 });
+});

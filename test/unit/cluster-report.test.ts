@@ -404,3 +404,8 @@ test.each([
   const warnings = [true, false].map((isBrief) => statusResultOf(viewOf(row, row), isBrief).warnings!.length);
   expect(warnings).toEqual([n, 2]);
 });
+
+test('a backfill without a source → a notice, and the verdict stays', () => {
+  const view = viewOf({}, { backfillSuspended: true, heightFrom: 2 });
+  expect(view).toMatchObject({ verdict: viewOf({}, {}).verdict, notices: [{ code: 'BACKFILL_SUSPENDED' }] });
+});

@@ -142,6 +142,7 @@ export const sequencerRow = fields(
     heightFrom: decimal.describe('the lowest block of its store; absent before 0.6.0'),
     backfillHeight: decimal.describe('Present while it copies the blocks from this height up to heightFrom.'),
     canTakeOver: z.literal(true).describe('Present if only that backfill keeps it from being ready.'),
+    backfillSuspended: z.literal(true).describe('Present while no source supplies the blocks below heightFrom.'),
     catchUp: text.describe('its progress while it fetches old blocks'),
     storeFreeBytes: number.describe('The free space on the disk of its store. Absent when that is unknown.'),
     diskLow: z.literal(true).describe('Present while that disk is almost full.'),

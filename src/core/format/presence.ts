@@ -183,6 +183,8 @@ const SEQUENCER = {
   backfillTo: positive,
   /** Present if only that backfill keeps it from being ready. */
   canTakeOver: yesOrNo,
+  /** Present while no source supplies the next block of its backfill. `backfillTo` is absent then. */
+  backfillSuspended: yesOrNo,
   /** The lowest block of its store. Absent in the records of releases before 0.6.0. */
   firstHeight: positive,
   /** The lane in its backup (BackupReport). */

@@ -138,6 +138,7 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       catchUp: catchUpOf(parts) || undefined,
       backfillTo,
       canTakeOver,
+      backfillSuspended: options.store.backfill?.state?.isSuspended || undefined,
       firstHeight,
       backupId: backup?.id,
       backupRange: backup?.range,

@@ -221,7 +221,7 @@ async function serve(
       to,
       authorize,
       resumedTarget: (start) => parameters.toResumedTarget({ ...start, to: to === Infinity ? undefined : to }),
-      draining: options.draining(),
+      draining: kind === 'replication' && to <= height ? undefined : options.draining(),
       firstStored,
       onStoreReached: () => freeBackupSlot?.(),
       ...(isConsumer && {

@@ -3,6 +3,7 @@
 import { setMaxListeners } from 'node:events';
 import type { FastifyRequest } from 'fastify';
 import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
+import { REPLICATION_HEADER } from '../../nodes/peer-feed.js';
 import { envelope, HttpError, type HttpFailure } from '../../routing/envelope.js';
 import { HOP_HEADER } from '../../routing/leader-port.js';
 import { RequestParameters } from './request-parameters.js';
@@ -38,10 +39,13 @@ export function redirectedPath(request: FastifyRequest): string | undefined {
   return route?.isRedirected && new RequestParameters(request, route.id).toTarget();
 }
 
-/** Throws for a lane that has moved. A sequencer that forwards finds the leader by itself. */
+/**
+ * Throws for a lane that has moved. A sequencer that forwards finds the leader by itself, and one that copies blocks
+ * may be that leader.
+ */
 export function refuseMoved(request: FastifyRequest, api: SequencerApi): void {
   const path = redirectedPath(request);
-  if (path === undefined || request.headers[HOP_HEADER] !== undefined) return;
+  if (path === undefined || HOP_HEADER in request.headers || REPLICATION_HEADER in request.headers) return;
   const status = api.status();
   if (hasMoved(status)) throw new HttpError(movedFailure(status, path));
 }

@@ -48,11 +48,11 @@ export async function requireSuccessors(
   const alone = lanesWithout(staying, entries);
   if (alone.length > 0)
     throw noSuccessor(`${process.id} is the only process that runs ${namesText(alone)}`, process, options);
-  // A process that is starting will be ready, and the drain waits for it.
+  // A process that is starting or copying blocks will be ready, and the drain waits for it.
   if (successorsAmong(staying, process, entries).some(({ starting }) => starting)) return;
   const leads = await readLeads(options, lanes);
   const isReady = (id: string): boolean =>
-    leads.some(({ sequencers }) => sequencers.some((one) => one.id === id && one.alive && one.ready));
+    leads.some(({ sequencers }) => sequencers.some((one) => one.id === id && one.alive && (one.ready || one.catchUp)));
   if (isReady(process.id) && !staying.some(({ id }) => isReady(id)))
     throw noSuccessor(`${process.id} is the last process that is ready for ${namesText(lanes)}`, process, options);
 }

@@ -62,6 +62,9 @@ function ofDisk(one: Presence, leader: Presence | undefined, lacksBackup: boolea
       (lastsMs < FAR_MS ? `, enough for about ${duration(lastsMs)} ${pace} (full on ${full})` : ''),
     ...(size === undefined ? [] : [`the store holds ${mib(size)}${growthText(perDay)}`]),
     ...(stops ? [`--keep ${keep} limits the store to about ${mib(Math.max(limit, size ?? 0))}`] : []),
+    ...(limit !== undefined && limit - (size ?? 0) >= free
+      ? [`--keep ${keep} allows more than fits on this disk`]
+      : []),
   ];
   const fix = advice(
     diskAdvice({ isShort: severity !== 'INFO', stops, keep, isLimitKnown: limit !== undefined, lacksBackup }),

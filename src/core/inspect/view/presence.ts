@@ -50,6 +50,8 @@ export interface SequencerRow extends CopyFacts, Pick<SequencerFacts, (typeof OP
   storeFreeBytes?: number;
   /** Present if only that backfill keeps it from being ready. */
   canTakeOver?: true;
+  /** Present while no source supplies the blocks below `heightFrom`. */
+  backfillSuspended?: true;
   /** Present while that disk is almost full. */
   diskLow?: true;
   /** Present while its process cannot open a file or accept a connection. */
@@ -192,6 +194,7 @@ const OPTIONAL_FACTS = [
   'stranded',
   'catchUp',
   'canTakeOver',
+  'backfillSuspended',
   'child',
   'blockedByChild',
   'storeDeleted',

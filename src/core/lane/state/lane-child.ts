@@ -41,7 +41,7 @@ export class LaneChild {
     const states = (this.states = new StateWatch(options, parts, () => this.standingChanged(replica, states)));
     const snapshots = (this.snapshots = ports && new Snapshots(options, ports, { ...parts, child: replica, states }));
     producer.onFailure((why) => {
-      snapshots?.fetch.giveUp();
+      snapshots?.fetch.onChildFailed();
       this.readinessChanged(why);
     });
     replica.watch({

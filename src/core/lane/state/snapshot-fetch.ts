@@ -28,7 +28,11 @@ interface Search {
   isBad?: (id: string) => boolean;
 }
 
+/** A store that stops waiting for its child must copy the whole chain first, so it waits for a few restarts. */
+const MAX_CHILD_FAILURES = 3;
+
 export class SnapshotFetch {
+  private childFailures = 0;
   private height: Height = 0;
   /** What the last probe of a quorum showed. */
   private cluster: { head: Height; peers: string[] } | null = null;
@@ -75,7 +79,11 @@ export class SnapshotFetch {
     this.decided = new AbortController();
   }
 
-  /** The child has opened the lane or has failed, so the store waits no longer. */
+  onChildFailed(): void {
+    if (this.options.store.head().height > 0 || ++this.childFailures >= MAX_CHILD_FAILURES) this.giveUp();
+  }
+
+  /** The child has opened the lane or keeps failing, so the store waits no longer. */
   giveUp(): void {
     this.decided.abort();
   }

@@ -8,7 +8,7 @@ import type { SequencerRow } from '../presence.js';
 import type { Facts } from './facts.js';
 import { restart, type Intent } from './intents.js';
 import { withoutRetired } from './known-stores.js';
-import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const COPY_THEM = 'start the standby or fix the backup, and keep the leader running until one of them has the blocks';
 
@@ -38,6 +38,20 @@ const FINDINGS = {
       todo: [COPY_THEM, 'to prevent it, raise or remove the limit in the message'],
     },
   },
+  BACKFILL_SUSPENDED: {
+    kind: 'notice',
+    explanation: {
+      meaning: 'A new store lacks older blocks, because no running sequencer or backup has supplied them.',
+      causes: [
+        'the sequencer that has them is stopped or unreachable',
+        'every other store has deleted them with --keep',
+      ],
+      todo: [
+        'start a sequencer whose store has the blocks, or give the new one a --backup that has them',
+        'if the blocks are gone for good, nothing needs to be done',
+      ],
+    },
+  },
   BACKUP_LOST: {
     kind: 'service',
     severity: 'WARN',
@@ -61,7 +75,7 @@ export const COPIES: Topic<typeof FINDINGS> = {
   rule({ facts, options }) {
     const leader = activeLeader(facts);
     const trimmed = leader?.singleCopy ? [singleCopy(leader, withoutRetired(facts, options))] : [];
-    return [...trimmed, ...facts.sequencers.flatMap(lostBackup)];
+    return [...trimmed, ...facts.sequencers.flatMap(lostBackup), ...facts.sequencers.flatMap(suspendedBackfill)];
   },
 };
 
@@ -108,4 +122,11 @@ function lostBackup({ id, alive, backup, launch }: SequencerRow): Observation[] 
     advice(`if the blocks are gone for good, stop ${id} and start it once with --intended backup-loss`, again),
   ];
   return [{ subject: { kind: 'backup', id }, ...observed('BACKUP_LOST', reason, [], next) }];
+}
+
+function suspendedBackfill({ id, alive, backfillSuspended, heightFrom }: SequencerRow): Observation[] {
+  if (!alive || !backfillSuspended) return [];
+  const reason = `${id} lacks the blocks below ${heightFrom}, and has found no source for them`;
+  const keep = advice(`keep any store that has those blocks; ${id} copies them when that store's sequencer runs`);
+  return [aboutSequencer(id, observed('BACKFILL_SUSPENDED', reason, [], [keep]))];
 }

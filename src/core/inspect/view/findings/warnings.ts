@@ -272,7 +272,10 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
   if (s.backupBehind !== undefined) {
     // Without an error, the process that writes the backup may be the one that hangs.
     const writer = s.backupFailure === undefined ? 'the backup process and ' : '';
-    const fix = advice(`check ${writer}the --backup target of ${s.id}; the sequencer retries by itself`);
+    const fix =
+      s.backfillHeight !== undefined
+        ? advice(`if the backup of ${s.id} waits for older blocks, let the backfill end; otherwise check its target`)
+        : advice(`check ${writer}the --backup target of ${s.id}; the sequencer retries by itself`);
     const reason = `${s.id} has written no backup ${s.backupBehind}`;
     found.push({
       ...observed('BACKUP_BEHIND', reason, [], [fix, seq('explain', 'BACKUP_BEHIND')]),
