@@ -122,7 +122,7 @@ export const PUBLIC_FILES = {
     view/findings/remedies view/forks view/inspect view/lease view/model view/no-answer view/power-cut view/presence
     view/freeze view/reach-command view/restart-safety view/standstill view/why-unable view/words`,
   'core/lane': `
-    copies/uncopied-budget fatal-error follow/bring-up follow/catch-up follow/disk-budget
+    copies/uncopied-budget fatal-error follow/backfill-budget follow/bring-up follow/catch-up
     lead/inbox lead/queue-time lead/repair-order lead/term-driver lone-schedule
     older-blocks options own-presence require-on-chain sequencer terms/replicated-log`,
   'core/routing': 'envelope forwarded-answer leader-port read-index relay-routing submission-routing',
