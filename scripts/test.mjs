@@ -98,8 +98,8 @@ const readCpuSeconds = () => cpus().reduce((sum, { times }) => sum + times.user 
 
 process.on('SIGINT', () => process.exit(130)).on('SIGTERM', () => process.exit(143));
 const cpuAtStart = readCpuSeconds();
-const chosen = chooseFiles();
 bootstrapOrEnd();
+const chosen = chooseFiles();
 mkdirSync(join(root, '.cache'), { recursive: true });
 const needsAllTools = chosen.some(({ project }) => project === 'real-slow' || project === 'long');
 ensureTestTools({ long: needsAllTools });
