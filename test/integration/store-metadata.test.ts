@@ -37,7 +37,7 @@ beforeAll(async () => {
   const stores = await LaneStores.open(dir);
   const lanes = await Promise.all(LANES.map((lane) => stores.lane(optionsOf(lane))));
   for (const store of lanes) {
-    await store.begin(blockOf(store.lane, 4), 6);
+    await store.begin(blockOf(store.lane, 4), 6, 1);
     for (const turn of [0, 1]) {
       store.keepSettings(parseConfiguration(configOf(turn))!);
       await store.append(blockOf(store.lane, 5 + turn));
@@ -112,6 +112,7 @@ const CORRECTED = [
   'head',
   'window',
   'first',
+  'backfill',
   'keys whole at',
   'config',
   'proof',
@@ -151,6 +152,7 @@ test.each([...CORRECTED, ...OTHERS])('one bit of %j → the first receipts', asy
   const store = await extend(stores);
   expectFirstReceipts(store);
   expect([store.first(), store.keysWholeAt, store.keptSettings()]).toEqual([4, 6, configOf(1)]);
+  expect(store.backfill.state).toEqual({ target: 1, isSuspended: false });
   expect([stores.tombstones.get('gone'), stores.readRoster()?.text]).toEqual([TOMBSTONE, '{"id":"a"}']);
   if (isCorrected) expect(reports).toEqual([{ lane: '', record: name.split(' \0')[0], outcome: 'corrected' }]);
 });

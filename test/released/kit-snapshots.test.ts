@@ -20,7 +20,9 @@ const SOURCES = {
 };
 
 async function startLane(program: string, language: keyof typeof SOURCES) {
-  const [home, bin, address] = [newHome(), join(program, 'bin/run.js'), `127.0.0.1:${await freePort()}`];
+  const home = newHome();
+  const bin = join(program, 'bin/run.js');
+  const address = `127.0.0.1:${await freePort()}`;
   const [r1, r2, r3] = await Promise.all([redis(), redis(), redis()]);
   const nodes = [...flagsOf({ r1, r2, r3 }), '--node-timeout', '2s'];
   expect((await runSeq(home, ['cluster', 'init', ...nodes], { bin })).code).toBe(0);

@@ -18,7 +18,8 @@ test.each([
   ['another store', createStore],
 ])('%s takes the place of a store → it is reported until it is back', async (_, replace) => {
   const home = mkdtempSync(join(tmpdir(), 'seq-store-'));
-  const [dir, aside] = [join(home, 'store'), join(home, 'aside')];
+  const dir = join(home, 'store');
+  const aside = join(home, 'aside');
   const facts: HostFacts = {};
   createStore(dir);
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
