@@ -126,8 +126,8 @@ export const PUBLIC_FILES = {
     lead/inbox lead/queue-time lead/repair-order lead/term-driver lone-schedule
     older-blocks options own-presence require-on-chain sequencer terms/replicated-log`,
   'core/routing': 'envelope forwarded-answer leader-port read-index relay-routing submission-routing',
-  'core/host': `directory host ports start/agreed-settings start/copied-store start/held-chain start/init-guard start/ports
-    start/preflight start/remembered start/start-reporter`,
+  'core/host': `abandoned-chains directory host ports start/agreed-settings start/copied-store start/held-chain
+    start/init-guard start/ports start/preflight start/remembered start/start-reporter`,
   'core/change': `
     cordon/cordon
     auto-recover edit-roster members/add-lanes members/admitted-lanes members/cluster-change members/default-lane

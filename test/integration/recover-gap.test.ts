@@ -1,17 +1,21 @@
 // @module-tag slow
 // A gap on real processes: the bundle file and the restored backup, which scenarios/gaps has only in memory.
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { SequencerClient } from '../../src/index.js';
+import { ALL, cluster, run, seq as ask, typed } from '../support/fleet-operator.js';
 import { withLab } from '../support/lab.js';
-import { until } from '../support/patience.js';
+import { endAllAfterEach, flagsOf } from '../support/live-sequencers.js';
+import { eventually, until } from '../support/patience.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 interface Answer {
   digest: string;
   dataLoss: { gaps?: { storedHeight: string; floor: string; bundle?: string }[] };
 }
+
+endAllAfterEach();
 
 const SETTINGS = { eager: true, ttlMs: 3000, blockTimeMs: 300, runArgs: ['--rest', '--retain-blocks', '6'] };
 
@@ -62,3 +66,36 @@ test('the backup ends inside the gap → the lane continues from it, and the bun
     expect((await submit(['new']))[0]).toBeLessThan(Number(floor));
     expect(await submit(['a', 'b'])).toEqual(saved);
   }));
+
+test('the lost store of a fleet returns before the new chain is backed up → the backup gets no abandoned block', async () => {
+  const nodes = await cluster(['a']);
+  const home = newHome();
+  const backup = join(home, 'backup');
+  const restored = join(home, 'restored');
+  const savedHeight = async (): Promise<number> => {
+    const { data } = await typed(['backup', 'ls', backup, '-o', 'json']);
+    return Number((data!.lanes as { lane: string; height?: string }[]).find(({ lane }) => lane === 'a')!.height);
+  };
+  const lost = await run(nodes, ALL, undefined, ['--rest', '--retain-blocks', '6']);
+  await lost.submit('a', 'saved');
+  await typed(['backup', 'create', backup, '--store', lost.store, '-o', 'json']);
+  const saved = await savedHeight();
+  for (let at = 0; at < 20; at++) await lost.submit('a', `late-${at}`);
+  await lost.kill();
+  await typed(['backup', 'restore', backup, '--store', restored, '-o', 'json']);
+  const abandon = ['cluster', 'recover', '--store', restored, '--abandon-gap', 'a'];
+  await eventually(async () => {
+    const { digest } = (await ask(nodes, ...abandon, '--dry-run')).data!;
+    const confirmed = [...abandon, '--accept-possible-loss', '--confirm', digest, ...flagsOf(nodes)];
+    const { code, stderr } = await runSeq(home, [...confirmed, '--node-timeout', '3s'], { cwd: home });
+    expect([code, readdirSync(home).filter((name) => name.endsWith('.bundle')).length], stderr).toEqual([0, 1]);
+  });
+
+  const returned = await run(nodes, ALL, lost.store, ['--backup', backup, '--backup-every', '1s'], {}, lost.id);
+  // The sequencer records the saved lanes after its first round.
+  await eventually(() => {
+    expect(JSON.parse(readFileSync(join(returned.store, 'backup-mark.json'), 'utf8'))).toHaveProperty('lanes');
+  });
+  expect(await savedHeight()).toBe(saved);
+  await returned.line(/backup: skipping lane a/);
+});

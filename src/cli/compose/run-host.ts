@@ -3,6 +3,7 @@
 import { SeqError } from '../../core/base/errors.js';
 import type { NodePort } from '../../core/base/ports.js';
 import type { HostFacts } from '../../core/format/presence.js';
+import { findAbandonedChains } from '../../core/host/abandoned-chains.js';
 import { Host } from '../../core/host/host.js';
 import type { HostCluster, HostPorts } from '../../core/host/ports.js';
 import { agreedBy, outdatedWarnings } from '../../core/host/start/agreed-settings.js';
@@ -127,7 +128,17 @@ async function runOnce(
     closers.push(() => closing.abort());
     const facts: HostFacts = { host: settings.hostname, store: store.roster.dir, producer: settings.producer };
     closers.push(await watchDisk(store.dir, facts), watchDescriptors(facts));
-    const backup = settings.backup && machine.startBackup(settings.backup, { dir: store.dir, facts, log, openTarget });
+    const hosted = await hostCluster(cluster, agreed, settings);
+    const isRunning = (lane: string): boolean => host.lane(lane) !== undefined;
+    const backup =
+      settings.backup &&
+      machine.startBackup(settings.backup, {
+        dir: store.dir,
+        facts,
+        log,
+        openTarget,
+        findAbandonedChains: () => findAbandonedChains(store.roster.folder(), { ...hosted, clock }, isRunning),
+      });
     closers.push(() => backup?.stop());
     let http: HttpServer | undefined;
     let currentMembers = (): readonly NodePort[] => cluster.nodes;
@@ -148,7 +159,7 @@ async function runOnce(
       whyBarred: () => guard.whyBarred,
       log,
       facts,
-      cluster: await hostCluster(cluster, agreed, settings),
+      cluster: hosted,
       openStore: store.openStore,
       storeBytes: store.usedBytes,
       dormantLanes: store.dormantLanes,

@@ -10,6 +10,7 @@ import { systemClock } from '../../core/nodes/system-clock.js';
 import { SELF } from '../../lab/plan.js';
 import { BackupReader } from '../../core/backup/backed-blocks.js';
 import { laneName } from '../../core/backup/errors.js';
+import { namesText } from '../../core/base/names-text.js';
 import type { ClusterIdentity } from '../../core/base/ports.js';
 import { ProgressLog } from '../../core/base/progress-log.js';
 import type { ReportProgress } from '../../core/base/progress.js';
@@ -71,6 +72,8 @@ interface BackupHost {
   facts: HostFacts;
   log: Pick<SeqLog, 'line'>;
   openTarget(name: string, signal: AbortSignal, onClose: (close: () => unknown) => void): Promise<BackupTarget>;
+  /** The store's chains that a recovery has given up. Undefined if the nodes do not respond. */
+  findAbandonedChains?(): Promise<ClusterIdentity[] | undefined>;
 }
 
 /** Keeps `backupLagMs` and `backupBehind` up to date in the facts of the presence records. */
@@ -98,6 +101,9 @@ export class RunningBackup {
   private ranges: ReadonlyMap<string, SavedRanges>;
   /** Infinity while an early round is pending, and until the child has reported, because the signal would end it. */
   private earlyRoundAt = Infinity;
+  /** Undefined until the nodes have responded. No round runs before that. */
+  private abandoned: readonly ClusterIdentity[] | undefined;
+  private isLookingUpAbandoned = false;
   private readonly stopped = new AbortController();
   private readonly reader = new BackupReader(() =>
     this.host.openTarget(this.settings.target, this.stopped.signal, (close) =>
@@ -114,6 +120,7 @@ export class RunningBackup {
     private readonly host: BackupHost,
   ) {
     this.progress = new ProgressLog('backup', { clock: systemClock, log: host.log });
+    if (host.findAbandonedChains === undefined) this.abandoned = [];
     this.mark = new BackupMark(host.dir, settings.target);
     const marked = this.mark.read();
     this.asOfMs = Math.min(marked?.asOfMs ?? Infinity, this.startedAtMs);
@@ -157,11 +164,32 @@ export class RunningBackup {
     this.child.kill(EARLY_ROUND_SIGNAL);
   }
 
+  private async startAfterLookUp(): Promise<void> {
+    this.isLookingUpAbandoned = true;
+    this.abandoned = await this.host.findAbandonedChains?.().catch(() => undefined);
+    this.isLookingUpAbandoned = false;
+    if (this.stopped.signal.aborted) return;
+    if (this.abandoned === undefined) {
+      this.failed(
+        'NO_QUORUM',
+        "no node responds, so it is unknown whether a recovery has given up this store's chains",
+      );
+      return void setTimeout(() => this.start(), FIRST_ROUND_MS).unref();
+    }
+    if (this.abandoned.length > 0) {
+      const lanes = namesText(this.abandoned.map(({ lane }) => laneName(lane)));
+      const text = `backup: skipping ${lanes}, because seq cluster recover --abandon-gap has given up this store's blocks`;
+      this.host.log.line('warn', text, { event: 'backup' });
+    }
+    this.start();
+  }
+
   private start(): void {
-    if (this.child !== undefined || this.stopped.signal.aborted) return;
+    if (this.child !== undefined || this.isLookingUpAbandoned || this.stopped.signal.aborted) return;
+    if (this.abandoned === undefined) return void this.startAfterLookUp();
     const { target, everyMs } = this.settings;
     const flags = [`--store=${this.host.dir}`, '--in-turns', '--watch', `--interval=${everyMs}ms`];
-    const child = startCommand(['create', ...flags], target, (round: Round) => this.take(round));
+    const child = startCommand(['create', ...flags], target, (round: Round) => this.take(round), this.abandoned);
     this.child = child;
     this.earlyRoundAt = Infinity;
     child.on('message', (message: SupervisedMessage) =>
@@ -330,10 +358,11 @@ function startCommand<Data>(
   words: string[],
   target: string,
   answered: (envelope: Envelope<Data>) => void,
+  abandoned: readonly ClusterIdentity[] = [],
 ): ChildProcess {
   const child = spawn(process.execPath, [SELF, 'backup', ...words, '-o', 'ndjson', '-q', '--', target], {
     stdio: ['ignore', 'pipe', 'ignore', 'ipc'],
-    env: { ...process.env, [SUPERVISED_VARIABLE]: '1' },
+    env: { ...process.env, [SUPERVISED_VARIABLE]: JSON.stringify(abandoned) },
   });
   child.once('spawn', () => lowerPriority(child.pid!));
   createInterface({ input: child.stdout! }).on('line', (line) => answered(parseObject(Buffer.from(line)) ?? {}));

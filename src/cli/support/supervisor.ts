@@ -1,7 +1,11 @@
 // The channel between `seq run` and the backup commands that it starts. This is the side of the command.
+import type { ClusterIdentity } from '../../core/base/ports.js';
 import type { ReportProgress } from '../../core/base/progress.js';
 
-/** Other programs may open an IPC channel to `seq` too, and must get no messages. */
+/**
+ * Other programs may open an IPC channel to `seq` too, and must get no messages. The value is a JSON list of the chains
+ * that a recovery has abandoned.
+ */
 export const SUPERVISED_VARIABLE = '_SEQ_SUPERVISED';
 
 export interface ProgressMessage {
@@ -18,6 +22,13 @@ const MIN_MESSAGE_INTERVAL_MS = 200;
 
 export function isSupervised(): boolean {
   return process.env[SUPERVISED_VARIABLE] !== undefined && process.send !== undefined;
+}
+
+/** The chains of the store that must stay out of the backup. Empty without a supervisor. */
+export function readAbandonedChains(): ClusterIdentity[] {
+  const chains: unknown = isSupervised() && JSON.parse(process.env[SUPERVISED_VARIABLE]!);
+  // A sequencer whose program was replaced while it ran may set another value.
+  return Array.isArray(chains) ? (chains as ClusterIdentity[]) : [];
 }
 
 /** The kernel closes the channel however the sequencer ends. */

@@ -7,10 +7,11 @@ import { presentSaved } from '../../cli/present/backup.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { EarlyRounds } from '../../cli/support/early-round.js';
 import { WATCH_FLAGS } from '../../cli/support/flags.js';
+import { readAbandonedChains } from '../../cli/support/supervisor.js';
 import { peerSource } from '../../core/adapters/backup/peer-source.js';
 import { nothingToSave, outerTarget } from '../../core/backup/errors.js';
 import { BackupWriter } from '../../core/backup/save.js';
-import { hasTombstones } from '../../core/backup/source.js';
+import { hasTombstones, withoutChains } from '../../core/backup/source.js';
 import { namesText } from '../../core/base/names-text.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 
@@ -54,7 +55,7 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
     const asOfMs = systemClock.wall();
     const source =
       flags.http === undefined
-        ? await storeSource(flags.store!, (close) => this.onClose(close))
+        ? withoutChains(await storeSource(flags.store!, (close) => this.onClose(close)), readAbandonedChains())
         : await peerSource(flags.http, await this.callerAccess(), this.signal);
     // Tables show the default lane as `default`.
     const isDefault = flags.lane === 'default' && !source.chains.some(({ note }) => note.lane === 'default');

@@ -1,10 +1,11 @@
 // The port from which a backup is written: the chains of a store, or of a sequencer that is asked over HTTP.
 import type { SeqError } from '../base/errors.js';
-import type { CommittedBlock, RegistryCopy } from '../base/ports.js';
+import type { ClusterIdentity, CommittedBlock, RegistryCopy } from '../base/ports.js';
 import type { SnapshotSource } from '../base/snapshots.js';
 import type { HistoryReader } from '../base/state-history.js';
 import type { EarlierWindow } from '../base/store-folder.js';
 import type { TombstoneReader } from '../base/tombstones.js';
+import { clusterIdOf } from '../format/generation.js';
 import type { Height } from '../protocol/types.js';
 import type { ChainNote } from './files.js';
 
@@ -34,6 +35,13 @@ export interface BackupSource {
   otherLanes?: string[];
   /** Only a store has them. */
   tombstones?: TombstoneReader | undefined;
+}
+
+/** A lane that is purged and added again has another cluster id, so its new chain stays. */
+export function withoutChains(source: BackupSource, excluded: readonly ClusterIdentity[]): BackupSource {
+  const isExcluded = ({ note }: SourceChain): boolean =>
+    excluded.some(({ lane, cluster }) => lane === note.lane && clusterIdOf(cluster) === clusterIdOf(note.cluster));
+  return { ...source, chains: source.chains.filter((chain) => !isExcluded(chain)) };
 }
 
 export function hasTombstones({ tombstones }: BackupSource): boolean {
