@@ -121,6 +121,8 @@ describe('a project that uses the package', () => {
     const nodes = { r1, r2, r3 };
     await initialise(nodes);
     const sequencers = [await start('seq-a', nodes), await start('seq-b', nodes)];
+    // One sequencer may lead before the other has opened its store.
+    for (const sequencer of sequencers) await until(`${sequencer.id} is ready`, () => sequencer.get('/readyz'));
     await until('a leader', async () => {
       const leads = await Promise.all(sequencers.map((sequencer) => sequencer.leads()));
       return leads.includes(true) ? true : undefined;
