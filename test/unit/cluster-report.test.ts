@@ -13,6 +13,7 @@ import { reportForLane } from '../../src/core/inspect/survey/scoped-report.js';
 import type { CallerSummary } from '../../src/core/inspect/view/callers.js';
 import { buildReport, laneFindings } from '../../src/core/inspect/view/cluster-report.js';
 import type { ClusterView, Finding, Statement, SummarizeOptions } from '../../src/core/inspect/view/cluster-view.js';
+import { laneCopies } from '../../src/core/inspect/view/copies.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { isObservable } from '../../src/core/inspect/view/observable.js';
@@ -77,6 +78,7 @@ const R3_DOWN: Partial<Facts> = {
   nodes: HEALTHY.nodes.with(2, { ...HEALTHY.nodes[2]!, state: 'DOWN', admitted: false }),
 };
 const NO_LEADER: Partial<Facts> = { leader: null, nodes: HEALTHY.nodes.map((one) => ({ ...one, holder: null })) };
+const KEEPS = { summary: { settings: { keep: '9' }, lost: [], changes: [], intended: [] } } as unknown as Row;
 const LOST_R3 = { links: [{ node: 'r3', failures: 9 }] } as unknown as Row;
 
 test.each<[string, ClusterView, string[], string]>([
@@ -356,6 +358,33 @@ test.each([
 ])('children: %s → a terminal shows the error once, and the reason for programs has it', (_, view) => {
   expect(headOf(view).match(/BOOM/g)).toHaveLength(1);
   expect(statusResultOf(view).verdict!.reason).toContain('BOOM');
+});
+
+test('every node has restarted → a terminal states it once, and programs get a finding for each node', async () => {
+  const made: Made = { ...MADE, nodes: MADE.nodes.map((one) => ({ ...one, memory: 'restarted' })) };
+  const nodes = made.nodes.map((one, at) => portOf(one, at, made));
+  const view = await inspectCluster({ nodes, limitMs: 100, clock: stillClock });
+  expect(headOf(view).match(/restarted|not admitted/g)).toEqual(['restarted']);
+  expect(view.findings.filter(({ code }) => code === 'NODE_NOT_ADMITTED')).toHaveLength(3);
+});
+
+test('failover is paused → a terminal states it once, and JSON also lists it as unfinished work', () => {
+  const view = viewOf({}, {}, { heldOn: ['r1'], hold: { by: 'me', reason: 'WHY', ttlMs: 9000, nodes: 3 } });
+  expect(headOf(view).match(/seq resume/g)).toHaveLength(1);
+  expect(reportForLane('', view).unfinished).toMatchObject([{ kind: 'hold' }]);
+});
+
+test.each<[string, Row, Row, string[]]>([
+  ['both have trimmed', { heightFrom: 5, ...KEEPS }, { heightFrom: 5, ...KEEPS }, []],
+  ['one backfills', {}, { heightFrom: 5, backfillHeight: 5 }, ['seq-b']],
+  [
+    'one backfills, and the other has trimmed',
+    { heightFrom: 5, ...KEEPS },
+    { heightFrom: 5, backfillHeight: 5 },
+    ['seq-a', 'seq-b'],
+  ],
+])('stores: %s → the line about copies says which lack older blocks', (_, a, b, ids) => {
+  expect(laneCopies(viewOf(a, b)).partial.map(({ id }) => id)).toEqual(ids);
 });
 
 test('one cause has two effects → a terminal states it once', () => {

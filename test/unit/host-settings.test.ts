@@ -63,6 +63,20 @@ test.each<[string, running: SequencerRow[], absent: SequencerRow[], codes: strin
   expect(HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined }).map(({ code }) => code)).toEqual(codes);
 });
 
+const SCHEDULE = { 'backup-every': '5m', 'backup-keep': 'all' };
+const KEEP = { keep: '30d' };
+
+// prettier-ignore
+test.each<[string, starts: Settings[], flags: string, statements: number]>([
+  ['with its schedule', [{ ...BACKUP, ...SCHEDULE }, {}], '--backup /b --backup-every 5m --backup-keep all', 1],
+  ['beside --keep', [{ ...BACKUP, ...KEEP }, KEEP], '--backup /b', 2],
+])('the backup was dropped %s → the advice restores all of it', (_, starts, flags, statements) => {
+  const facts = { lane: '', leader: { id: 'a' }, sequencers: [host('a', starts)], absent: [] } as unknown as Facts;
+  const [found] = HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined });
+  expect(found!.next[0]).toMatchObject({ text: `stop a on h and start it with ${flags}` });
+  expect(found!.statements).toHaveLength(statements);
+});
+
 const NEW = 'seq run --id NEW --http HOST:PORT';
 
 // prettier-ignore

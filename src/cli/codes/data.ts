@@ -114,7 +114,10 @@ export const DATA = {
       'the backup target is not writable, or belongs to another chain',
       'the first backup of a long chain is still running',
     ],
-    todo: ['fix the cause that `seq status` and the log report; the backup then continues automatically'],
+    todo: [
+      'fix the cause that `seq status` and the log report; the backup then continues automatically',
+      'if the backup is gone for good, start a new one in the same target with `seq backup create TARGET --store DIR`',
+    ],
   },
   BACKUP_DAMAGED: {
     meaning: 'A backup file does not match its checksum, or a range of blocks is missing from the backup.',

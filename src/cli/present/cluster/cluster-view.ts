@@ -102,7 +102,13 @@ export function isShownInDetails({ code, nodes }: Finding, view: ClusterView): b
   if (view.reasonCode !== 'NO_QUORUM') return false;
   // Nobody can settle a block without a quorum, and the line `committed` names it.
   if (code === 'PENDING_BLOCK') return view.committed !== null && view.pending?.mayBeCommitted === true;
-  return code === 'NODE_NOT_ADMITTED' && view.nodes.some(({ id, state }) => id === nodes[0] && state === 'EMPTY');
+  if (code !== 'NODE_NOT_ADMITTED') return false;
+  // If restarts are the only cause, the headline says so.
+  const voteless = view.nodes.filter(({ admitted, admission }) => !admitted && admission !== null);
+  return (
+    voteless.every(({ hasRestarted }) => hasRestarted) ||
+    voteless.some(({ id, state }) => id === nodes[0] && state === 'EMPTY')
+  );
 }
 
 /** A terminal gets the same remarks of several replicas once, and leaves a failure to the finding about snapshots. */

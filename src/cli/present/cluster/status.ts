@@ -1,6 +1,7 @@
 // The Result of `seq status`: the cluster report, followed by the details of one lane or the table of many. Pure.
 import type { Status } from '../../../core/inspect/report/status.js';
 import { overallVerdict } from '../../../core/inspect/survey/scoped-report.js';
+import { stageOf } from '../../../core/inspect/view/planner/stages.js';
 import { summarizeCallers, withCallersOf } from '../../../core/inspect/view/callers.js';
 import { asSummary } from '../best-step.js';
 import { allKeys } from '../all-keys.js';
@@ -76,7 +77,7 @@ function withReport<Details, Row>(
     next: details.next ?? next,
     findings: [
       ...listed.filter(({ verdict }) => verdict !== 'NOTICE'),
-      ...listUnfinished(report.unfinished, isBrief),
+      ...listUnfinished(isBrief ? withoutReportedHolds(report) : report.unfinished, isBrief),
       ...listed.filter(({ verdict }) => verdict === 'NOTICE'),
     ],
     warnings: [...listed.flatMap(({ warning }) => warning ?? []), ...(details.warnings ?? [])],
@@ -90,9 +91,20 @@ function withReport<Details, Row>(
   return withLocks(isBrief ? asSummary(result) : result, status.locks);
 }
 
-/** Past failovers get no step beside a present fault, and say nothing about a missing quorum. */
+/** The finding HELD has the same facts and the same step. */
+function withoutReportedHolds({ unfinished, findings }: Status['report']): Status['report']['unfinished'] {
+  const held = findings.flatMap(({ code, lanes }) => (code === 'HELD' ? lanes : []));
+  return unfinished.filter(({ kind, lanes }) => kind !== 'hold' || !lanes.every((lane) => held.includes(lane)));
+}
+
+/**
+ * Past failovers get no step beside a present fault, and say nothing about a missing quorum. A sequencer that waits for
+ * an automatic recovery gets no step either, because a manual recovery would compete with the start that is missing.
+ */
 function briefNotices({ notices, headline }: Status['report']): Status['report']['notices'] {
+  const isAwaitingStart = headline.reasonCode === 'NO_QUORUM' && stageOf(headline.next[0]) === 'start';
   return notices.flatMap((one) => {
+    if (one.code === 'START_BLOCKED' && isAwaitingStart) return { ...one, next: [] };
     if (one.code !== 'LEADER_FLAPPING' || headline.verdict === 'OK') return one;
     return headline.reasonCode === 'NO_QUORUM' ? [] : { ...one, next: [] };
   });

@@ -101,6 +101,8 @@ export interface NodeRow {
   admitted: boolean;
   /** The admission word of section 8. null when the node did not answer. */
   admission: AdmissionState | null;
+  /** It has no vote because its server has restarted. */
+  hasRestarted?: boolean;
   /** Id of the sequencer that holds its lock. null when the lock is free or unknown (see `state`). */
   holder: string | null;
   owner: Owner | null;

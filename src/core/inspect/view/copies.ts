@@ -12,7 +12,10 @@ type BackupState = { saved: Heights | null; ageMs: number; fault: '' | 'failing'
 export interface LaneCopies {
   /** The running sequencers that follow the chain. Empty if that is unknown. */
   stores: string[];
-  /** Those of them that lack older blocks, although they have no `--keep`, or that are still copying them. */
+  /**
+   * Those of them that lack older blocks. Empty unless one of those has no `--keep` or is still copying them. The
+   * others are then listed too, so that nobody takes them for complete.
+   */
   partial: { id: string; heightFrom: number }[];
   backup: BackupState;
   waiting: CopyFacts['uncopied'];
@@ -24,11 +27,13 @@ export function laneCopies(view: ClusterView): LaneCopies {
   // Under load, some blocks always wait for the next heartbeat of a standby that already has them.
   const hasStandby = running.some((one) => one !== leader && (one.ready || one.canTakeOver));
   const following = running.filter(({ margin, storeDeleted }) => margin !== 'outside' && !storeDeleted);
+  const partial = following.filter(({ heightFrom = 1, backfillHeight }) => backfillHeight || heightFrom > 1);
+  const isExpected = partial.every(
+    ({ backfillHeight, summary }) => !backfillHeight && (!summary || summary.settings['keep']),
+  );
   return {
     stores: following.map(({ id }) => id),
-    partial: following.flatMap(({ id, heightFrom = 1, backfillHeight, summary }) =>
-      backfillHeight || (heightFrom > 1 && summary && !summary.settings['keep']) ? { id, heightFrom } : [],
-    ),
+    partial: isExpected ? [] : partial.map(({ id, heightFrom = 1 }) => ({ id, heightFrom })),
     backup: backupState(view, running),
     waiting: hasStandby ? undefined : leader?.uncopied,
   };

@@ -95,7 +95,8 @@ export function nodeRow(probe: NodeProbe, context: RowContext): NodeRow {
     return { ...row, state: 'FOREIGN', note: joinNotes(view.admissionWhy || other, replica) };
   }
   if (view.admission === 'pristine') return { ...row, state: 'EMPTY', note: joinNotes('the node is empty', replica) };
-  if (!admitted) return { ...row, state: 'OUT', note: joinNotes(whyNotAdmitted(view), replica) };
+  if (!admitted)
+    return { ...row, state: 'OUT', note: joinNotes(whyNotAdmitted(view), replica), hasRestarted: hasRestarted(view) };
   if (diverged !== null || hasOtherHead(view, context.committed))
     row.firstDivergentHeight = context.forks.find(({ node }) => node === row.id)?.height ?? view.head;
   const wrong = joinNotes(whyNoWrites(view) || admittedNote(view, row, context), replica);
@@ -165,14 +166,19 @@ export function isInConflict({ id, head }: NodeRow, conflicts: readonly Conflict
   return conflicts.some(({ height, nodes }) => nodes.includes(id) && height <= (head ?? 0));
 }
 
-function whyNotAdmitted({ admission, admissionWhy, strayConfig, info, runId, admittedRunId }: NodeView): string {
+/** A replica, a former replica and a replaced server have the admission `restarted` too, without any restart. */
+function hasRestarted({ admission, admissionWhy, info, runId, admittedRunId }: NodeView): boolean {
+  const isSameProcess = serverOf(runId) === serverOf(admittedRunId);
+  return admission === 'restarted' && info['role'] !== 'slave' && !(isSameProcess && admissionWhy !== '');
+}
+
+function whyNotAdmitted(view: NodeView): string {
+  const { admission, admissionWhy, strayConfig, info } = view;
   if (admission === 'damaged' && strayConfig !== undefined)
     return `${admissionWhy}; that field was written by hand and must be deleted`;
   if (admission !== 'restarted') return admissionText(admission, admission === 'wiped' ? '' : admissionWhy);
-  // A replica, a former replica and a replaced server have this state too, without any restart.
-  if (info['role'] === 'slave') return 'replication may have replaced its data';
-  const isSameProcess = serverOf(runId) === serverOf(admittedRunId);
-  return isSameProcess && admissionWhy !== '' ? admissionWhy : 'its server restarted and may have lost recent writes';
+  if (hasRestarted(view)) return 'its server restarted and may have lost recent writes';
+  return info['role'] === 'slave' ? 'replication may have replaced its data' : admissionWhy;
 }
 
 function admittedNote(view: NodeView, row: NodeRow, { leader, conflicts }: RowContext): string {

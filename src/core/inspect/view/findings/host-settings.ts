@@ -93,6 +93,9 @@ const BACKUP_HOST_AWAY_MS = 3_600_000;
 /** Their loss does no harm yet. It is noticed while another sequencer of the lane still has them. */
 const SHARED_SETTINGS = ['child', 'http', 'admin', 'keep', 'group'];
 
+/** The settings that are dropped together with another one. */
+const DEPENDENT_SETTINGS: Partial<Record<string, string[]>> = { backup: ['backup-every', 'backup-keep'] };
+
 /** A fleet only holds the default lane, without a child or an address. */
 function serves({ lanes }: { lanes?: 'many' }, { lane }: Facts): boolean {
   return lane !== DEFAULT_LANE || lanes === undefined;
@@ -116,10 +119,16 @@ export function restartWith(summary: SettingsSummary, name: string, value?: stri
   const again = (flags: Record<string, string>) =>
     launch?.by === 'command' ? seq('run', { again: true, store: launch.store, ...flags }) : undefined;
   const restart = `stop ${nameOf(summary)} and start it with`;
+  // A value that was dropped at another start may have been dropped on purpose.
+  const related = summary.lost.filter(
+    (one) => DEPENDENT_SETTINGS[name]?.includes(one.name) && one.atMs === lossOf(summary, name)?.atMs,
+  );
+  const restored = value === undefined ? [] : [{ name, value }, ...related];
+  const flags = restored.map((one) => `${flagOf(one.name)} ${one.value}`).join(' ');
   return [
     value === undefined
       ? advice(`${restart} ${flagOf(name)}`)
-      : advice(`${restart} ${flagOf(name)} ${value}`, again({ [name]: value })),
+      : advice(`${restart} ${flags}`, again(Object.fromEntries(restored.map((one) => [one.name, one.value])))),
     advice(`if the change is intended, ${restart} --intended ${name}`, again({ intended: name })),
   ];
 }
@@ -141,7 +150,11 @@ function droppedBackup(facts: Facts): Observation[] {
   const isIntended = ({ name, atMs }: { name: string; atMs: number }): boolean =>
     name === 'backup' && atMs >= latest!.atMs;
   if (latest === undefined || known.some(({ summary }) => summary?.intended.some(isIntended))) return [];
-  const reason = [fact`no backup is made, because ${nameOf(latest.summary)} ${latest.what}`];
+  const isTrimming = present.every(({ summary }) => summary?.settings['keep'] !== undefined);
+  const reason = [
+    fact`no backup is made, because ${nameOf(latest.summary)} ${latest.what}`,
+    isTrimming && 'every running sequencer has --keep, and deletes old blocks that were not backed up',
+  ];
   return [
     { subject: { kind: 'backup', id: latest.summary.id }, ...observed('BACKUP_DROPPED', reason, [], latest.next) },
   ];

@@ -33,7 +33,9 @@ export function retiredIds(facts: Facts, options: SummarizeOptions): string[] {
 
 /** One reason, or none. */
 export function describeRetired(ids: string[]): string[] {
-  return ids.length === 0 ? [] : [`${list(ids)} ${verb(ids, 'was', 'were')} retired by a drain or by seq store forget`];
+  return ids.length === 0
+    ? []
+    : [`${list(ids)} ${verb(ids, 'was', 'were')} retired by a drain, seq store forget or a recovery`];
 }
 
 /** Those of `ids` that are not on a roster which has forgotten a store. That roster may be incomplete. */

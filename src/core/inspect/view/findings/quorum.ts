@@ -2,7 +2,7 @@
 import { IF_MEMBERS_CHANGED } from '../../../base/remedies.js';
 import { advice, type NextStep } from '../../../base/steps.js';
 import { isNearEnd } from '../../../protocol/types.js';
-import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
+import type { NodeRow, Statement, SummarizeOptions } from '../cluster-view.js';
 import { findDistantLeader } from '../distant-leader.js';
 import { deleteEpoch } from '../epochs.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
@@ -43,7 +43,7 @@ export function noQuorum(facts: Facts, options: SummarizeOptions): Observation |
           : `${verb(some, 'rejects', 'reject')} requests (${words})`;
       return some.length === 0 ? [] : [`${list(idsOf(some))} ${did}`];
     }),
-    ...(out.length > 0 ? [`${list(idsOf(out))} ${out.length === 1 ? 'is' : 'are'} not admitted`] : []),
+    ...(out.length > 0 ? [describeNotAdmitted(out)] : []),
   ];
   const enoughWithSilent = admitted.length + silent.length >= quorum;
   // Before anything is recovered: what somebody wrote by hand is undone, and these nodes are as they were.
@@ -65,6 +65,14 @@ export function noQuorum(facts: Facts, options: SummarizeOptions): Observation |
     ...(enoughWithSilent ? [...bringBack, ...recovery, ...lastResort(facts, silent)] : recovery),
     ...waitForRecovery(facts, options),
   ]);
+}
+
+/** A terminal names the cause here, in place of a finding for each node. */
+function describeNotAdmitted(nodes: readonly NodeRow[]): Statement {
+  const full = `${list(idsOf(nodes))} ${verb(nodes, 'is', 'are')} not admitted`;
+  if (!nodes.every(({ hasRestarted }) => hasRestarted)) return full;
+  const brief = `${list(idsOf(nodes))} ${verb(nodes, 'has', 'have')} restarted and may have lost recent writes`;
+  return [{ full, brief }];
 }
 
 /** A recovery is mentioned only if a node has shown that no leader works, and the other servers may really be gone. */
