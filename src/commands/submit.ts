@@ -119,6 +119,7 @@ export default class Submit extends SeqCommand<'submit'> {
           this.changing();
         },
         onUnconfirmed: (attempts) => job.recordUnconfirmed(attempts),
+        onCaughtUp: () => job.dropAssumedAttempt(),
         ...access,
         readProofs: access.renew,
       }).catch((error: unknown) => {

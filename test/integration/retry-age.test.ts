@@ -1,6 +1,6 @@
 // @module-tag slow
 // Everything that sends an item again states the age of its first attempt, and stops when the key may be forgotten.
-import { writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { windowWarning } from '../../src/cli/submit/window-warning.js';
@@ -19,22 +19,22 @@ const TOO_OLD = { code: 'OUTCOME_UNKNOWN', retryable: false };
 
 class ForgetfulSequencer extends FakeSequencer {
   readonly offers: { keys: string; ageMs: number | undefined }[] = [];
-  #window: DedupWindow | undefined;
+  window: DedupWindow | undefined;
 
   forget(lengthMs: number): void {
     this.keys.clear();
-    this.#window = { height: this.height, timestamp: 0, cause: 'count', lengthMs };
+    this.window = { height: this.height, timestamp: 0, cause: 'count', lengthMs };
   }
 
   dedupWindow(): DedupWindow | undefined {
-    return this.#window;
+    return this.window;
   }
 
   async submitInOrder(items: Item[], { retryAgeMs: ageMs, after }: BatchOrder): Promise<SubmitOutcome[]> {
     if (after !== undefined)
       return items.map(() => ({ outcome: 'refused', reason: 'not-leader', why: 'one at a time' }));
     this.offers.push({ keys: items.map(({ key }) => key).join(' '), ageMs });
-    const tooOld = ageMs === undefined ? undefined : checkRetryAge(ageMs, this.#window);
+    const tooOld = ageMs === undefined ? undefined : checkRetryAge(ageMs, this.window);
     return tooOld ? items.map(() => tooOld) : this.submit(items);
   }
 }
@@ -175,19 +175,64 @@ test.each([
   expect((stdout + stderr).includes(`seq trace p:1 --search --http ${urls.leader}`)).toBe(fate === 'lost');
 });
 
+/** Submits `text`, and leaves the state of a run of 0.7.0 that has received the receipts of `acknowledged` only. */
+async function submitAsOlderRelease(acknowledged: string, text: string) {
+  const leader = new ForgetfulSequencer();
+  const home = newHome();
+  const path = join(home, 'lines');
+  const args = ['submit', path, '--http', await serve(leader), '--key-prefix', 'p', '--resume'];
+  const submit = async (content: string): Promise<number | null> => {
+    writeFileSync(path, content);
+    return (await runSeq(home, args)).code;
+  };
+  await submit(acknowledged);
+  const folder = join(home, 'state', 'seq', 'submit');
+  const statePath = join(folder, readdirSync(folder)[0]!);
+  const state = { ...(JSON.parse(readFileSync(statePath, 'utf8')) as object), unconfirmed: undefined };
+  await submit(text);
+  writeFileSync(statePath, JSON.stringify(state));
+  return { leader, submit, statePath };
+}
+
+test.each([
+  ['no receipt', '', 2 * HOUR_MS],
+  ['a receipt', 'a\n', 2 * HOUR_MS],
+  ['a receipt, in a state file that was written later', 'a\n', 0],
+])('submit --resume of an older release with %s, beyond the window → 80 each time', async (_, acknowledged, ageMs) => {
+  const { leader, submit, statePath } = await submitAsOlderRelease(acknowledged, 'a\nb\n');
+  const writtenAt = new Date(Date.now() - ageMs);
+  utimesSync(statePath, writtenAt, writtenAt);
+  leader.forget(HOUR_MS);
+  expect([await submit('a\nb\nc\n'), await submit('a\nb\nc\n'), leader.items.length]).toEqual([80, 80, 2]);
+});
+
+test.each([
+  ['no receipt', '', 'a\nb\nc\n'],
+  ['a receipt', 'a\n', 'a\nb\nc\n'],
+  ['every receipt', 'a\nb\n', 'a\nb\n'],
+])('submit --resume of an older release with %s, inside the window → later lines are new', async (_, before, text) => {
+  const { leader, submit } = await submitAsOlderRelease(before, 'a\nb\n');
+  leader.window = { height: 0, timestamp: 0, cause: 'count', lengthMs: HOUR_MS };
+  expect(await submit(text)).toBe(0);
+  leader.forget(0);
+  expect([await submit('a\nb\nc\nd\n'), leader.items.map((item) => item.text).join('')]).toEqual([0, 'abcd']);
+});
+
+test('submit --resume of an older release, whose own lines overrun the window → it finishes', async () => {
+  const { leader, submit } = await submitAsOlderRelease('a\n', 'a\nb\n');
+  leader.intercept = () => void (leader.window = { height: 1, timestamp: 0, cause: 'count', lengthMs: 0 });
+  expect([await submit(`a\nb\n${'x\n'.repeat(12_000)}`), leader.items.length]).toEqual([0, 12_002]);
+});
+
 test.each([
   // Block 10 was evicted 1 s ago.
-  ['a rerun inside the window', false, [11, 12], [], false],
-  ['a rerun whose first lines are forgotten', false, [10, 12], [], true],
-  ['a rerun after an old attempt without receipts', false, [], [{ lastItem: 1, sentAtWallMs: 0 }], true],
-  ['a rerun after a run that sent nothing', false, [], [], false],
-  ['a resume with recorded attempts', true, [1, 2], [], false],
-  ['a resume of an older release, beyond the window', true, [1, 10], undefined, true],
-  ['a resume of an older release, inside the window', true, [1, 11], undefined, false],
-])('submit: the warning before %s', (_name, isResumed, heights, unconfirmed, warns) => {
-  const [first = null, last = null] = heights.map((height) => ({ height, index: 0, epoch: 1 }));
-  const earlier = { items: heights.length, first, last, unconfirmed };
-  const warning = windowWarning(earlier, { evictedHeight: 10, lengthMs: 1000 }, { isResumed, nowMs: 5000 });
+  ['a rerun inside the window', [11, 12], [], false],
+  ['a rerun whose first lines are forgotten', [10, 12], [], true],
+  ['a rerun after an old attempt without receipts', [], [{ lastItem: 1, sentAtWallMs: 0 }], true],
+  ['a rerun after a run that sent nothing', [], [], false],
+])('submit: the warning before %s', (_name, heights, unconfirmed, warns) => {
+  const [first = null] = heights.map((height) => ({ height, index: 0, epoch: 1 }));
+  const warning = windowWarning({ first, unconfirmed }, { evictedHeight: 10, lengthMs: 1000 }, 5000);
   expect(warning !== undefined).toBe(warns);
 });
 

@@ -519,6 +519,7 @@ describe('resuming', () => {
       terminated: true,
       first: null,
       last: null,
+      unconfirmed: [],
     };
     writeState(path, state);
     expect((await readState(path)).state).toEqual(state);

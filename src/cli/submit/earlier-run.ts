@@ -6,8 +6,10 @@ import { advice, program, type NextStep } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
 import { formatNewer } from '../../core/format/newer.js';
 import { familyOf, generationOf } from '../../core/format/generation.js';
+import { isRecorded, type Attempt } from '../../core/submit/attempts.js';
 import { NOTHING_DONE } from '../../core/submit/checkpoint.js';
 import { readStates, statePath, type ResumeState, type Run, type StateFile } from '../../core/submit/state-files.js';
+import type { FoundChain } from '../../core/submit/submit.js';
 
 export interface Resuming {
   stateHome: string;
@@ -38,6 +40,22 @@ export async function earlierRun(resuming: Resuming): Promise<ResumeState | unde
     `${run.path} was previously submitted with different flags, using the keys ${other.keyPrefix}:N`,
     'with the current flags its lines get different keys, and would be sequenced again',
     [advice('use the same --key-prefix, --text and --binary flags as in that run')],
+  );
+}
+
+/**
+ * The attempts that a new run inherits. An assumed attempt has the time of its state file, which may have been written
+ * after the items were sent. They may be as old as the last receipt, so it is dated back if that block is evicted.
+ */
+export function inheritedAttempts(
+  { last, unconfirmed }: ResumeState,
+  window: FoundChain['dedupWindow'],
+  nowMs: number,
+): readonly Attempt[] {
+  if (!window || !last || last.height > window.evictedHeight) return unconfirmed;
+  const windowStartMs = Math.max(0, Math.floor(nowMs - window.lengthMs));
+  return unconfirmed.map((attempt) =>
+    isRecorded(attempt) ? attempt : { ...attempt, sentAtWallMs: Math.min(attempt.sentAtWallMs, windowStartMs) },
   );
 }
 

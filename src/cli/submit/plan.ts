@@ -5,14 +5,14 @@ import { duration } from '../../core/base/duration.js';
 import { amended, SeqError } from '../../core/base/errors.js';
 import { keyProblem } from '../../core/format/items.js';
 import { stateHome } from '../../core/base/home.js';
-import { withAttempt, type Attempt } from '../../core/submit/attempts.js';
+import { isRecorded, withAttempt, type Attempt } from '../../core/submit/attempts.js';
 import { NOTHING_DONE, inputChanged, type Checkpoint } from '../../core/submit/checkpoint.js';
 import type { FoundChain, SubmitPlan } from '../../core/submit/submit.js';
 import { identifySource, keyPrefixOf, readSource, type SourceIdentity } from '../../core/submit/source.js';
 import { prepareState, readState, statePath, writeState, type ResumeState } from '../../core/submit/state-files.js';
 import { asLines, cautionOf, reportingForms } from '../../core/submit/text-form.js';
 import { usageError } from '../support/failure.js';
-import { earlierRun } from './earlier-run.js';
+import { earlierRun, inheritedAttempts } from './earlier-run.js';
 import { windowWarning } from './window-warning.js';
 
 export interface SubmitInput {
@@ -39,6 +39,8 @@ export interface SubmitJob {
   recordSending(lastItem: number): void;
   /** Replaces what `recordSending` has recorded, once it is known which attempts may have had an effect. */
   recordUnconfirmed(attempts: readonly Attempt[]): void;
+  /** Call it once no earlier run can have committed an item after the checkpoint. */
+  dropAssumedAttempt(): void;
   /** Adds what a repeated run needs to the error that has ended this one. */
   withKeyAdvice(error: unknown): unknown;
 }
@@ -68,11 +70,11 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
     ]);
   }
   const randomPrefix = isUnnamedPipe ? await ownPrefix(source, input) : undefined;
-  let state: Omit<ResumeState, keyof Checkpoint> | undefined;
+  let state: Omit<ResumeState, keyof Checkpoint | 'unconfirmed'> | undefined;
   let path = '';
   let saved = NOTHING_DONE;
   let inherited: readonly Attempt[] = [];
-  let unconfirmed = inherited;
+  let attempts: readonly Attempt[] = [];
   const job: SubmitJob = {
     source,
     keyPrefix: '',
@@ -94,10 +96,11 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       if (found && found.items === 0 && keyPrefix === undefined) await checkBegun(source, found, input);
       job.keyPrefix = found?.keyPrefix ?? keyPrefix ?? randomPrefix ?? (await ownPrefix(source, input));
       const earlier = found ?? (own.state?.keyPrefix === job.keyPrefix ? own.state : undefined);
-      const warning = earlier && windowWarning(earlier, dedupWindow, { isResumed: input.resume, nowMs: Date.now() });
+      // A resumed run states the age of the earlier attempts, so the sequencer decides.
+      const warning = earlier && !found ? windowWarning(earlier, dedupWindow, Date.now()) : undefined;
       if (warning) input.caution(warning);
       saved = earlier ?? NOTHING_DONE;
-      unconfirmed = inherited = earlier?.unconfirmed ?? [];
+      inherited = earlier ? inheritedAttempts(earlier, dedupWindow, Date.now()) : [];
       state = {
         version: 1,
         cluster,
@@ -128,19 +131,25 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       };
     },
     recordSending(lastItem) {
-      unconfirmed = withAttempt(unconfirmed, { lastItem, sentAtWallMs: Date.now() });
+      attempts = withAttempt(attempts, { lastItem, sentAtWallMs: Date.now() });
       job.checkpoint(saved);
     },
-    recordUnconfirmed(attempts) {
-      unconfirmed = inherited;
-      for (const { lastItem, sentAtWallMs } of attempts)
-        unconfirmed = withAttempt(unconfirmed, { lastItem, sentAtWallMs });
+    recordUnconfirmed(unconfirmed) {
+      attempts = unconfirmed.map(({ lastItem, sentAtWallMs }) => ({ lastItem, sentAtWallMs }));
+      job.checkpoint(saved);
+    },
+    dropAssumedAttempt() {
+      if (inherited.every(isRecorded)) return;
+      inherited = inherited.filter(isRecorded);
       job.checkpoint(saved);
     },
     checkpoint(checkpoint) {
       saved = checkpoint;
-      unconfirmed = unconfirmed.filter(({ lastItem }) => lastItem > checkpoint.items);
+      const isOpen = ({ lastItem }: Attempt): boolean => lastItem > checkpoint.items;
+      inherited = inherited.filter(isOpen);
+      attempts = attempts.filter(isOpen);
       if (!state) return;
+      const unconfirmed = attempts.reduce((all, attempt) => withAttempt(all, attempt), inherited);
       try {
         writeState(path, { ...checkpoint, ...state, unconfirmed });
       } catch (error) {

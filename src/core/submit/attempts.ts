@@ -14,6 +14,16 @@ export interface Attempt {
   sentAtWallMs: number;
 }
 
+/**
+ * The `lastItem` of an attempt that is assumed for a run of a release before 0.8.0, which recorded none. Items are
+ * committed in order, so the attempt cannot have committed anything after the first item that a later run adds.
+ */
+export const UNKNOWN_LAST_ITEM = Number.MAX_SAFE_INTEGER;
+
+export function isRecorded({ lastItem }: Attempt): boolean {
+  return lastItem !== UNKNOWN_LAST_ITEM;
+}
+
 export function ageMsOf({ sentAt, sentAtWallMs }: SendTime): number {
   return Math.ceil(Math.max(0, performance.now() - sentAt, Date.now() - sentAtWallMs));
 }

@@ -3,6 +3,7 @@
 // ones. A reading error comes only after every item before it has its receipt.
 import { SeqError } from '../base/errors.js';
 import type { RemoteStatus } from '../nodes/sequencer-client.js';
+import { isRecorded } from './attempts.js';
 import { sizeOf, type BatchSize } from './batch.js';
 import type { CallOptions, Outgoing, Progress } from './call.js';
 import { interruptedFault } from './faults.js';
@@ -50,6 +51,7 @@ export async function submitStream<Item extends Outgoing>(
       let refused = 0;
       const { retries } = await session.submit(items, {
         ...options,
+        earlierAttempts: options.hasChanged?.() ? options.earlierAttempts?.filter(isRecorded) : options.earlierAttempts,
         sequenced: done.items,
         onReceipts: (progress) =>
           onReceipts(items.slice(progress.from, progress.from + progress.receipts.length), progress),

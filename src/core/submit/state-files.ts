@@ -2,11 +2,11 @@
 // how far the run got, and under which keys. A file of a newer version is neither read nor overwritten.
 import { createHash } from 'node:crypto';
 import { renameSync, writeFileSync } from 'node:fs';
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { makeFolder } from '../base/home.js';
 import { parseObject } from '../base/http-answer.js';
-import type { Attempt } from './attempts.js';
+import { UNKNOWN_LAST_ITEM, type Attempt } from './attempts.js';
 import type { Checkpoint } from './checkpoint.js';
 
 /** What tells one submission from another. `keyPrefix` is the one that was given. */
@@ -28,8 +28,11 @@ export interface ResumeState extends Checkpoint {
   binary: boolean;
   /** The key prefix was made from this many bytes: the file when the first run began. Older state files lack it. */
   size?: number | null;
-  /** The attempts that may have committed items after the checkpoint. Releases before 0.8.0 do not record them. */
-  unconfirmed?: readonly Attempt[];
+  /**
+   * The attempts that may have committed items after the checkpoint. Releases before 0.8.0 do not record them, so
+   * `readState` assumes one at the time when the file was written.
+   */
+  unconfirmed: readonly Attempt[];
 }
 
 /** With neither `state` nor `problem`, there is no such file. */
@@ -54,7 +57,9 @@ export function statePath(stateHome: string, run: Run): string {
 
 export async function readState(path: string): Promise<StateFile> {
   let fields: Record<string, unknown> | undefined;
+  let writtenAtMs: number;
   try {
+    writtenAtMs = Math.floor((await stat(path)).mtimeMs);
     fields = parseObject(await readFile(path, 'utf8'));
   } catch (error) {
     const { code } = error as { code?: string };
@@ -64,9 +69,9 @@ export async function readState(path: string): Promise<StateFile> {
   const isNamed = typeof cluster === 'string' && typeof lane === 'string' && typeof input === 'string';
   const file = isNamed ? { path, names: { cluster, lane, path: input } } : { path };
   if (typeof version === 'number' && version > 1) return { ...file, problem: 'newer' };
-  return fields && isSound(fields)
-    ? { ...file, state: fields as unknown as ResumeState }
-    : { ...file, problem: 'damaged' };
+  if (!fields || !isSound(fields)) return { ...file, problem: 'damaged' };
+  const unconfirmed = [{ lastItem: UNKNOWN_LAST_ITEM, sentAtWallMs: writtenAtMs }];
+  return { ...file, state: { unconfirmed, ...fields } as unknown as ResumeState };
 }
 
 export async function readStates(folder: string): Promise<StateFile[]> {

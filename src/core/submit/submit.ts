@@ -65,6 +65,8 @@ export interface SubmitOptions extends SequencersOptions, SessionOptions {
   onSending?(lastItem: number): void;
   /** Called when the run fails with nothing in flight. Only these attempts may have committed further items. */
   onUnconfirmed?(attempts: readonly Attempt[]): void;
+  /** Called once, when no earlier run can have committed a later item: at the first new item, or else at the end. */
+  onCaughtUp?(): void;
 }
 
 export interface SubmitSummary {
@@ -139,14 +141,17 @@ async function submitThrough(sequencers: Sequencers, options: SubmitOptions): Pr
       // A block that existed when this run began holds nothing of this run, however often a batch was sent.
       const older = receipts.filter(({ height }) => height <= status.height).length;
       known.duplicates += older;
-      hasNewItems ||= older < receipts.length;
+      const isFirstNew = !hasNewItems && older < receipts.length;
+      hasNewItems ||= isFirstNew;
       known[resent ? 'resent' : 'duplicates'] += Math.max(0, Math.min(duplicates, receipts.length) - older);
       options.onReceipts?.(items, receipts);
       options.onSettled?.(items, sequenced);
       options.onCheckpoint?.(done.current);
+      if (isFirstNew) options.onCaughtUp?.();
       tell();
     },
   });
+  if (!hasNewItems) options.onCaughtUp?.();
   const { items, bytes, first, last } = done.current;
   const elapsedMs = performance.now() - startedAt;
   return { items, resumed: done.resumed, ...known, bytes, first, last, retries, url: session.url, elapsedMs };
