@@ -1,11 +1,13 @@
 import { Args, Flags } from '@oclif/core';
 import { amended, SeqError } from '../core/base/errors.js';
+import { isSeq } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { completes } from '../cli/support/completes.js';
 import { durationFlag } from '../cli/support/flags.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { sequencedNow, submitResult } from '../cli/present/submit.js';
 import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';
+import { continueSteps } from '../cli/submit/continue-steps.js';
 import { submitJob } from '../cli/submit/plan.js';
 import { SubmitMeter } from '../cli/submit/progress.js';
 import { ItemOutcomes } from '../cli/submit/results.js';
@@ -122,10 +124,11 @@ export default class Submit extends SeqCommand<'submit'> {
         onCaughtUp: () => job.dropAssumedAttempt(),
         ...access,
         readProofs: access.renew,
-      }).catch((error: unknown) => {
-        throw job.withKeyAdvice(
-          error instanceof SeqError ? amended(error, { next: aimTraceSteps(error.steps, flags) }) : error,
-        );
+      }).catch(async (error: unknown) => {
+        if (!(error instanceof SeqError)) throw error;
+        const trace = aimTraceSteps(error.steps, flags).find((step) => isSeq(step, 'trace'));
+        if (trace === undefined) throw job.withKeyAdvice(error);
+        throw amended(error, { next: [trace, ...continueSteps(job, flags, await this.aim())] });
       });
       const http = cluster || summary.url === undefined ? [] : [summary.url];
       warnings.push(...outcomes.warnings());

@@ -1,18 +1,23 @@
 // @module-tag slow
 // Everything that sends an item again states the age of its first attempt, and stops when the key may be forgotten.
+import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
+import { continueSteps } from '../../src/cli/submit/continue-steps.js';
 import { windowWarning } from '../../src/cli/submit/window-warning.js';
 import type { BatchOrder, DedupWindow, Item, SubmitOutcome } from '../../src/core/base/ports.js';
+import { stepTexts } from '../../src/core/base/step-lines.js';
 import { encodeItems } from '../../src/core/format/items.js';
 import { checkRetryAge } from '../../src/core/lane/lead/retry-age.js';
+import { NOTHING_DONE } from '../../src/core/submit/checkpoint.js';
 import { SequencerClient } from '../../src/index.js';
 import { keyed } from '../support/blocks.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { startHttpProxy } from '../support/http-proxy.js';
 import { startHttpServer } from '../support/http-server.js';
-import { newHome, runSeq } from '../support/spawn-seq.js';
+import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
 
 const HOUR_MS = 3_600_000;
 const TOO_OLD = { code: 'OUTCOME_UNKNOWN', retryable: false };
@@ -173,6 +178,36 @@ test.each([
   const { code, stdout, stderr } = await runSeq(home, [...submit, '--resume']);
   expect([code, leader.items.length]).toEqual([resumed, 2]);
   expect((stdout + stderr).includes(`seq trace p:1 --search --http ${urls.leader}`)).toBe(fate === 'lost');
+});
+
+test('submit --resume is refused → its advice submits the rest of the file, once', async () => {
+  const { leader, urls, proxy, loseNextResponse } = await startLane();
+  const home = newHome();
+  const path = join(home, 'my lines');
+  writeFileSync(path, 'a\nb\n');
+  const submit = ['submit', path, '--http', urls.leader, '-o', 'json'];
+  loseNextResponse(() => (proxy.instead = ({ method }) => (method === 'POST' ? { status: 404 } : undefined)));
+  await runSeq(home, [...submit, '--give-up', '100ms']);
+  proxy.instead = () => undefined;
+  leader.forget(0);
+  writeFileSync(path, 'a\nb\nc\nd\n');
+  const { code, stdout } = await runSeq(home, [...submit, '--resume']);
+  expect(code).toBe(80);
+  const pipeline = /tail -n \+NEXT [^"]*/.exec(stdout)?.[0] ?? 'false';
+  const script = `seq() { "${process.execPath}" "${bin}" "$@"; }; ${pipeline.replace('NEXT', '3')}`;
+  for (let run = 0; run < 2; run++) {
+    await promisify(execFile)('sh', ['-c', script], { env: environment(home) });
+    expect(leader.items.map(({ text }) => text).join('')).toBe('abcd');
+    leader.forget(0);
+  }
+});
+
+test('submit --resume is refused, and the cluster is known → a pipeline finds the last key on that cluster', () => {
+  const checkpoint = { ...NOTHING_DONE, items: 3, last: { height: 7, index: 0, epoch: 1 } };
+  const job = { source: { path: '', size: null }, keyPrefix: 'p', lastCheckpoint: () => checkpoint };
+  expect(stepTexts(continueSteps(job, {}, { cluster: { c: 'lab' }, lane: 'x' }))).toContainEqual(
+    expect.stringContaining(`--from 7 -o ndjson --fields key -c lab --lane x | grep -F '"p:' | tail -n 1`),
+  );
 });
 
 /** Submits `text`, and leaves the state of a run of 0.7.0 that has received the receipts of `acknowledged` only. */

@@ -1,16 +1,22 @@
 // Next steps that reach the same sequencers as the command that suggests them.
 import { shellWord } from '../../core/base/step-lines.js';
-import { isSeq, seq, shellLine, type NextStep } from '../../core/base/steps.js';
+import { isSeq, seq, shellLine, type NextStep, type StepFlags } from '../../core/base/steps.js';
 import { withoutSecrets } from '../support/node-url.js';
 
 const FILE_FLAGS = ['http-token-file', 'http-ca', 'http-cert', 'http-key'] as const;
 
-type HttpFlags = Partial<Record<(typeof FILE_FLAGS)[number], string>> & { http?: string[] };
+export type HttpFlags = Partial<Record<(typeof FILE_FLAGS)[number], string>> & { http?: string[] };
 
-export function aimTraceSteps(steps: readonly NextStep[], flags: HttpFlags): NextStep[] {
+/** The addresses and credentials of this command, for another one. */
+export function callerFlags(flags: HttpFlags): StepFlags {
   const http = flags.http?.map((url) => withoutSecrets(url));
   const files = Object.fromEntries(FILE_FLAGS.map((name) => [name, flags[name]]));
-  return steps.map((step) => (isSeq(step, 'trace') ? { ...step, flags: { ...step.flags, http, ...files } } : step));
+  return { http, ...files };
+}
+
+export function aimTraceSteps(steps: readonly NextStep[], flags: HttpFlags): NextStep[] {
+  const caller = callerFlags(flags);
+  return steps.map((step) => (isSeq(step, 'trace') ? { ...step, flags: { ...step.flags, ...caller } } : step));
 }
 
 /** A token file may have comments, and a token may have scopes behind it. */

@@ -33,6 +33,8 @@ export interface SubmitInput {
 export interface SubmitJob {
   source: SourceIdentity;
   keyPrefix: string;
+  /** The last checkpoint, of this run or of the one that it resumes. */
+  lastCheckpoint(): Checkpoint;
   plan(chain: FoundChain): Promise<SubmitPlan>;
   checkpoint(checkpoint: Checkpoint): void;
   /** Call it before items are sent, because the process may be killed before their receipts arrive. */
@@ -78,6 +80,7 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
   const job: SubmitJob = {
     source,
     keyPrefix: '',
+    lastCheckpoint: () => saved,
     async plan({ cluster, lane, remembers, dedupWindow }) {
       const home = stateHome(input.env);
       const run = { cluster, lane, path: source.path, keyPrefix, binary: input.binary, text: input.text };
@@ -160,8 +163,6 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
     withKeyAdvice(error) {
       if (randomPrefix === undefined || !(error instanceof SeqError)) return error;
       if (job.keyPrefix === '' && !error.retryable) return error;
-      // The keys may be forgotten, so they no longer prevent duplicates.
-      if (error.code === 'OUTCOME_UNKNOWN' && !error.retryable) return error;
       const keys = advice(
         'piped input gets new keys on every run; to send the same input again without duplicates, also add ' +
           `--key-prefix ${randomPrefix}`,
