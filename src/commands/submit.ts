@@ -89,6 +89,10 @@ export default class Submit extends SeqCommand<'submit'> {
         if (asDocument) warnings.push(text);
         else this.note(`warning: ${text}`);
       },
+      cautionNow: (text) => {
+        if (asDocument) warnings.push(text);
+        this.note(`warning: ${text}`);
+      },
     });
     const files = await this.callerFiles();
     const access = readCallerFiles(files);

@@ -210,6 +210,22 @@ test('submit --resume is refused, and the cluster is known → a pipeline finds 
   );
 });
 
+test.each(['plain', 'json'])('submit -o %s: a rerun beyond the window → a warning before it sends', async (format) => {
+  const leader = new ForgetfulSequencer();
+  const home = newHome();
+  writeFileSync(join(home, 'lines'), 'a\n');
+  const submit = ['submit', join(home, 'lines'), '--http', await serve(leader), '-o', format];
+  await runSeq(home, submit);
+  leader.forget(0);
+  const { stderr } = await runSeq(home, submit, {
+    // The process ends at its first request, so it cannot print anything afterwards.
+    during(child) {
+      leader.intercept = () => void child.kill('SIGKILL');
+    },
+  });
+  expect(stderr).toMatch(/^warning: .*de-duplication window/);
+});
+
 /** Submits `text`, and leaves the state of a run of 0.7.0 that has received the receipts of `acknowledged` only. */
 async function submitAsOlderRelease(acknowledged: string, text: string) {
   const leader = new ForgetfulSequencer();

@@ -28,6 +28,8 @@ export interface SubmitInput {
   warning: (text: string) => void;
   /** Something about the input that must be reported before its first item is sent. */
   caution: (text: string) => void;
+  /** A caution that this run may sequence lines twice. It cannot wait for the result, whatever the format. */
+  cautionNow: (text: string) => void;
 }
 
 export interface SubmitJob {
@@ -88,7 +90,7 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       const own = await readState(path);
       const found = input.resume ? await earlierRun({ stateHome: home, run, own, remembers }) : undefined;
       if (input.resume && !found)
-        input.caution(
+        input.cautionNow(
           'this machine has no resume state from an earlier run, so all lines are sent. Lines that were ' +
             'already sequenced are ' +
             (keyPrefix === undefined
@@ -101,7 +103,7 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       const earlier = found ?? (own.state?.keyPrefix === job.keyPrefix ? own.state : undefined);
       // A resumed run states the age of the earlier attempts, so the sequencer decides.
       const warning = earlier && !found ? windowWarning(earlier, dedupWindow, Date.now()) : undefined;
-      if (warning) input.caution(warning);
+      if (warning) input.cautionNow(warning);
       saved = earlier ?? NOTHING_DONE;
       inherited = earlier ? inheritedAttempts(earlier, dedupWindow, Date.now()) : [];
       state = {

@@ -16,6 +16,7 @@ export function windowWarning(
   if (isCovered) return undefined;
   return (
     `this input was submitted before, but the de-duplication window reaches back only ${duration(window.lengthMs)}, ` +
-    'so lines whose keys are forgotten are sequenced again; --resume sends only the lines without a receipt'
+    'so this run now sequences every line whose key is forgotten a second time. To avoid that in future, repeat a ' +
+    'submission with --resume'
   );
 }
