@@ -1,7 +1,7 @@
 // Checks what a program passes to the client. Types do not protect callers in plain JavaScript, so every value is
 // checked here, and one that cannot be used is refused with USAGE. `null` for an option counts as leaving it out.
 import { AsyncResource } from 'node:async_hooks';
-import { isAnyArrayBuffer, isUint8Array } from 'node:util/types';
+import { isAnyArrayBuffer, isDate, isUint8Array } from 'node:util/types';
 import { isLaneName, LANE_NAME_RULE } from '../core/base/lane-name.js';
 import { lanePattern } from '../core/fleet/pattern.js';
 import { parseCursor, type Cursor } from '../core/format/cursor.js';
@@ -9,6 +9,7 @@ import { keyProblem } from '../core/format/items.js';
 import { targetOf, type ClientTls } from '../core/base/http-call.js';
 import { caFault, pairFault } from '../core/base/pem.js';
 import type { CommittedBlock } from '../core/base/ports.js';
+import { numberAsMoment } from '../core/base/time-text.js';
 import type { Hash, Height } from '../core/protocol/types.js';
 import type { Attempt } from '../core/submit/attempts.js';
 import type { Outgoing } from '../core/submit/call.js';
@@ -145,9 +146,9 @@ export function wishesOf(options: unknown): Wishes {
 }
 
 function attemptAt(time: unknown): Attempt {
-  const sentAtWallMs = time instanceof Date ? time.getTime() : time;
-  if (typeof sentAtWallMs !== 'number' || !Number.isFinite(sentAtWallMs) || sentAtWallMs < 0)
-    throw usage('the option `firstSentAt` is not a time', 'pass a Date, or ms since 1970');
+  const sentAtWallMs = typeof time === 'number' ? numberAsMoment(time).ms : isDate(time) ? time.getTime() : NaN;
+  if (!Number.isFinite(sentAtWallMs) || sentAtWallMs < 0)
+    throw usage('the option `firstSentAt` is not a time', 'pass a Date, Unix seconds, or ms since 1970');
   return { lastItem: Infinity, sentAtWallMs };
 }
 

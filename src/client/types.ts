@@ -104,8 +104,9 @@ export interface SubmitOptions extends CallOptions {
    */
   onRefused?(refusal: { key: string; reason: string }): void;
   /**
-   * When you repeat a call: the time at which the first call began, as a Date or in ms since 1970. If the keys may have
-   * been forgotten since, the call adds nothing, and rejects with an OUTCOME_UNKNOWN that is not `retryable`.
+   * When you repeat a call: the time at which the first call began, as a Date or in ms since 1970 (seconds if it has
+   * ten digits). If the keys may have been forgotten since, the call adds nothing, and rejects with an OUTCOME_UNKNOWN
+   * that is not `retryable`.
    */
   firstSentAt?: Date | number;
 }

@@ -124,6 +124,16 @@ test('client: an old retry, a recent one and a fresh call wait together → only
   expect(leader.offers.map(({ keys }) => keys)).toEqual(['recent old', 'recent', 'fresh']);
 });
 
+test('client: firstSentAt has ten digits → it is Unix seconds', async () => {
+  const { leader, urls } = await startLane();
+  leader.forget(HOUR_MS);
+  const client = connect(urls.leader);
+  const submit = (key: string, ageMs: number) =>
+    client.submit({ key, data: 'x' }, { firstSentAt: Math.floor((Date.now() - ageMs) / 1000) });
+  await submit('recent', 0);
+  await expect(submit('old', 2 * HOUR_MS)).rejects.toMatchObject(TOO_OLD);
+});
+
 test('client: an attempt that was certainly refused → its retry is fresh', async () => {
   const { leader, urls, proxy } = await startLane();
   leader.forget(0);
