@@ -249,10 +249,14 @@ async function submitAsOlderRelease(acknowledged: string, text: string) {
   await submit(acknowledged);
   const folder = join(home, 'state', 'seq', 'submit');
   const statePath = join(folder, readdirSync(folder)[0]!);
-  const state = { ...(JSON.parse(readFileSync(statePath, 'utf8')) as object), unconfirmed: undefined };
+  const state = {
+    ...(JSON.parse(readFileSync(statePath, 'utf8')) as object),
+    size: text.length,
+    unconfirmed: undefined,
+  };
   await submit(text);
   writeFileSync(statePath, JSON.stringify(state));
-  return { leader, submit, statePath };
+  return { leader, submit, statePath, home, args, path };
 }
 
 test.each([
@@ -277,6 +281,15 @@ test.each([
   expect(await submit(text)).toBe(0);
   leader.forget(0);
   expect([await submit('a\nb\nc\nd\n'), leader.items.map((item) => item.text).join('')]).toEqual([0, 'abcd']);
+});
+
+test('submit --resume of a file that an older release had finished, beyond the window → it warns, and adds the new lines', async () => {
+  const { leader, home, args, path } = await submitAsOlderRelease('a\nb\n', 'a\nb\n');
+  leader.forget(HOUR_MS);
+  writeFileSync(path, 'a\nb\nc\n');
+  const { code, stderr } = await runSeq(home, args);
+  expect([code, leader.items.map((item) => item.text).join('')]).toEqual([0, 'abc']);
+  expect(stderr).toContain('after line 2');
 });
 
 test('submit --resume of an older release, whose own lines overrun the window → it finishes', async () => {

@@ -44,14 +44,24 @@ export async function earlierRun(resuming: Resuming): Promise<ResumeState | unde
 }
 
 /**
+ * A release before 0.8.0 has got a receipt for the whole file as it first saw it. Scripts resume such a file whenever it
+ * has grown, and must keep working, although an interrupted resume leaves the same state.
+ */
+export function isFinishedOlderRun({ items, bytes, size, unconfirmed }: ResumeState): boolean {
+  return !unconfirmed.every(isRecorded) && items > 0 && bytes >= (size ?? Infinity);
+}
+
+/**
  * The attempts that a new run inherits. An assumed attempt has the time of its state file, which may have been written
  * after the items were sent. They may be as old as the last receipt, so it is dated back if that block is evicted.
  */
 export function inheritedAttempts(
-  { last, unconfirmed }: ResumeState,
+  state: ResumeState,
   window: FoundChain['dedupWindow'],
   nowMs: number,
 ): readonly Attempt[] {
+  const { last, unconfirmed } = state;
+  if (isFinishedOlderRun(state)) return [];
   if (!window || !last || last.height > window.evictedHeight) return unconfirmed;
   const windowStartMs = Math.max(0, Math.floor(nowMs - window.lengthMs));
   return unconfirmed.map((attempt) =>

@@ -13,7 +13,7 @@ import { prepareState, readState, statePath, writeState, type ResumeState } from
 import { asLines, cautionOf, reportingForms } from '../../core/submit/text-form.js';
 import { usageError } from '../support/failure.js';
 import { earlierRun, inheritedAttempts } from './earlier-run.js';
-import { windowWarning } from './window-warning.js';
+import { resumeWarning, windowWarning } from './window-warning.js';
 
 export interface SubmitInput {
   /** undefined or `-`: stdin. */
@@ -101,8 +101,9 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       if (found && found.items === 0 && keyPrefix === undefined) await checkBegun(source, found, input);
       job.keyPrefix = found?.keyPrefix ?? keyPrefix ?? randomPrefix ?? (await ownPrefix(source, input));
       const earlier = found ?? (own.state?.keyPrefix === job.keyPrefix ? own.state : undefined);
-      // A resumed run states the age of the earlier attempts, so the sequencer decides.
-      const warning = earlier && !found ? windowWarning(earlier, dedupWindow, Date.now()) : undefined;
+      const warning = found
+        ? resumeWarning(found, dedupWindow)
+        : earlier && windowWarning(earlier, dedupWindow, Date.now());
       if (warning) input.cautionNow(warning);
       saved = earlier ?? NOTHING_DONE;
       inherited = earlier ? inheritedAttempts(earlier, dedupWindow, Date.now()) : [];
