@@ -240,6 +240,14 @@ async function readLines(url: string, lanes: string, cursors: Map<string, string
   return linesOf(await (await post(url, body, { authorization: `Bearer ${token}` })).text());
 }
 
+/** Saves each line and acknowledges each problem, and stops after the first `complete`. */
+async function saveUntilComplete(url: string, cursors: Map<string, string>): Promise<void> {
+  for (const line of await readLines(url, '*', cursors)) {
+    saveCursor(cursors, { ...line, cursor: line.cursor ?? line.acknowledge });
+    if (line.type === 'complete') return;
+  }
+}
+
 test.each(['one', 'two'] as const)('feed: two restores in group %s → each offers its own common height', async (at) => {
   const { one, add, lane, backUp } = await startFleet();
   add('a', at, 'old');
@@ -295,6 +303,38 @@ test.each(['one', 'two'] as const)(
     expect(unread).toEqual([]);
   },
 );
+
+test.each([
+  { ending: 'remove', problem: 'a CURSOR_LOST' },
+  { ending: 'purge', problem: 'a LANE_REMOVED' },
+] as const)('feed: a stop right after complete, a restore, an item and a $ending → $problem', async (row) => {
+  const fleet = await startFleet();
+  const { one, add, remove, lane, backUp } = fleet;
+  add('a', 'one', 'old');
+  const restore = backUp();
+  remove('a');
+  const cursors = new Map<string, string>();
+  await saveUntilComplete(one.url, cursors);
+  restore();
+  pushItems(lane('a'), 'unread');
+  await fleet[row.ending]('a');
+  expect(await consume(one.url, cursors)).toEqual([row.problem]);
+});
+
+test('feed: a stop after an acknowledged doubt and a complete → a restore that reopens the lane is reported', async () => {
+  const { one, add, remove, backUp } = await startFleet();
+  add('a', 'one', 'a1');
+  add('b', 'one', 'b1');
+  const restore = backUp();
+  remove('a', { atMs: 5 });
+  const cursors = new Map<string, string>();
+  await consume(one.url, cursors);
+  restore();
+  remove('b', { atMs: 6 });
+  await saveUntilComplete(one.url, cursors);
+  restore();
+  expect(await consume(one.url, cursors)).toEqual(['a a1', 'b CURSOR_LOST']);
+});
 
 test('feed: a restore reopens a lane that was given up unread → its resume point skips no item', async () => {
   const { one, add, remove, backUp } = await startFleet();

@@ -1,5 +1,6 @@
 // @module-tag slow
 // Between the runs of a consumer, lanes are written, removed, purged and restored, and its pattern and token change.
+// A run may stop after any event.
 // Every item that it may read arrives once, or its lane is named in a problem. A fully read lane raises none.
 // SEQ_TEST_SEEDS sets the number of histories.
 import '../support/fuzz-seed.js';
@@ -27,6 +28,7 @@ const run = fc.record({
   // A checkpoint covers a removal only after some seconds.
   pauseMs: fc.constantFrom(0, 60_000, 60_000),
   acknowledges: fc.boolean(),
+  stopsAfter: fc.oneof(fc.constant(Infinity), fc.integer({ min: 1, max: 8 })),
 });
 const history = fc.array(fc.tuple(fc.array(change, { maxLength: 10 }), run), { minLength: 6, maxLength: 10 });
 
@@ -68,7 +70,7 @@ class World {
   }
 
   async consume(options: Run): Promise<void> {
-    const { pattern, token, at, pauseMs } = options;
+    const { pattern, token, at, pauseMs, stopsAfter } = options;
     vi.setSystemTime(Date.now() + pauseMs);
     this.#askedProcesses.add(at);
     const readable = LANES.filter(lanePattern(pattern)).filter(lanePattern(token === 'own' ? '*' : token));
@@ -79,7 +81,9 @@ class World {
       follow: false,
       onNotice: ({ reason }) => void reasons.push(reason),
     });
+    let handled = 0;
     for await (const event of events) {
+      if (handled++ === stopsAfter) return;
       if (event.type === 'problem') {
         const named = event.lane === '*' ? [...event.skips!, ...event.restarts!] : [event.lane];
         // This problem only repeats the name of a posted cursor.
@@ -148,7 +152,14 @@ test('a consumer gets each readable item once, or its lane is named', { timeout:
       for (const one of changes) await world.apply(one);
       await world.consume(options);
     }
-    await world.consume({ pattern: '*', token: 'own', at: 'one', pauseMs: 0, acknowledges: true });
+    await world.consume({
+      pattern: '*',
+      token: 'own',
+      at: 'one',
+      pauseMs: 0,
+      acknowledges: true,
+      stopsAfter: Infinity,
+    });
     await Promise.all([fleet.one.close(), fleet.two.close()]);
   });
   await fc.assert(property, { numRuns: HISTORIES, endOnFailure: true });

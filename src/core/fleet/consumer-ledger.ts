@@ -36,7 +36,7 @@ export interface CheckpointDoubt {
   skips: string[];
   /** With the checkpoint `accepted`, these start over. */
   restarts: string[];
-  accepted: string;
+  accepted: RemovalCheckpoint;
 }
 
 interface ConsumerProgress {
@@ -109,16 +109,24 @@ export class ConsumerLedger {
       this.#inherited.clear();
       forget = folded?.forget.filter((name) => finished.has(name)) ?? [];
     }
-    this.#saved = { ...this.#saved, recent: this.#listRecent(progress, new Set(forget)), generation };
+    const posted = this.#saved.recent.filter(({ name }) => this.context.hasCursor(name));
+    this.#saved = { ...this.#saved, recent: this.#listRecent(posted, progress, new Set(forget)), generation };
     const cursor = formatCheckpoint(this.#saved);
     return cursor === before && forget.length === 0 ? undefined : { cursor, forget };
   }
 
-  /** A checkpoint that lists the removed ones of `lanes` before they are finished. Undefined if nothing changes. */
-  listInAdvance(lanes: readonly string[]): string | undefined {
-    const recent = this.#listRecent({ finished: new Set(lanes), wasDelivered: () => false }, new Set());
-    const cursor = formatCheckpoint({ ...this.#saved, recent });
-    return cursor === formatCheckpoint(this.#saved) ? undefined : cursor;
+  /**
+   * Lists the removed ones of `lanes` before their cursor is `done`, also in the checkpoint that accepts a doubt.
+   * Returns the next checkpoint, unless nothing changes.
+   */
+  listInAdvance(lanes: readonly string[], { wasDelivered }: { wasDelivered: boolean }): string | undefined {
+    const before = formatCheckpoint(this.#saved);
+    const progress = { finished: new Set(lanes), wasDelivered: () => wasDelivered };
+    const recent = this.#listRecent(this.#saved.recent, progress, new Set());
+    this.#saved = { ...this.#saved, recent };
+    if (this.doubt) this.doubt.accepted = { ...this.doubt.accepted, recent };
+    const cursor = formatCheckpoint(this.#saved);
+    return cursor === before ? undefined : cursor;
   }
 
   *#inherit(): Interruptible<void> {
@@ -166,15 +174,16 @@ export class ConsumerLedger {
       return [...old.map(({ name }) => name).filter(matcherOf(filter)), ...ledger.unfinished()];
     });
     const restarts = new Set(others.filter((name) => isInDoubt(name) && !skips.has(name)));
-    return { skips: [...skips].sort(), restarts: [...restarts].sort(), accepted: formatCheckpoint(accepted) };
+    return { skips: [...skips].sort(), restarts: [...restarts].sort(), accepted };
   }
 
   #listRecent(
+    listed: readonly FinishedLane[],
     { finished, wasDelivered }: Pick<ConsumerProgress, 'finished' | 'wasDelivered'>,
     forgotten: ReadonlySet<string>,
   ): FinishedLane[] {
-    const { log, hasCursor } = this.context;
-    const recent = new Map(this.#saved.recent.filter(({ name }) => hasCursor(name)).map((lane) => [lane.name, lane]));
+    const { log } = this.context;
+    const recent = new Map(listed.map((lane) => [lane.name, lane]));
     for (const name of finished) {
       const entry = log.get(name);
       const { height = 0, hashPrefix = '' } = entry?.finalBlock ?? {};

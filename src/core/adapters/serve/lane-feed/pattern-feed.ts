@@ -51,6 +51,8 @@ export class PatternFeed implements LaneListener {
   readonly #lanes = new Map<string, FollowedLane>();
   /** The lanes whose cursor is DONE, until a checkpoint covers them. */
   readonly #finished = new Set<string>();
+  /** The finished lanes whose `complete` line waits for the next tick, so that they share one checkpoint. */
+  readonly #completed: string[] = [];
   /** While the checkpoint is not verified, the lanes that it may cover. */
   readonly #withheld = new Set<string>();
   /** The lanes that have been neither current, complete nor reported. */
@@ -85,7 +87,8 @@ export class PatternFeed implements LaneListener {
       for (const name of [...ledger.doubt.skips, ...ledger.doubt.restarts]) this.#withheld.add(name);
       // A checkpoint after the problem would overwrite its acknowledgement.
       const lanes = [...this.#finished, ...this.#lanes.keys(), ...ledger.unfinished()];
-      const cursor = ledger.listInAdvance(lanes.filter((name) => !this.#withheld.has(name)));
+      const followed = lanes.filter((name) => !this.#withheld.has(name));
+      const cursor = ledger.listInAdvance(followed, { wasDelivered: false });
       if (cursor !== undefined) this.#writeCheckpoint({ cursor, forget: [] });
       output.writeLine(doubtLine(ledger.doubt));
     }
@@ -101,10 +104,12 @@ export class PatternFeed implements LaneListener {
   tick(): void {
     const { follow, ledger, end } = this.options;
     this.#sources.retryDue();
+    this.#writeCompleted();
     if (!follow && this.#unsettled.size > 0) return;
     if (follow) this.#addListed();
     const { names, hasMore } = ledger.advance(MAX_NEW_REMOVALS);
     for (const name of names) this.#add(name);
+    this.#writeCompleted();
     if (hasMore || (!follow && this.#unsettled.size > 0)) return;
     if (this.#isFoldDue || !follow) this.#fold();
     if (!follow) end();
@@ -129,7 +134,7 @@ export class PatternFeed implements LaneListener {
     if (this.#unsettled.size === 0) this.#isFoldDue = true;
     this.#lanes.delete(lane.name);
     this.#finished.add(lane.name);
-    this.options.output.writeLine({ type: 'complete', lane: lane.name, cursor: DONE });
+    this.#completed.push(lane.name);
   }
 
   onFailure(lane: FollowedLane, failure: LaneFailure): void {
@@ -197,6 +202,16 @@ export class PatternFeed implements LaneListener {
     const acknowledge = formatPosition({ kind: 'time', sinceMs: mark.atMs });
     if (acknowledge !== this.#knownLoss) output.writeLine(problemLine(LIST_WAS_LOST, lostRegistry(), acknowledge));
     this.#knownLoss = acknowledge;
+  }
+
+  /** DONE does not say where a lane ended, so a checkpoint says it first. The consumer may stop after any line. */
+  #writeCompleted(): void {
+    const { ledger, output } = this.options;
+    const lanes = this.#completed.splice(0);
+    if (lanes.length === 0) return;
+    const cursor = ledger.doubt ? undefined : ledger.listInAdvance(lanes, { wasDelivered: true });
+    if (cursor !== undefined) this.#writeCheckpoint({ cursor, forget: [] });
+    for (const lane of lanes) output.writeLine({ type: 'complete', lane, cursor: DONE });
   }
 
   #fold(): void {

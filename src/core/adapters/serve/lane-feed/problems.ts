@@ -10,6 +10,7 @@ import {
   nextHeightOf,
   type LanePosition,
 } from '../../../format/lane-position.js';
+import { formatCheckpoint } from '../../../format/removal-checkpoint.js';
 import { envelope, type HttpFailure } from '../../../routing/envelope.js';
 import type { FollowedLane, LaneFailure } from './followed-lane.js';
 import { hasLostItem } from './lane-end.js';
@@ -97,7 +98,7 @@ export function doubtLine({ skips, restarts, accepted }: CheckpointDoubt): objec
   );
   const next = ['save the cursor h1-1 for each lane in skips that the consumer has not read, then acknowledge'];
   return {
-    ...problemLine(CHECKPOINT_KEY, skips.length > 0 ? { ...failure, next } : failure, accepted),
+    ...problemLine(CHECKPOINT_KEY, skips.length > 0 ? { ...failure, next } : failure, formatCheckpoint(accepted)),
     skips,
     restarts,
   };
