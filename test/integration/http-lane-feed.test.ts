@@ -336,6 +336,23 @@ test('feed: a stop after an acknowledged doubt and a complete → a restore that
   expect(await consume(one.url, cursors)).toEqual(['a a1', 'b CURSOR_LOST']);
 });
 
+test('feed: a finished lane is reopened and purged → it does not start over, unless it has no items', async () => {
+  const { one, add, remove, purge, lane, backUp } = await startFleet();
+  add('a', 'one', 'only copy');
+  add('empty', 'one');
+  const restore = backUp();
+  pushItems(lane('empty'), 'lost');
+  for (const name of ['a', 'empty']) remove(name, { atMs: 5 });
+  const cursors = new Map<string, string>();
+  await consume(one.url, cursors);
+  restore();
+  for (const name of ['a', 'empty']) await purge(name, 6);
+  expect((await readLines(one.url, '*', cursors)).filter(({ type }) => type === 'problem')).toMatchObject([
+    { lane: '*', skips: [], restarts: ['empty'] },
+    { lane: 'a', error: { code: 'LANE_REMOVED', message: expect.stringContaining('missed items') } },
+  ]);
+});
+
 test('feed: a restore reopens a lane that was given up unread → its resume point skips no item', async () => {
   const { one, add, remove, backUp } = await startFleet();
   add('a', 'two', 'unread');

@@ -16,6 +16,7 @@ import { LIST_WAS_LOST } from '../../../format/process-lane.js';
 import { formatCheckpoint } from '../../../format/removal-checkpoint.js';
 import { unavailable } from '../../../routing/envelope.js';
 import { FollowedLane, type LaneFailure, type LaneListener } from './followed-lane.js';
+import { hasEveryBlock, hasEveryItem } from './lane-end.js';
 import { LaneSources, type SourceOptions } from './lane-sources.js';
 import {
   acknowledgementOf,
@@ -84,13 +85,15 @@ export class PatternFeed implements LaneListener {
       else if (request.matches(name)) output.writeLine(problemLine(name, outOfScope(name), DONE));
     }
     if (ledger.doubt) {
-      for (const name of [...ledger.doubt.skips, ...ledger.doubt.restarts]) this.#withheld.add(name);
+      // A consumer undoes the lanes that start over, and may have the last copy of a purged one.
+      const restarts = ledger.doubt.restarts.filter((name) => this.#canStartOver(name));
+      for (const name of [...ledger.doubt.skips, ...restarts]) this.#withheld.add(name);
       // A checkpoint after the problem would overwrite its acknowledgement.
       const lanes = [...this.#finished, ...this.#lanes.keys(), ...ledger.unfinished()];
       const followed = lanes.filter((name) => !this.#withheld.has(name));
       const cursor = ledger.listInAdvance(followed, { wasDelivered: false });
       if (cursor !== undefined) this.#writeCheckpoint({ cursor, forget: [] });
-      output.writeLine(doubtLine(ledger.doubt));
+      output.writeLine(doubtLine({ ...ledger.doubt, restarts }));
     }
     this.#addListed();
     for (const { name } of request.checkpoint.recent)
@@ -165,6 +168,13 @@ export class PatternFeed implements LaneListener {
   #entryOf(name: string): LaneEntry | undefined {
     const { directory, fleet } = this.options;
     return fleet.removals.get(name) ?? directory.entries?.()?.get(name);
+  }
+
+  /** False if a purge has deleted items that the feed would have to deliver. */
+  #canStartOver(name: string): boolean {
+    const entry = this.#entryOf(name);
+    const lane = new FollowedLane(name, this.options.request.start);
+    return entry?.purge === undefined || hasEveryBlock(lane, entry) || hasEveryItem(lane, entry);
   }
 
   /** An undone removal counts as a lost block after the final one, so the lane's source offers a resume point. */

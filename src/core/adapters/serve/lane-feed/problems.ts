@@ -66,7 +66,7 @@ function purgedLane(lane: FollowedLane, entry: LaneEntry): HttpFailure {
   const why = isUnverified
     ? 'its blocks are deleted, so it is unknown which items were unread, and whether a restore lost delivered ones'
     : 'its blocks are deleted, and may have had unread items';
-  return problem('LANE_REMOVED', `lane ${lane.name} was purged`, why);
+  return problem('LANE_REMOVED', `lane ${lane.name} was purged, and the consumer may have missed items`, why);
 }
 
 /** What to report once every source has failed. A lane is lost for good only if no source may still have it. */
