@@ -1,10 +1,12 @@
 // @module-tag slow
-// examples/lanes-to-postgres.mjs on real servers, across a restore, a second recovery and a purge.
+// examples/lanes-to-postgres.mjs across restores, recoveries and purges.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { startFleet } from '../support/fake-fleet.js';
 import { ALL, cluster, done, LONG_MS, run } from '../support/fleet-operator.js';
+import { pushItems } from '../support/http-callers.js';
 import { CONSUMER } from '../support/lane-projection.js';
 import { eventually } from '../support/patience.js';
 import { hasPostgres, startPostgres } from '../support/postgres.js';
@@ -68,5 +70,48 @@ test.skipIf(!hasPostgres)(
 
     await sequencer.submit('kept', 'new 3');
     expect(await consumeUntil(['old', 'new 1', 'new 2', 'new 3', 'only'])).toBe('');
+  },
+);
+
+test.skipIf(!hasPostgres)(
+  'a restore reopens and erases finished lanes → the table has only the new chains',
+  async () => {
+    const postgres = await startPostgres();
+    onTestFinished(() => postgres.stop());
+    const { one, add, remove, lane, backUp } = await startFleet();
+    const start = () => {
+      const child = spawn(process.execPath, [CONSUMER], { env: { ...postgres.env, SEQ_URLS: one.url } });
+      onTestFinished(() => void child.kill());
+      return child;
+    };
+    const expectRows = (sql: string, rows: string[]) =>
+      eventually(async () => expect(await postgres.query(sql)).toEqual(rows));
+    const itemsIn = (table: string): string => `SELECT convert_from(data, 'UTF8') FROM ${table} ORDER BY lane, id`;
+
+    add('finished', 'one', 'f');
+    remove('finished', { atMs: 2 });
+    add('reopened', 'one', 'r old');
+    const restore = backUp();
+    pushItems(lane('reopened'), 'r lost');
+    add('erased', 'one', 'e lost');
+    for (const name of ['erased', 'reopened']) remove(name, { atMs: 5 });
+    const consumer = start();
+    await expectRows(itemsIn('lane_items'), ['e lost', 'f', 'r old', 'r lost']);
+    await expectRows('SELECT lane FROM lane_cursors', ['*']);
+
+    restore();
+    pushItems(lane('reopened'), 'r new');
+    // The acknowledgement of the checkpoint gives this lane up.
+    add('unread', 'one', 'u');
+    remove('unread', { atMs: 3 });
+    await expectRows(itemsIn('lane_items'), ['e lost', 'f', 'r old', 'r new']);
+    add('erased', 'one', '', 'e new');
+    await expectRows(itemsIn('lane_items'), ['e new', 'f', 'r old', 'r new']);
+    expect(await postgres.query(itemsIn('lane_items_lost'))).toEqual(['e lost', 'r old', 'r lost']);
+
+    consumer.kill();
+    await once(consumer, 'close');
+    start();
+    await expectRows(itemsIn('lane_items'), ['e new', 'f', 'r old', 'r new', 'u']);
   },
 );
