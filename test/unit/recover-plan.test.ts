@@ -645,6 +645,11 @@ describe('recover: the risk of data loss', () => {
     expect([loss.risk, loss.holders.map(({ source, aboveHeight }) => [source, aboveHeight])]).toEqual([risk, holders]);
   });
 
+  test('several holders are named as alternatives', () => {
+    const { statement } = dataLossOf([planned('w', { others: AWAY, least: { generation: 1, height: 12 } })]);
+    expect(statement).toContain('may exist only in store b, or in a store that was taken out of service');
+  });
+
   describe.each([
     ['a sequencer that the nodes remember', { unreadProcesses: ['b'] }, []],
     ['a store on the roster', { roster: { ...ALL_READ, others: AWAY } }, []],

@@ -1,8 +1,8 @@
 // A list of names for a sentence. A fleet has thousands of lanes.
 
 /** The first few names, and how many there are. */
-export function namesText(names: readonly string[]): string {
-  const shown = names.slice(0, 5).join(', ');
+export function namesText(names: readonly string[], separator = ', '): string {
+  const shown = names.slice(0, 5).join(separator);
   return names.length <= 5 ? shown : `${shown} and ${names.length - 5} more`;
 }
 

@@ -142,7 +142,7 @@ function holdersText(holders: DataLoss['holders']): string[] {
     byHeights.set(heights, [...(byHeights.get(heights) ?? []), name]);
   }
   const sentences = [...byHeights].map(
-    ([heights, names]) => `Items above ${heights} may exist only in ${namesText(names)}.`,
+    ([heights, names]) => `Items above ${heights} may exist only in ${namesText(names, ', or in ')}.`,
   );
   if (sentences.length <= MAX_SENTENCES) return sentences;
   return [...sentences.slice(0, MAX_SENTENCES), 'More stores may hold such items; add -o json to see them all.'];
