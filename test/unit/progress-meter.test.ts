@@ -5,6 +5,8 @@ import { ManualClock } from '../support/manual-clock.js';
 
 const slowingDown = Array.from({ length: 100 }, (_, second) => Math.min(100 * second, 4950 + second));
 
+const pause = (done: number) => Array.from({ length: 40 }, () => done);
+
 test.each([
   ['the first second', [50], 0.5, '50 of 10000 blocks (0 %)'],
   ['steady work', [0, 100, 200], 2, '200 of 10000 blocks (2 %), 100/s, 98 s left'],
@@ -13,6 +15,9 @@ test.each([
   ['no advance', [70, 70, 70], 2, '70 of 10000 blocks (0 %), 0/s'],
   ['a stall without updates', [0, 100], 200, '100 of 10000 blocks (1 %), 0.5/s, 6 h left'],
   ['a change of speed', slowingDown, 99, '5049 of 10000 blocks (50 %), 1/s, 83 min left'],
+  ['work after a pause', [0, ...pause(100), 101, 201], 42, '201 of 10000 blocks (2 %), 100/s, 98 s left'],
+  ['the first step after a pause', [...pause(100), 101], 40, '101 of 10000 blocks (1 %)'],
+  ['work in long steps', [...pause(0), ...pause(290), 580], 80, '580 of 10000 blocks (5 %), 10/s, 16 min left'],
   ['more than the total', [0, 12_000], 1, '12000 of 12000 blocks (100 %), 12000/s'],
 ])('progress: %s', (_name, doneBySecond, readAtS, text) => {
   const meter = new ProgressMeter();

@@ -6,6 +6,8 @@ export const PROGRESS_LINE_INTERVAL_MS = 10_000;
 const SAMPLE_INTERVAL_MS = 1000;
 /** The rate covers about half a minute, so it follows a change of speed but not every hiccup. */
 const MAX_SAMPLES = 30;
+/** Work that does not advance for this long has paused. A shorter wait may be one large step. */
+const PAUSE_MS = MAX_SAMPLES * SAMPLE_INTERVAL_MS;
 
 export interface Progress {
   done: number;
@@ -47,10 +49,23 @@ export class ProgressMeter {
   private total = 0;
   /** Oldest first, and at least SAMPLE_INTERVAL_MS apart. */
   private readonly samples: { atMs: number; done: number }[] = [];
+  /** When `done` last grew, or else the time of the first update. */
+  private advancedAtMs: number | undefined;
+  /** When the last pause ended. */
+  private resumedAtMs = -Infinity;
 
   update(done: number, total: number, nowMs: number): void {
     const { samples } = this;
-    this.done = Math.max(this.done, done);
+    this.advancedAtMs ??= nowMs;
+    if (done > this.done) {
+      if (nowMs - this.advancedAtMs >= PAUSE_MS) {
+        // A pause says nothing about the rate after it. But if the work soon stops again, the pauses are its pace.
+        if (this.advancedAtMs - this.resumedAtMs >= PAUSE_MS) samples.length = 0;
+        this.resumedAtMs = nowMs;
+      }
+      this.advancedAtMs = nowMs;
+      this.done = done;
+    }
     this.total = Math.max(this.done, total);
     if (nowMs - (samples.at(-1)?.atMs ?? -Infinity) < SAMPLE_INTERVAL_MS) return;
     if (samples.push({ atMs: nowMs, done: this.done }) > MAX_SAMPLES) samples.shift();
