@@ -6,13 +6,20 @@ import type { Height } from '../../protocol/types.js';
 
 const LOG_INTERVAL_MS = 5000;
 
+type Phase = 'verifying' | 'copying';
+
+interface Pass {
+  /** The height below the first block of the pass. */
+  base: Height;
+  meter: ProgressMeter;
+}
+
+/** Every block is verified before the first one is stored. Each pass has its own speed, and so its own meter. */
 export class CatchUpProgress {
-  private readonly meter = new ProgressMeter();
-  /** The height below the first block that was read. */
-  private base: Height | undefined;
-  /** The number of blocks above `base` that each phase has reached. */
-  private readonly blocks = { verifying: 0, copying: 0 };
-  private isReceiving = false;
+  /** A failed attempt keeps the counts. The verifying pass ends with the first block that is copied. */
+  private readonly passes: Record<Phase, Pass | undefined> = { verifying: undefined, copying: undefined };
+  /** Undefined until a source has supplied a block in the current attempt. */
+  private phase: Phase | undefined;
   private loggedAt: number;
 
   constructor(
@@ -22,26 +29,30 @@ export class CatchUpProgress {
     this.loggedAt = clock.now();
   }
 
-  /** Empty until a source has supplied a block in the current attempt. */
+  /** Completes "it is …". Empty until a source has supplied a block in the current attempt. */
   get text(): string {
-    return this.isReceiving ? `copying ${formatProgress(this.meter.read(this.clock.now()), 'blocks')}` : '';
+    const pass = this.phase && this.passes[this.phase];
+    if (pass === undefined) return '';
+    const progress = formatProgress(pass.meter.read(this.clock.now()), 'blocks');
+    return this.phase === 'copying' ? `copying ${progress}` : `verifying ${progress}, before it copies them`;
   }
 
-  /** Every block is verified before the first one is stored, so each phase counts as half of the work. */
-  advance(step: 'verifying' | 'copying', height: Height, to: Height): void {
-    const { blocks } = this;
+  advance(phase: Phase, height: Height, to: Height): void {
+    // The copying pass reads and verifies its blocks again.
+    if (phase === 'verifying' && this.phase === 'copying') return;
+    this.phase = phase;
+    if (phase === 'copying') this.passes.verifying = undefined;
     const now = this.clock.now();
-    const base = (this.base ??= height - 1);
-    this.isReceiving = true;
-    blocks[step] = Math.max(blocks[step], height - base);
-    this.meter.update(Math.floor((blocks.verifying + blocks.copying) / 2), to - base, now);
+    const { base, meter } = (this.passes[phase] ??= { base: height - 1, meter: new ProgressMeter() });
+    meter.update(height - base, to - base, now);
     if (now - this.loggedAt < LOG_INTERVAL_MS) return;
     this.loggedAt = now;
-    const phase = blocks.copying > 0 ? 'copying' : 'verifying';
-    this.emit({ type: 'catch-up', phase, height: base + blocks[phase], to, why: this.text });
+    this.emit({ type: 'catch-up', phase, height: base + meter.read(now).done, to, why: this.text });
   }
 
   endAttempt(): void {
-    this.isReceiving = false;
+    this.phase = undefined;
+    // The next attempt verifies first, and that time does not count for the rate of the copy.
+    if (this.passes.copying) this.passes.copying.meter = new ProgressMeter();
   }
 }
