@@ -44,6 +44,7 @@ interface Sources {
   target: NodeView;
   others: string[];
   formerPeers: string[];
+  silentPeer: string | undefined;
 }
 
 /** The lowest block that a producer needs. */
@@ -62,6 +63,8 @@ export class BringUp {
   /** The block with which the chain begins at the peers, once an attempt has failed for that reason. */
   private lowestHeld: Height = 0;
   private newest: ProbeResult | undefined;
+  /** The first peer of the last attempt that had one. */
+  private lastPeer: string | undefined;
   /** Present from the first attempt until one succeeds. */
   private tracker: CatchUpProgress | undefined;
 
@@ -91,8 +94,9 @@ export class BringUp {
       // A snapshot takes its time to come. Meanwhile the peers may have trimmed the floor that the first probe showed.
       const sources = before && this.sourcesIn(this.newest);
       if (!sources) return false;
+      this.lastPeer = sources.others[0] ?? this.lastPeer;
       await this.fetch(sources, mayBeginAnew);
-      this.tracker = undefined;
+      this.tracker = this.lastPeer = undefined;
       this.isNew = this.isOvertaken = false;
       this.lowestHeld = 0;
       this.stranded = '';
@@ -122,7 +126,7 @@ export class BringUp {
     }
   }
 
-  private fetch({ target, others, formerPeers }: Sources, mayBeginAnew: boolean): Promise<void> {
+  private fetch({ target, others, formerPeers, silentPeer }: Sources, mayBeginAnew: boolean): Promise<void> {
     const { clock, store, emit, backup, peerPort, catchUp = catchUpFromPeers } = this.options;
     // A recovery from a trimmed store puts the floor below every store. Then a node's head proves the blocks.
     const to =
@@ -136,6 +140,7 @@ export class BringUp {
       to,
       peers: others,
       formerPeers,
+      silentPeer,
       backup,
       anew: mayBeginAnew ? this.anew() : undefined,
       peerPort,
@@ -166,7 +171,8 @@ export class BringUp {
     const known = new Set([...peers, ...shown]);
     const running = new Set([url, ...known, ...views.flatMap((view) => view.sequencers.map(feedOf))]);
     const formerPeers = schedule?.fleetUrls?.().filter((one) => !running.has(one)) ?? [];
-    return { target, formerPeers, others: [...known].filter((one) => one !== '' && one !== url) };
+    const silentPeer = running.has(this.lastPeer ?? url) ? undefined : this.lastPeer;
+    return { target, formerPeers, silentPeer, others: [...known].filter((one) => one !== '' && one !== url) };
   }
 
   /** Old blocks are given up only with `--keep`, when nobody can continue them, and the backup has got them. */

@@ -17,9 +17,8 @@ import {
   type BlockSourceOptions,
   type CopyFault,
 } from '../../nodes/block-source.js';
+import { describeCause } from './describe-cause.js';
 
-/** A cause may quote a peer. */
-const MAX_CAUSE_CHARACTERS = 300;
 /** A longer range is read twice. This holds the default de-duplication window of a quiet lane. */
 const CHUNK_BYTES = 48 * MIB;
 
@@ -31,6 +30,8 @@ export interface CatchUpOptions extends Pick<BlockSourceOptions, 'onFailover'> {
   peers: readonly string[];
   /** Processes that do not run the lane, and may have run it earlier. They are asked last. */
   formerPeers?: readonly string[];
+  /** A peer of an earlier attempt whose heartbeat has lapsed. It is not asked, but NO_PEER names it. */
+  silentPeer?: string | undefined;
   backup?: BackedBlocks | undefined;
   /** Absent: the store must continue from its head. */
   anew?: BeginAnew | undefined;
@@ -173,17 +174,19 @@ function copiesOf({ peers, backup, peerPort, signal }: CatchUpOptions): CatchUpC
   return [...copies, { ...backupCopy(backup), begins }];
 }
 
-function notSupplied({ head, to, peers }: CatchUpOptions, { faults, trimmed }: BlockUnavailable): SeqError {
+function notSupplied({ head, to, peers, silentPeer }: CatchUpOptions, { faults, trimmed }: BlockUnavailable): SeqError {
   const unread = faults.filter(
     ({ kind, error }) => kind === 'failed' && !(error instanceof SeqError && error.code === 'PEER_LACKS_BLOCKS'),
   );
-  const causes = faults.map(({ copy, error }) => `${copy.name}: ${describe(error)}`);
+  const causes = faults.map(({ copy, error }) => `${copy.name}: ${describeCause(error)}`);
   const stuck = (): string => {
     const [first] = unread;
     const others = unread.length > 1 ? ` and ${unread.length - 1} more` : '';
-    if (first) return `${first.copy.name}${others} may have them, but could not be read: ${describe(first.error)}`;
+    if (first) return `${first.copy.name}${others} may have them, but could not be read: ${describeCause(first.error)}`;
     if (trimmed) return `the oldest available block is ${trimmed.firstHeight}`;
-    return peers.length === 0 ? 'no peer is known that could supply them' : 'no peer has these blocks';
+    if (peers.length > 0) return 'no peer has these blocks';
+    if (silentPeer !== undefined) return `${silentPeer} may have them, but no longer sends heartbeats`;
+    return 'no peer is known that could supply them';
   };
   return new SeqError({
     code: 'NO_PEER',
@@ -200,9 +203,4 @@ function notSupplied({ head, to, peers }: CatchUpOptions, { faults, trimmed }: B
     retryable: true,
     cause: trimmed,
   });
-}
-
-function describe(error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error);
-  return (error instanceof SeqError ? `${text} (${error.why})` : text).slice(0, MAX_CAUSE_CHARACTERS);
 }
