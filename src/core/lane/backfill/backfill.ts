@@ -2,6 +2,7 @@
 // that joins"). The store records the target and the progress, so a restart continues where the last process ended.
 import { MIB } from '../../base/config.js';
 import type { HistorySkipCause } from '../../base/events.js';
+import { namesText } from '../../base/names-text.js';
 import { PeerBusy } from '../../base/peer-port.js';
 import type { CommittedBlock } from '../../base/ports.js';
 import { formatProgress, ProgressMeter } from '../../base/progress.js';
@@ -14,6 +15,7 @@ import { backoffMs } from '../../protocol/backoff.js';
 import type { Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
 import { BackfillBudget, estimateStoredBytes } from '../follow/backfill-budget.js';
+import { describeCause } from '../follow/describe-cause.js';
 import { BackfillSources, type SourceOptions } from './backfill-sources.js';
 import { ChunkReader } from './chunk-reader.js';
 
@@ -23,8 +25,6 @@ const RETRY = { active: { firstMs: 100, mostMs: 2000 }, suspended: { firstMs: 20
 const LOG_INTERVAL_MS = 5000;
 /** A commit may have to wait for one such transaction. `keepShare` limits how far it can exceed a `--keep` size. */
 const MAX_WRITE = { blocks: 1024, bytes: 2 * MIB, keepShare: 0.02 };
-/** An error may quote a peer. */
-const MAX_ERROR_CHARACTERS = 200;
 
 export type BackfillOptions = SourceOptions & Pick<SequencerOptions, 'clock' | 'keep' | 'backfillBudget'>;
 
@@ -100,7 +100,7 @@ export class Backfill {
     const first = store.header(store.first())!;
     if (first.height <= this.lowestWanted() || this.isTooOld(first)) return this.store.end();
     const chunk = await this.reader.readBelow(this.sources.open(), first, this.lowestWanted());
-    this.outage = undefined;
+    this.endOutage();
     this.sources.includeAll();
     if (this.estimateRemainingBytes(chunk) > this.budget.availableBytes()) return this.endWithoutSpace();
     // A search by time needs the last block before the retained period.
@@ -164,7 +164,7 @@ export class Backfill {
     const { faults } = failure;
     const isAbsent = faults.length > 0 && faults.every(({ kind }) => kind !== 'failed');
     const outage = (this.outage ??= { since: clock.now(), attempts: 0, why: '' });
-    outage.why = failure.message.slice(0, MAX_ERROR_CHARACTERS);
+    outage.why = describeOutage(failure);
     // The lanes of a fleet compete for a peer's feeds, and each gets one eventually.
     if (faults.some(({ error }) => error instanceof PeerBusy)) outage.since = clock.now();
     if (this.store.state?.isSuspended === false && (isAbsent || clock.now() - outage.since >= SOURCE_TIMEOUT_MS)) {
@@ -180,6 +180,14 @@ export class Backfill {
     const delayMs = backoffMs(isSuspended ? RETRY.suspended : RETRY.active, ++outage.attempts);
     await sleep({ clock, signal: this.hooks.stopping }, delayMs);
     this.learn(await this.hooks.probe());
+  }
+
+  /** The time without a source does not count for the rate. */
+  private endOutage(): void {
+    if (this.outage === undefined) return;
+    this.outage = undefined;
+    this.meter = new ProgressMeter();
+    this.recordProgress();
   }
 
   private endWithoutSpace(): Promise<void> {
@@ -204,6 +212,15 @@ export class Backfill {
     this.loggedAt = clock.now();
     emit({ type: 'store-backfill', height, to, why: this.progress });
   }
+}
+
+/** A source that fails matters more than those that lack the block, because the operator can bring it back. */
+function describeOutage({ faults, height }: BlockUnavailable): string {
+  const failed = faults.filter(({ kind }) => kind === 'failed');
+  const [first] = failed;
+  const names = namesText((first ? failed : faults).map(({ copy }) => copy.name));
+  if (first) return `${names} could not be read: ${describeCause(first.error)}`;
+  return faults.length === 0 ? 'no peer or backup is known' : `block ${height} is not available from ${names}`;
 }
 
 function storedBytesOf(blocks: readonly CommittedBlock[]): number {
