@@ -32,7 +32,10 @@ export class MemoryStore implements ChainStore {
       this.firstHeight -= blocks.length;
       this.backfillTo(state.target);
     },
-    suspend: async (): Promise<void> => void (this.backfill.state &&= { ...this.backfill.state, isSuspended: true }),
+    suspend: async (options?: { awaitsSource: boolean }): Promise<void> => {
+      const awaitsSource = options?.awaitsSource ? true : undefined;
+      this.backfill.state &&= { target: this.backfill.state.target, isSuspended: true, awaitsSource };
+    },
     end: async (): Promise<void> => this.backfillTo(Infinity),
   };
   keysWholeAt = 0;

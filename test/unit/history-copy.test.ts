@@ -5,6 +5,7 @@ import type { CommittedBlock, Producer } from '../../src/core/base/ports.js';
 import { BlockTrimmed, type BackedBlocks, type Bound } from '../../src/core/base/trimmed.js';
 import { BringUp, type BringUpOptions } from '../../src/core/lane/follow/bring-up.js';
 import { BackfillBudget, estimateStoredBytes } from '../../src/core/lane/follow/backfill-budget.js';
+import { CatchUpProgress } from '../../src/core/lane/follow/catch-up-progress.js';
 import { Backfill, type BackfillOptions } from '../../src/core/lane/backfill/backfill.js';
 import { ChunkReader } from '../../src/core/lane/backfill/chunk-reader.js';
 import { BlockSource } from '../../src/core/nodes/block-source.js';
@@ -31,6 +32,8 @@ interface Source {
   first?: number;
   damaged?: number;
   down?: Period;
+  /** The message of a failed read. */
+  error?: string;
   busy?: Period;
   /** The process does not run the lane. */
   former?: 'stores it' | 'lacks it';
@@ -42,6 +45,8 @@ interface Scenario {
   needed?: number;
   keep?: Bound;
   isInTransit?: boolean;
+  /** A fleet knows the addresses of its processes without their heartbeats in the lane. */
+  isFleet?: boolean;
   /** The store has the blocks up to here. */
   stored?: number;
   /** In sizes of the chain. */
@@ -58,14 +63,14 @@ async function join(scenario: Scenario) {
   const clock = new ManualClock();
   const during = ([from, to]: Period = [0, 0]): boolean => clock.now() >= from * 1000 && clock.now() < to * 1000;
   async function* read(source: Source, from: number, to: number): AsyncGenerator<CommittedBlock> {
-    const { first = 1, damaged, down, busy } = source;
+    const { first = 1, damaged, down, busy, error = 'the read failed' } = source;
     const refusal = { code: 'PEER_UNREACHABLE' as const, message: '', why: '', changed: 'nothing' as const, next: [] };
     requests++;
     if (during(busy)) throw new PeerBusy(refusal);
     if (source.former === 'lacks it') throw new PeerLacksLane(refusal);
     if (from < first) throw new BlockTrimmed(from, first, 'the source');
     for (const block of CHAIN.slice(from - 1, to)) {
-      if (during(down) || block.height === damaged) throw new Error('the read failed');
+      if (during(down) || block.height === damaged) throw new Error(error);
       await pause(clock, readMs);
       sent.push(block.height);
       yield block;
@@ -81,7 +86,10 @@ async function join(scenario: Scenario) {
     url: '',
     clock,
     peers: [],
-    schedule: { fleetUrls: () => Object.keys(peers), isInTransit: () => scenario.isInTransit === true },
+    schedule: {
+      fleetUrls: () => (scenario.isFleet === false ? [] : Object.keys(peers)),
+      isInTransit: () => scenario.isInTransit === true,
+    },
     store,
     backfillBudget: new BackfillBudget({ storeFreeBytes: freeSpace * CHAIN_BYTES }, () => bytesOf(blocks())),
     producer: { neededFrom: () => needed } as Producer,
@@ -123,7 +131,7 @@ async function join(scenario: Scenario) {
     shown.push(bringUp.progress || backfill.progress);
   }
   const causes = events.flatMap((event) => (event.type === 'store-begun' && event.cause) || []);
-  return { blocks: blocks(), events, causes, shown, sent, requests, state: store.backfill.state };
+  return { blocks: blocks(), events, causes, shown, sent, requests, store, state: store.backfill.state };
 }
 
 const keep: Bound = { unit: 'ms', amount: 30 * 86_400_000, text: '30d' };
@@ -179,7 +187,10 @@ test.each<[string, Scenario, first: number, cause?: string]>([
   const { blocks, causes, state } = await join(scenario);
   expect(blocks).toEqual(CHAIN.slice(first - 1));
   expect(causes).toEqual(cause ? [cause] : []);
-  expect(state).toEqual(cause === 'no-source' && first > 1 ? { target: 1, isSuspended: true } : undefined);
+  const awaitsSource = scenario.peers?.some(({ down, damaged }) => down ?? damaged) || undefined;
+  expect(state).toEqual(
+    cause === 'no-source' && first > 1 ? { target: 1, isSuspended: true, awaitsSource } : undefined,
+  );
 });
 
 test('the key window arrives first, and every block is sent once', async () => {
@@ -214,9 +225,65 @@ test('progress has a rate and the time left, and never goes backwards, also afte
   const { events, shown } = await join({ peers: [{ down: [4, 6] }] });
   const done = shown.filter(Boolean).map((text) => Number(/(\d+) of/.exec(text)![1]));
   expect(done).toEqual(done.toSorted((a, b) => a - b));
-  expect(shown).toContainEqual(expect.stringMatching(/^copying 2 of 6 blocks .*\/s, .* left$/));
+  expect(shown).toContainEqual(
+    expect.stringMatching(/^verifying 3 of 6 blocks .*\/s, .* left, before it copies them$/),
+  );
   expect(shown).toContainEqual(expect.stringMatching(/^backfilling .* 14 of 20 blocks .*\/s, .* left$/));
   expect(events.filter(({ type }) => type === 'store-backfill')).toMatchObject([{ height: 7 }, { height: 1, to: 1 }]);
+});
+
+test('a catch-up counts as copied only what it has stored, and each pass has its own rate', async () => {
+  const clock = new ManualClock();
+  const progress = new CatchUpProgress(clock, () => {});
+  const pass = async (phase: 'verifying' | 'copying', from: number, to: number, stepMs: number) => {
+    for (let height = from; height <= to; height++) {
+      await clock.advance(stepMs);
+      progress.advance('verifying', height, 200);
+      if (phase === 'copying') progress.advance(phase, height, 200);
+    }
+    return progress.text;
+  };
+  const verifying = (text: string) => `verifying ${text}, before it copies them`;
+  expect(await pass('verifying', 101, 200, 100)).toBe(verifying('100 of 100 blocks (100 %), 10/s'));
+  expect(await pass('copying', 101, 140, 500)).toBe('copying 40 of 100 blocks (40 %), 2/s, 30 s left');
+  progress.endAttempt();
+  expect(await pass('verifying', 141, 170, 100)).toBe(verifying('30 of 60 blocks (50 %), 10/s, 3 s left'));
+  await pass('verifying', 171, 200, 100);
+  expect(await pass('copying', 141, 150, 500)).toBe('copying 50 of 100 blocks (50 %), 2/s, 25 s left');
+});
+
+test.each([25, 100])('the source returns after %d s → the outage does not count for the rate', async (until) => {
+  const { shown } = await join({ peers: [{ down: [6.5, until] }] });
+  const resumed = shown.slice(shown.findLastIndex((text) => text.includes('waiting for a source')));
+  const rates = resumed.flatMap((text) => /([\d.]+)\/s, .* left/.exec(text)?.[1] ?? []).map(Number);
+  expect(rates).not.toEqual([]);
+  expect(Math.min(...rates)).toBeGreaterThan(0.1);
+});
+
+test('a waiting backfill names the source that fails, and marks a shortened cause', async () => {
+  const peers: Source[] = [{ first: 9 }, { down: [3, Infinity], error: 'a long cause '.repeat(99) }];
+  const { shown } = await join({ peers });
+  expect(shown).toContainEqual(expect.stringMatching(/waiting for a source \(1 could not be read: a long .*…\)$/));
+});
+
+test('the heartbeat of the only peer lapses → NO_PEER still names that peer', async () => {
+  const { events } = await join({ peers: [{ down: [3, 100] }], isFleet: false });
+  const reasons = new Set(events.flatMap((event) => (event.type === 'alarm' ? event.reason : [])));
+  expect([...reasons]).toEqual([
+    expect.stringContaining('0 may have them, but could not be read'),
+    expect.stringContaining('0 may have them, but no longer sends heartbeats'),
+  ]);
+});
+
+test.each<[string, Scenario, code: string]>([
+  ['the only source is down', { peers: [{ down: [10, Infinity] }] }, 'BLOCK_PENDING'],
+  ['one source is down, and one lacks them', { peers: [{ down: [3, Infinity] }, { first: 9 }] }, 'BLOCK_PENDING'],
+  ['every source lacks them', { peers: [{ first: 9 }, { first: 4 }] }, 'BLOCK_TRIMMED'],
+  ['a source returns without them', { peers: [{ first: 15, down: [6, 100] }] }, 'BLOCK_TRIMMED'],
+])('a reader of old blocks during a suspended backfill: %s', async (_, scenario, code) => {
+  const { store, causes } = await join(scenario);
+  expect(causes).toEqual(['no-source']);
+  await expect(olderBlocks({ store }, 2).next()).rejects.toMatchObject({ code });
 });
 
 test('large blocks below many empty ones → no chunk exceeds its memory', async () => {

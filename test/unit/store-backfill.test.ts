@@ -31,6 +31,12 @@ test.each<[string, (store: LmdbStore) => Promise<unknown>, first: number, state?
   ['all', ({ backfill }) => backfill.prepend(blocks(2, 9)), 2],
   ['blocks that would leave a gap', ({ backfill }) => backfill.prepend(blocks(6, 8)), 10, ACTIVE],
   ['a suspension', ({ backfill }) => backfill.suspend(), 10, { target: 2, isSuspended: true }],
+  [
+    'a suspension for a source that is down',
+    ({ backfill }) => backfill.suspend({ awaitsSource: true }),
+    10,
+    { target: 2, isSuspended: true, awaitsSource: true },
+  ],
   ['blocks after it', ({ backfill }) => Promise.all([backfill.suspend(), backfill.prepend(blocks(9, 9))]), 9, ACTIVE],
   ['blocks after the end', ({ backfill }) => Promise.all([backfill.end(), backfill.prepend(blocks(6, 9))]), 10],
   ['a trim that deletes nothing', (store) => store.trim(10), 10, ACTIVE],

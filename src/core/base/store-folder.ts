@@ -32,6 +32,8 @@ export interface StoreReader {
   first(): Height;
   /** The lowest block that its sequencer is still to copy. `range` throws BLOCK_PENDING for those blocks. */
   backfillTo?(): Height | undefined;
+  /** No source supplies the blocks below the first one. */
+  isBackfillSuspended?(): boolean;
   /** See `ChainStore.keysWholeAt`. */
   keysWholeAt(): Height;
   /** Highest synced block; height 0 and the genesis hash when empty. */

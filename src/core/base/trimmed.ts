@@ -2,7 +2,7 @@
 import type { HistoryRecord } from './state-history.js';
 import type { Hash, Height } from '../protocol/types.js';
 import { SeqError } from './errors.js';
-import type { CommittedBlock } from './ports.js';
+import type { CommittedBlock } from './public-types.js';
 import { advice, blank, seq, type NextStep } from './steps.js';
 
 /** The value of `--keep`. */
@@ -28,6 +28,7 @@ export class BlockTrimmed extends SeqError {
       changed: 'nothing',
       next: [
         seq('stream tail', { from: height, backup: blank('TARGET') }),
+        advice('if a stopped sequencer has the older blocks, start it and try again'),
         advice(`if no backup and no other sequencer has the older blocks, read from block ${firstHeight} instead`),
       ],
       ...explanation,

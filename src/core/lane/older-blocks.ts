@@ -2,7 +2,7 @@
 // only when the backup holds every block up to the store's first one, and the two link. So a reader never gets a gap.
 import type { ChainStore, CommittedBlock } from '../base/ports.js';
 import type { LendBlocks } from '../base/snapshots.js';
-import { BlockPending, pendingFrom } from '../base/store-backfill.js';
+import { BlockAwaitsSource, BlockPending, expectedFrom } from '../base/store-backfill.js';
 import { BlockTrimmed, type BackedBlocks } from '../base/trimmed.js';
 import type { Height } from '../protocol/types.js';
 import { BackedHistory, type BackedHistoryOptions } from './state/backed-history.js';
@@ -34,13 +34,16 @@ export async function* olderBlocks(sources: Sources, from: Height): AsyncGenerat
   const lowest = await lowestBacked(sources);
   // A backfill may have stored the block meanwhile.
   if (from >= store.first()) return;
-  const expectedFrom = pendingFrom(store.backfill?.state) ?? store.first();
-  if (from < lowest && from >= expectedFrom) throw new BlockPending(from, "this sequencer's store");
+  const state = store.backfill?.state;
+  const expected = expectedFrom(state) ?? store.first();
+  const where = "this sequencer's store";
+  if (from < lowest && from >= expected)
+    throw state?.awaitsSource ? new BlockAwaitsSource(from, lowest, where) : new BlockPending(from, where);
   if (from < lowest)
     throw new BlockTrimmed(
       from,
-      Math.min(lowest, expectedFrom),
-      `this sequencer's store${backup ? ' or backup' : ''}`,
+      Math.min(lowest, expected),
+      `${where}${backup ? ' or backup' : ''}`,
       bounded ? BY_KEEP : undefined,
     );
   yield* backup!.read(from, first - 1);

@@ -7,8 +7,10 @@ import type { FastifyReply } from 'fastify';
 import { quorumOf } from '../../base/config.js';
 import type { ErrorCode } from '../../base/error-codes.js';
 import type { CommittedBlock, SequencerApi, SequencerStatus } from '../../base/ports.js';
+import { BlockAwaitsSource } from '../../base/store-backfill.js';
 import { NDJSON } from '../../format/http/routes.js';
 import { asBuffer } from '../../format/items.js';
+import { REPLICATION_HEADER } from '../../nodes/peer-feed.js';
 import type { Height } from '../../protocol/types.js';
 import { envelope, failureFrom, unavailable, type HttpFailure } from '../../routing/envelope.js';
 import { jsonLine } from './json-line.js';
@@ -332,7 +334,8 @@ export class Feed {
   }
 
   #fail(error: unknown): void {
-    this.#failure ??= { error };
+    const isFinal = error instanceof BlockAwaitsSource && REPLICATION_HEADER in this.reply.request.headers;
+    this.#failure ??= { error: isFinal ? error.trimmed : error };
     this.#over.abort();
   }
 

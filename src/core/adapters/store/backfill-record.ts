@@ -7,9 +7,9 @@ import { META, readFirst, type ChainFile } from './chain-file.js';
 
 export function readBackfill(file: ChainFile): BackfillState | undefined {
   const record = file.meta.get(META.backfill);
-  const { first, target, isSuspended } = (record && parseObject(record)) ?? {};
+  const { first, target, isSuspended, awaitsSource } = (record && parseObject(record)) ?? {};
   if (typeof target !== 'number' || first !== readFirst(file)) return undefined;
-  return { target, isSuspended: isSuspended === true };
+  return { target, isSuspended: isSuspended === true, ...(awaitsSource === true && { awaitsSource }) };
 }
 
 /** Call it in the transaction that records `first`. */

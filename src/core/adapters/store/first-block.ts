@@ -72,8 +72,9 @@ export class FirstBlock implements StoreBackfill {
     });
   }
 
-  suspend(): Promise<void> {
-    return this.changeBackfill(({ target }) => this.commit(this.writesOf(this.height, { target, isSuspended: true })));
+  suspend(options?: { awaitsSource: boolean }): Promise<void> {
+    const suspension = { isSuspended: true, ...(options?.awaitsSource && { awaitsSource: true as const }) };
+    return this.changeBackfill(({ target }) => this.commit(this.writesOf(this.height, { target, ...suspension })));
   }
 
   end(): Promise<void> {

@@ -6,7 +6,7 @@ import { blockHash, genesisHash } from '../../format/block.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
 import type { StoreFolder, StoreReader, StoreReadOptions } from '../../base/store-folder.js';
-import { BlockPending, pendingFrom } from '../../base/store-backfill.js';
+import { BlockPending, expectedFrom } from '../../base/store-backfill.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
 import { provenanceOf } from '../../protocol/provenance.js';
 import type { Hash, Height } from '../../protocol/types.js';
@@ -201,7 +201,7 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
       return { height, hash: header.hash };
     });
   const first = (): Height => fresh(() => readFirst(file));
-  const backfillTo = (): Height | undefined => fresh(() => pendingFrom(readBackfill(file)));
+  const backfillTo = (): Height | undefined => fresh(() => expectedFrom(readBackfill(file)));
   const belowFirst = (height: Height): SeqError => {
     const lowest = backfillTo() ?? first();
     const where = `the store ${dir}`;
@@ -234,6 +234,7 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
       }),
     first,
     backfillTo,
+    isBackfillSuspended: () => fresh(() => readBackfill(file)?.isSuspended === true),
     keysWholeAt: () => fresh(() => readKeysWholeAt(file)),
     head,
     get,
