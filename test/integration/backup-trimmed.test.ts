@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { readOffline } from '../../src/cli/compose/archives.js';
 import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
 import { storeSource } from '../../src/cli/compose/backups.js';
-import { presentRestored, presentVerified } from '../../src/cli/present/backup.js';
+import { presentRestored, presentSaved, presentVerified } from '../../src/cli/present/backup.js';
 import { requireCatalog } from '../../src/core/backup/catalog.js';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
 import { BackupWriter } from '../../src/core/backup/save.js';
@@ -255,3 +255,38 @@ test('tail: a trimmed store and its backup → together they give every block; t
   await closeAll();
   await expect(read(1, { store: at('a') })).rejects.toBeInstanceOf(BlockTrimmed);
 });
+
+test.each([
+  [true, 'BLOCK_PENDING'],
+  [false, 'BLOCK_TRIMMED'],
+])(
+  'a suspended backfill (awaits a source: %s) → a warning, until a round adds the rest',
+  async (awaitsSource, code) => {
+    const maker = new ChainMaker();
+    const chain = Array.from({ length: 30 }, (_, index) => maker.block(keyed(`k${index + 1}`)));
+    const open = () => openStore({ dir: at('a'), cluster: 'c1', lane: '', keepItems: 5 });
+    const created = async () => {
+      const source = await storeSource(at('a'), onClose);
+      const round = await new BackupWriter({ wall: Date.now }).save(target(), source, watcher).finally(closeAll);
+      return presentSaved('backup', round);
+    };
+    let store = await open();
+    store.keepSettings(FIVE_KEYS);
+    await store.begin(chain[19]!, 30, 1);
+    for (const block of chain.slice(20)) await store.append(block);
+    await store.backfill.suspend({ awaitsSource });
+    await store.close();
+    await expect(read(5, { store: at('a') })).rejects.toMatchObject({ code });
+    expect(await created()).toMatchObject({
+      verdict: { verdict: 'WARN', reasonCode: 'BACKFILL_SUSPENDED' },
+      warnings: [expect.stringContaining('blocks 1 to 19 ')],
+    });
+    expect(await verified()).toMatchObject({ verdict: { verdict: 'OK' } });
+
+    store = await open();
+    await store.backfill.prepend(chain.slice(0, 19));
+    await store.close();
+    expect(await created()).toMatchObject({ verdict: { verdict: 'OK' }, warnings: [] });
+    expect(await restored()).toEqual([1, 30]);
+  },
+);

@@ -8,6 +8,9 @@ import { connect as connectTls } from 'node:tls';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { peerSource } from '../../src/core/adapters/backup/peer-source.js';
+import { httpPeers } from '../../src/core/adapters/serve/http-peers.js';
+import { BlockAwaitsSource } from '../../src/core/base/store-backfill.js';
 import { SeqError } from '../../src/core/base/errors.js';
 import type { SubmitOutcome } from '../../src/core/base/ports.js';
 import { checkListen, parseListen } from '../../src/core/adapters/serve/listen.js';
@@ -589,6 +592,27 @@ describe('reading', () => {
         .split('\n')
         .map((line) => JSON.parse(line).height),
     ).toEqual([5, 6]);
+  });
+
+  test('http: a suspended backfill awaits a source → a reader may retry, and a peer does not wait', async () => {
+    const api = new FakeSequencer();
+    for (const text of ['a', 'b', 'c']) api.push(Buffer.from(text));
+    api.follow = async function* (from) {
+      yield await Promise.reject(new BlockAwaitsSource(from, 3, 'this store'));
+    };
+    const server = await serve(api);
+    const refused = await get(server, '/v1/blocks?from=1&to=2');
+    expect([refused.status, refused.json().error.code]).toEqual([503, 'BLOCK_PENDING']);
+    const feed = httpPeers(() => ({})).blocks(server.url, 1, 2, new AbortController().signal);
+    await expect(feed[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: 'BLOCK_TRIMMED', firstHeight: 3 });
+  });
+
+  test('http: a backup learns that the backfill of its source is suspended', async () => {
+    const api = new FakeSequencer();
+    const status = api.status();
+    api.status = () => ({ ...status, backfillSuspended: true });
+    const { chains } = await peerSource((await serve(api)).url, {}, new AbortController().signal);
+    expect(chains).toMatchObject([{ isBackfilling: false, isBackfillSuspended: true }]);
   });
 
   test('http: a live feed delivers what comes later and ends cleanly on close', async () => {

@@ -49,7 +49,7 @@ export function folderSource(
     const { cluster, lane, generation, config, hasChild, earlierWindows, history } = chain;
     const note = { cluster, lane, generation, config };
     const snapshots = snapshotsOf({ cluster, lane });
-    const { first, head, isBackfilling, ...failure } = rangeOf(chain);
+    const { first, head, isBackfilling, isBackfillSuspended, ...failure } = rangeOf(chain);
     // A trim since then was made for a later head.
     const keysWholeAt = (from: Height) => Math.max(chain.keysWholeAt(), from === first ? head : chain.head().height);
     return {
@@ -58,6 +58,7 @@ export function folderSource(
       head,
       // Nothing continues the backfill of a removed lane.
       isBackfilling: isBackfilling && !isRemoved(folder, lane),
+      isBackfillSuspended: isBackfillSuspended && !isRemoved(folder, lane),
       keysWholeAt,
       read: chain.range,
       hasChild,
@@ -80,13 +81,15 @@ function isRemoved({ registry }: StoreFolder, lane: string): boolean {
 }
 
 function rangeOf(
-  chain: Pick<StoreReader, 'first' | 'head' | 'backfillTo'>,
-): Pick<SourceChain, 'first' | 'head' | 'isBackfilling' | 'unreadable'> {
+  chain: Pick<StoreReader, 'first' | 'head' | 'backfillTo' | 'isBackfillSuspended'>,
+): Pick<SourceChain, 'first' | 'head' | 'isBackfilling' | 'isBackfillSuspended' | 'unreadable'> {
   try {
     // A backfill may begin or end between two reads.
     const before = chain.backfillTo?.();
     const first = chain.first();
-    return { first, head: chain.head().height, isBackfilling: (before ?? chain.backfillTo?.()) !== undefined };
+    const isBackfillSuspended = chain.isBackfillSuspended?.();
+    const isBackfilling = !isBackfillSuspended && (before ?? chain.backfillTo?.()) !== undefined;
+    return { first, head: chain.head().height, isBackfilling, isBackfillSuspended };
   } catch (error) {
     if (!(error instanceof SeqError)) throw error;
     return { first: 1, head: 0, unreadable: error };

@@ -55,7 +55,7 @@ export const BACKUPS_OUTPUTS = {
     title: 'What was added to a backup: `data` of kind backup.create (null on failure)',
     data: fields(
       {
-        verdict: derived(oneOf('OK', 'CRIT')),
+        verdict: derived(oneOf('OK', 'WARN', 'CRIT')),
         reason: derived(text),
         reasonCode: derived(text),
         target: text,

@@ -17,6 +17,7 @@ import { sizeOf } from '../../core/backup/ranges.js';
 import { doubtsOf, lacksKeys, type PlannedLane } from '../../core/backup/restore-plan.js';
 import type { SavedRound } from '../../core/backup/save.js';
 import { surplusOf } from '../../core/backup/surplus.js';
+import { namesText } from '../../core/base/names-text.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
 import { formatSize } from '../../core/base/units.js';
@@ -49,6 +50,8 @@ export function presentSaved(target: string, round: SavedRound): ResultOf<'backu
   const columns = [LANE, number('height'), number('addedBlocks', 'ADDED BLOCKS'), number('addedBytes', 'ADDED BYTES')];
   const held = `${target} has ${count(lanes.length, 'lane')} from the source; ${added} added`;
   const lacks = missing.length === 0 ? [] : [`neither the backup nor the source has ${describeDamages(missing)}`];
+  const gaps = round.notBackfilled.map(({ lane, from, to }) => `blocks ${from} to ${to} of ${laneName(lane)}`);
+  if (gaps.length > 0) lacks.push(`the backup lacks ${namesText(gaps)}, because the source's backfill is suspended`);
   const result = {
     data: {
       target,
@@ -63,7 +66,13 @@ export function presentSaved(target: string, round: SavedRound): ResultOf<'backu
     verdict: ok(held),
     tables: [{ columns, rows: lanes.map((lane) => named({ ...lane })) }],
   };
-  if (failures[0] === undefined && missing.length === 0) return result;
+  if (failures[0] === undefined && lacks.length === 0) return result;
+  if (failures[0] === undefined && missing.length === 0)
+    return {
+      ...result,
+      verdict: { verdict: 'WARN', reason: `${held}; older blocks are missing`, reasonCode: 'BACKFILL_SUSPENDED' },
+      next: [advice('keep any store that has the older blocks, and back it up to this target too')],
+    };
   if (failures[0] === undefined)
     return {
       ...result,

@@ -20,7 +20,7 @@ import { laneName, type Damage } from './errors.js';
 import { chainFolder, type ChainNote } from './files.js';
 import { absencesOf, childUnserved, headOf, heldOf, missingOf, trimmedGaps } from './holdings.js';
 import { Lookout } from './lookout.js';
-import { sizeOf, within, type Range } from './ranges.js';
+import { gapsIn, sizeOf, within, type Range } from './ranges.js';
 import type { BackupSource } from './source.js';
 import type { BackupTarget, Watcher } from './target.js';
 
@@ -45,6 +45,8 @@ export interface SavedRound {
   warnings: string[];
   /** What the backup should hold, and neither it nor this source has. */
   missing: Damage[];
+  /** What the backup lacks because the source's backfill is suspended. */
+  notBackfilled: (Range & { lane: string })[];
 }
 
 export interface WriterOptions {
@@ -315,6 +317,11 @@ class Round {
           .flatMap((chain) => (failed.has(chain) ? [] : absencesOf(chain)))
           .filter(({ range, of }) => range !== null && of === undefined),
       ],
+      notBackfilled: this.current()
+        .filter(({ source }) => source.isBackfillSuspended)
+        .flatMap(({ source, chain }) =>
+          gapsIn(heldOf(chain), floorOf(chain), source.first - 1).map((gap) => ({ ...gap, lane: chain.lane })),
+        ),
     };
   }
 

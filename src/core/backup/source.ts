@@ -15,6 +15,8 @@ export interface SourceChain {
   head: Height;
   /** Blocks below `first` are on their way, so the chain does not begin there. */
   isBackfilling?: boolean | undefined;
+  /** Blocks below `first` are wanted, but may never arrive. So the chain is saved without them. */
+  isBackfillSuspended?: boolean | undefined;
   /** A height at which the source has had all its remembered keys in blocks from `first` on. */
   keysWholeAt(first: Height): Height | Promise<Height>;
   /** Undefined: the source does not say. */

@@ -30,6 +30,8 @@ export interface SequencerStatus {
   keysWholeAt?: Height;
   /** Present while the blocks from this height up to `firstHeight` are being copied into the store. */
   backfillTo?: Height;
+  /** Present while no source supplies the blocks below `firstHeight`. */
+  backfillSuspended?: boolean;
   /** Present if only the backfill keeps this follower from being `ready`. It leads if no ready follower does. */
   canTakeOver?: boolean;
   /** Epoch of the term that this process holds. 0 when it holds none. */

@@ -91,6 +91,7 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
   if (keysWholeAt > height) status.keysWholeAt = keysWholeAt;
   const backfillTo = pendingFrom(store.backfill?.state);
   if (backfillTo !== undefined) status.backfillTo = backfillTo;
+  if (store.backfill?.state?.isSuspended) status.backfillSuspended = true;
   if (!term && eligibility.lacksOnlyHistory) status.canTakeOver = true;
   if (term) status.fence = fenceOf(term.state);
   if (parts.freeze.untilMs !== undefined) status.frozenUntilMs = parts.freeze.untilMs;

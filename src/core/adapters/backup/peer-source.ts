@@ -53,6 +53,7 @@ async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal
     first: firstHeight,
     head: height,
     isBackfilling: answer.status.backfillTo !== undefined,
+    isBackfillSuspended: answer.status.backfillSuspended,
     async keysWholeAt(first) {
       if (first === firstHeight) return keysWholeAt;
       const now = await chainAt(url, access, signal);

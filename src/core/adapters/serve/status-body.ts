@@ -33,6 +33,7 @@ export function presentStatus(api: SequencerApi, limits: HttpLimits): Body<'Stat
     dedupWindow: presentDedupWindow(api),
     keysWholeAt: status.keysWholeAt,
     backfillTo: status.backfillTo,
+    backfillSuspended: status.backfillSuspended,
     canTakeOver: status.canTakeOver,
     fence: status.fence,
     frozenUntilMs: status.frozenUntilMs,

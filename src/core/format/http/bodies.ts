@@ -89,6 +89,7 @@ const status = fields(
   {
     firstHeight: long.describe("The lowest block in this sequencer's store."),
     backfillTo: long.describe('Present while the blocks from this height up to `firstHeight` are being copied.'),
+    backfillSuspended: boolean.describe('Present while no source supplies the blocks below `firstHeight`.'),
     canTakeOver: boolean.describe('Present if only that backfill keeps this follower from being ready.'),
     keysFrom: long.describe('The lowest block that is needed for the remembered idempotency keys.'),
     dedupWindow,
