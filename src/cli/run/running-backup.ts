@@ -178,7 +178,7 @@ export class RunningBackup {
     }
     if (this.abandoned.length > 0) {
       const lanes = namesText(this.abandoned.map(({ lane }) => laneName(lane)));
-      const text = `backup: skipping ${lanes}, because seq cluster recover --abandon-gap has given up this store's blocks`;
+      const text = `backup: skipping ${lanes}, because a recovery with --abandon-gap has given up this store's blocks`;
       this.host.log.line('warn', text, { event: 'backup' });
     }
     this.start();

@@ -44,7 +44,7 @@ export async function earlierRun(resuming: Resuming): Promise<ResumeState | unde
 }
 
 /**
- * A release before 0.8.0 has got a receipt for the whole file as it first saw it. Scripts resume such a file whenever it
+ * A release before 0.8.0 got receipts for the whole file as it first saw it. Scripts resume such a file whenever it
  * has grown, and must keep working, although an interrupted resume leaves the same state.
  */
 export function isFinishedOlderRun({ items, bytes, size, unconfirmed }: ResumeState): boolean {
