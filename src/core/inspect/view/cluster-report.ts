@@ -107,7 +107,9 @@ function planOf(
       [one.subject, subject].every(({ kind, id }) => kind === 'node' && id === subject.id) &&
       lanes.every((lane) => one.lanes.includes(lane)),
   );
-  if (work) return workSteps(work).slice(0, 1);
+  // Without a record of a resize, the lanes may differ because one was recovered from dumps that are older than it.
+  const isGuessed = work?.kind === 'resize' && work.sinceMs === null;
+  if (work && !isGuessed) return workSteps(work).slice(0, 1);
   // A process hands over all its lanes, so the obstacles of any lane are in its way.
   const isDrain = lanes.length === 0 && stageOf(next[0]) === 'hand-over';
   const relevant = others.filter((one) => isDrain || (impact === 'callers' && one.impact === 'callers'));
