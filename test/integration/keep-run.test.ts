@@ -141,7 +141,8 @@ test('keep: with a backup → feeds, a new child and a new store get the old blo
 
   const alone = await start('b', nodes, [...RETAIN, ...backup]);
   expect(await until('a receipt', () => alone.submit('k30'))).toMatchObject({ height });
-  expect(await alone.get('/v1/status')).toMatchObject({ firstHeight: 1 });
+  // It leads before it has backfilled the older blocks.
+  expect(await statusWhen(alone, (status) => !('backfillTo' in status))).toMatchObject({ firstHeight: 1 });
 });
 
 test('keep: all is lost, and the restore ends just above the first block → every step warns of missing keys', async () => {

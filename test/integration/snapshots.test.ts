@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { endAllAfterEach, flagsOf } from '../support/live-sequencers.js';
-import { until } from '../support/patience.js';
+import { eventually, until } from '../support/patience.js';
 import { ask as askOnly, Replicas } from '../support/replicas.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome } from '../support/spawn-seq.js';
@@ -68,7 +68,8 @@ test('snapshots: an empty store begins from a peer, and then from the backup alo
   expect(await replicas.status(b)).toMatchObject({ firstHeight: receipts[20]!.height });
   const unbounded = await replicas.start('whole');
   expect(await replicas.state(unbounded)).toMatchObject({ digest, items: 32, openedAt });
-  expect(await replicas.status(unbounded)).toMatchObject({ firstHeight: 1 });
+  // It answers queries before it has backfilled the older blocks.
+  await eventually(async () => expect(await replicas.status(unbounded)).toMatchObject({ firstHeight: 1 }));
   await replicas.kill(unbounded);
 
   const saved = await ask('backup', 'create', target, '--http', b.url, '--http-token-file', token);

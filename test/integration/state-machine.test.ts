@@ -198,7 +198,11 @@ test('snapshot: six fail, with sound blocks between them → no cool-down', asyn
   for (let at = 1; at <= 6; at++) {
     await lane.ready();
     await lane.commit(`item ${at}`);
-    await expect(lane.machine.replica.snapshot('never-written')).rejects.toThrow('did not finish the snapshot');
+    await expect(lane.machine.replica.snapshot('never-written')).rejects.toMatchObject({
+      code: 'SNAPSHOT_FAILED',
+      changed: 'some',
+      why: expect.stringContaining('did not finish the snapshot'),
+    });
   }
   await lane.ready();
 });
