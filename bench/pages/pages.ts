@@ -7,11 +7,17 @@ import { NOT_MEASURED, type TableBuilder } from './cells.js';
 import { COMPARISON_TABLES } from './comparison-tables.js';
 import { COST_TABLES } from './cost-tables.js';
 import { drawPeersChart } from './peers-chart.js';
+import { STORE_TABLES } from './store-tables.js';
 
 const PAGES = ['README.md', 'docs/BENCHMARKS.md'];
 const BLOCK = /^(<!-- bench: (.+) -->)\n[^]*?^(<!-- end -->)/gm;
 
-const TABLES: Record<string, TableBuilder> = { ...COMPARISON_TABLES, ...AVAILABILITY_TABLES, ...COST_TABLES };
+const TABLES: Record<string, TableBuilder> = {
+  ...COMPARISON_TABLES,
+  ...AVAILABILITY_TABLES,
+  ...COST_TABLES,
+  ...STORE_TABLES,
+};
 
 const TEXTS: Record<string, (recording: Recording) => string> = {
   machine: ({ machine: { processors, memory }, outcomes }) =>
