@@ -309,6 +309,48 @@ describe('re-admission', () => {
   });
   const spoil = async (): Promise<unknown> => redis.hset(RECORD, 'run', 'a'.repeat(40));
 
+  const entriesOf = (...heights: number[]) => heights.map((height) => ({ block: at(height), entryEpoch: 3 }));
+  const changed = (height: number, over: Partial<Block>) => ({ block: { ...at(height), ...over }, entryEpoch: 3 });
+
+  test.each([
+    ['new blocks', [], entriesOf(3, 4, 5), [3, 4, 5], 1],
+    ['a repeat', [3, 4, 5], entriesOf(3, 4, 5), [5, 5, 5], 4],
+    ['an overlap', [3, 4], entriesOf(3, 4, 5), [4, 4, 5], 4],
+    ['a gap', [], entriesOf(3, 5), [3, 'GAP'], 3],
+    ['a wrong parent', [], [...entriesOf(3, 4), changed(5, { parent: at(3).hash })], [3, 4, 'PARENT_MISMATCH'], 4],
+    ['a bad hash', [], [...entriesOf(3), changed(4, { hash: 'x' })], [3, 'BAD_ARGUMENT'], 3],
+    ['a bad time', [], [...entriesOf(3), changed(4, { timestamp: -1 })], [3, 'BAD_ARGUMENT'], 3],
+    ['a later epoch', [], [...entriesOf(3), { block: at(4), entryEpoch: 5 }], [3, 'BAD_ARGUMENT'], 3],
+    ['a rival of a stored block', [3, 4], [...entriesOf(3), changed(4, { hash: at(5).hash })], [4, 'CONFLICT'], 3],
+  ])('a batch with %s → the replies and the data of single calls', async (_, before, batch, replies, calls) => {
+    const start = async (): Promise<void> => {
+      await redis.flushall();
+      await lead(node, blocks.slice(0, 4));
+      await spoil();
+      await must(node, begin());
+      for (const height of before) await must(node, fill(at(height)));
+    };
+    const stored = async () => [
+      await redis.xrange('seq:block:stream', '-', '+'),
+      await redis.hmget(RECORD, 'head', 'head_epoch', 'head_hash'),
+    ];
+    await start();
+    for (const { block, entryEpoch } of batch) await node.call(fill(block, { entryEpoch }), LIMIT);
+    const expected = await stored();
+
+    await start();
+    await redis.config('RESETSTAT');
+    const got = await node.backfill(
+      { owner: A, epoch: 4, nonce: 'n1', ttlMs: TTL, mode: 'repair', blocks: batch },
+      LIMIT,
+    );
+    expect(got.map((one) => (one.outcome === 'accepted' ? one.value.head : 'reason' in one && one.reason))).toEqual(
+      replies,
+    );
+    expect(await redis.info('commandstats')).toContain(`cmdstat_evalsha:calls=${calls},`);
+    expect(await stored()).toEqual(expected);
+  });
+
   test('begin, backfill, admit → counts again, under lock, epoch and incarnation of the admission', async () => {
     await lead(node, blocks.slice(0, 4));
     await spoil();

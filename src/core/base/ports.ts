@@ -60,8 +60,8 @@ export interface NodePort {
    */
   call<C extends NodeCall>(call: C, limitMs: number): Promise<ReplyTo<C>>;
   /**
-   * Pipelined write_block calls (or backfill calls, with a nonce). It resolves with one reply per block sent, up to the
-   * first reply that is not accepted.
+   * Has the effect of pipelined write_block calls (or backfill calls, with a nonce). It resolves with one reply per
+   * block sent, up to the first reply that is not accepted.
    */
   backfill(batch: BackfillBatch, limitMs: number): Promise<ReplyTo<Extract<NodeCall, { script: 'write_block' }>>[]>;
   /** Entries from…to (inclusive heights), at most `limit` of them. Their hashes are checked when `data` is set. */

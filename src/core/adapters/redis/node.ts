@@ -27,14 +27,13 @@ import {
   Connection,
   readAnswer,
   send,
-  unknown,
   type Answer,
   type ConnectionSettings,
   type SentinelSettings,
   type ServerAccess,
 } from './connection.js';
+import { sendBackfill } from './backfill.js';
 import { checkUp } from './checkup.js';
-import { parseErrorReply } from './error-replies.js';
 import { followPrimary } from './follow-name.js';
 import { Hints, type LaneHints } from './hints.js';
 import { hintChannelOf, keysOf } from './keys.js';
@@ -50,10 +49,9 @@ import { keysAndArguments, SCRIPTS, type ScriptContext } from './scripts.js';
 import { StreamReader, type EntryRange } from './stream-reader.js';
 import { parseNodeUrl, type NodeUrl } from './url.js';
 import type { LinePool, SharedLines } from './shared/lines.js';
-import { evalScript, isNoScript, loadScript, runScript } from './wire/run-script.js';
-import { isErrorReply, type Wire } from './wire/wire.js';
+import { runScript } from './wire/run-script.js';
+import type { Wire } from './wire/wire.js';
 import { readDataId, UNHURRIED_MS, DataWatch } from './data-watch.js';
-import { noAnswer } from '../../protocol/no-answer.js';
 
 export interface RedisNodeOptions extends ServerAccess {
   id: string;
@@ -82,9 +80,6 @@ interface Lines {
 }
 
 type WriteReply = ReplyTo<WriteCall>;
-
-/** The script that a bulk connection has loaded. One SCRIPT LOAD is enough for the backfills of all its lanes. */
-const loadedOn = new WeakMap<Wire, ScriptName>();
 
 export class RedisNode implements NodePort {
   readonly id: string;
@@ -299,55 +294,9 @@ export class RedisNode implements NodePort {
     if (answer.answered) append.shown(answer.value);
   }
 
-  async backfill(batch: BackfillBatch, limitMs: number): Promise<WriteReply[]> {
-    if (batch.blocks.length === 0) return [];
-    const { owner, epoch, ttlMs, mode, nonce } = batch;
-    const answered = batch.challenge === undefined ? {} : { challenge: batch.challenge };
-    const script = nonce === undefined ? 'write_block' : 'backfill';
-    const calls = batch.blocks.map(({ block, entryEpoch }): NodeCall =>
-      nonce === undefined
-        ? { script: 'write_block', owner, epoch, ttlMs, mode, block, entryEpoch }
-        : { script: 'backfill', owner, epoch, nonce, ...answered, block, entryEpoch },
-    );
-    const answers: Answer<unknown>[] = [];
-    const whole = await this.bulk.run(limitMs, async (client, at) => {
-      if (loadedOn.get(client) !== script) {
-        at.step = 'load';
-        await loadScript(client, scriptText(script));
-        loadedOn.set(client, script);
-      }
-      at.step = 'call';
-      await Promise.all(
-        client.together(() =>
-          calls.map(async (call, index) => {
-            const parts = keysAndArguments(call, this.context);
-            try {
-              answers[index] = { answered: true, value: await evalScript(client, scriptText(script), parts) };
-            } catch (error) {
-              if (!isErrorReply(error)) throw error;
-              const flushed = isNoScript(error);
-              if (flushed) loadedOn.delete(client); // nothing ran: the next batch loads it again
-              answers[index] = {
-                answered: false,
-                reply: flushed
-                  ? unknown('load', "the server's cached Lua scripts were flushed")
-                  : parseErrorReply(error.message),
-              };
-            }
-          }),
-        ),
-      );
-    });
-    const replies: WriteReply[] = [];
-    for (let index = 0; index < calls.length; index += 1) {
-      // The limit or a lost connection may cut a batch short. Earlier replies are known; the next one is not.
-      const answer =
-        answers[index] ?? (whole.answered ? { answered: false as const, reply: noAnswer('call', limitMs) } : whole);
-      const reply = this.scriptReply(script, answer) as WriteReply;
-      replies.push(reply);
-      if (reply.outcome !== 'accepted') break;
-    }
-    return replies;
+  backfill(batch: BackfillBatch, limitMs: number): Promise<WriteReply[]> {
+    const parse = (script: ScriptName, answer: Answer<unknown>) => this.scriptReply(script, answer) as WriteReply;
+    return sendBackfill({ connection: this.bulk, context: this.context, parseReply: parse }, batch, limitMs);
   }
 
   read(range: EntryRange, limitMs: number): Promise<NodeReply<EntriesRead>> {

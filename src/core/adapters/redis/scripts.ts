@@ -53,6 +53,11 @@ function blockFields(block: Block, entryEpoch: number): Argument[] {
   return [String(block.height), block.hash, block.parent, String(block.timestamp), String(entryEpoch)];
 }
 
+/** One block of the script `backfill`. */
+export function blockArguments(block: Block, entryEpoch: number): Argument[] {
+  return [...blockFields(block, entryEpoch), bytes(block.data)];
+}
+
 function writeExtras(pairs: unknown[]): Omit<CallResult['write_block'], 'head'> {
   if (text(pairs[0]) !== 'orphan') return waitingRequest(pairs);
   return { orphan: text(pairs[1]), ...(pairs.length > 2 && waitingRequest(pairs.slice(2))) };
@@ -218,13 +223,13 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
       'entry_epoch_text',
       'data',
       'challenge',
+      '…blocks',
     ],
     build: (call) => [
       call.owner,
       String(call.epoch),
       call.nonce,
-      ...blockFields(call.block, call.entryEpoch),
-      bytes(call.block.data),
+      ...blockArguments(call.block, call.entryEpoch),
       call.challenge ?? '',
     ],
     parse: ([head]) => ({ head: whole(head) }),
