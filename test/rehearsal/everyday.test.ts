@@ -22,11 +22,15 @@ const APPLICATIONS_FAILED_BEFORE = {
   'snapshots crash three children at different heights': 21,
   'the leader has lost its child, and a standby its address': 37,
   'the failed child of one lane keeps the shared store over its bound': 48,
+  'a corrected child waits for the end of its cool-down': 170,
+  'a snapshot falls due while the child of a frozen lane is unavailable': 166,
+  'the leader has lost its --keep, and a standby its address': 314,
+  'the only registered store is on a host that is down for maintenance': 560,
 };
 
 test('faults of an application: the operator follows the first step → every story ends well', async () => {
   const seeds = Object.values(APPLICATIONS_FAILED_BEFORE).join();
-  expect(await rehearse('--everyday', '--applications', '--only', seeds)).toMatch(/^4 passed, 0 failed\n$/m);
+  expect(await rehearse('--everyday', '--applications', '--only', seeds)).toMatch(/^8 passed, 0 failed\n$/m);
 });
 
 test('everyday faults: the order of the steps is reversed → a story fails', async () => {

@@ -26,6 +26,8 @@ export interface ChildFailure {
   isPoison?: true | undefined;
   /** The child was writing a snapshot of this lane. */
   isOfSnapshot?: true | undefined;
+  /** The whole length of the cool-down or suspension, while the next start waits for its end. */
+  restartDelayMs?: number | undefined;
 }
 
 export interface ChildReport {

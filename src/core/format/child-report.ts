@@ -26,10 +26,12 @@ export function readChildReport(text: string): ChildReport | undefined {
 }
 
 function isFailure(value: unknown): value is ChildFailure {
-  const { why, lastWords = '', isOver, replay, otherLane = '' } = (value ?? {}) as Record<string, unknown>;
+  const fields = (value ?? {}) as Record<string, unknown>;
+  const { why, lastWords = '', isOver, replay, otherLane = '', restartDelayMs = 0 } = fields;
   const { store, command = [] } = (replay ?? {}) as Record<string, unknown>;
   const canReplay = replay === undefined || (isText(store) && isTexts(command));
-  return isText(why) && isText(lastWords) && isText(otherLane) && typeof isOver === 'boolean' && canReplay;
+  const hasTexts = isText(why) && isText(lastWords) && isText(otherLane);
+  return hasTexts && typeof isOver === 'boolean' && Number.isFinite(restartDelayMs) && canReplay;
 }
 
 const isText = (value: unknown): value is string => typeof value === 'string';

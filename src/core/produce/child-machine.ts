@@ -254,6 +254,7 @@ export class ChildMachine implements StateMachine {
   start(): void {
     this.state = { phase: 'starting' };
     this.restarts.started();
+    this.reportRestartDelay(undefined);
     this.feed.reset();
     this.acked = 0;
     this.delay = undefined;
@@ -499,7 +500,10 @@ export class ChildMachine implements StateMachine {
   private restartLater(): void {
     if (this.state.phase !== 'down') return;
     const { coolDown } = this.restarts;
-    if (coolDown !== undefined) this.state = { phase: 'down', why: `${this.state.why} (${coolDown})` };
+    if (coolDown !== undefined) {
+      this.state = { phase: 'down', why: `${this.state.why} (${coolDown})` };
+      this.reportRestartDelay(this.restarts.coolDownMs);
+    }
     this.restarts.later(() => this.startUnlessQuarantined());
   }
 
@@ -511,6 +515,12 @@ export class ChildMachine implements StateMachine {
       'this lane crashed or hung the shared child process, so the lane is suspended on this sequencer ' +
       `for ${seconds} s`;
     this.state = { phase: 'down', why: `the producer failed: ${this.failure?.why} (${pause})` };
+    this.reportRestartDelay(leftMs);
     this.restarts.later(() => this.start(), leftMs);
+  }
+
+  /** Without it, an operator who has corrected the build would see the same failure, and no reason to wait. */
+  private reportRestartDelay(restartDelayMs: number | undefined): void {
+    if (this.failure?.restartDelayMs !== restartDelayMs) this.failure &&= { ...this.failure, restartDelayMs };
   }
 }

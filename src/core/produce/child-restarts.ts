@@ -63,7 +63,7 @@ export class ChildRestarts {
     this.cancelTimer();
   }
 
-  private get coolDownMs(): number {
+  get coolDownMs(): number {
     return this.times.coolDownMs ?? COOL_DOWN_MS;
   }
 }

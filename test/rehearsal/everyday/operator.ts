@@ -34,6 +34,7 @@ export class EverydayOperator {
   private lastScreen = '';
   /** For how long an OK has hidden harm to the application since the last step. */
   private hiddenMs = 0;
+  private lastStepAt = 0;
 
   constructor(
     private readonly site: EverydaySite,
@@ -59,16 +60,26 @@ export class EverydayOperator {
         continue;
       }
       if (remedy === undefined) throw new Failure(2, 'the screen has no step');
-      if (round++ >= MAX_ROUNDS) throw new Failure(2, `the steps lead nowhere at ${kindOf(remedy[0]!)}`);
+      if (!this.awaitsRestart(screen) && round++ >= MAX_ROUNDS)
+        throw new Failure(2, `the steps lead nowhere at ${kindOf(remedy[0]!)}`);
       const led = site.servedLanes().filter((lane) => site.leaderOf(lane) !== undefined);
       const failing = await site.failingLanes(0, led);
       const committing = led.filter((lane) => !failing.includes(lane));
       const step = await this.follow(remedy);
-      if (step !== undefined) this.hiddenMs = 0;
+      if (step !== undefined) {
+        this.hiddenMs = 0;
+        this.lastStepAt = site.stage.now();
+      }
       await site.stage.sleep(step === undefined ? 2 * READING_MS : READING_MS);
       const [stopped] = step === undefined ? [] : await site.failingLanes(PATIENCE_MS, committing);
       if (stopped !== undefined) throw new Failure(4, `a lane stops after ${kindOf(step!)}`, nameOf(stopped));
     }
+  }
+
+  /** The screen says by when a child is restarted, and that time has not passed since the last step. */
+  private awaitsRestart({ text }: Screen): boolean {
+    const delays = [...text.replace(/\s+/g, ' ').matchAll(/restarted within (?:\d+ s to )?(\d+) s/g)];
+    return delays.some(([, seconds]) => this.site.stage.now() - this.lastStepAt < 1000 * Number(seconds));
   }
 
   private async look(): Promise<Screen> {
@@ -144,7 +155,10 @@ export class EverydayOperator {
     if ((match = /^restart (\w) with the (earlier )?build/.exec(text)))
       return this.fixChildren(match[1]!) === 'changed' ? this.restart(match[1]!) : 'nothing';
     // The corrected build goes to every host.
-    if (text.startsWith('fix that error on')) this.fixChildren(site.services.map(({ id }) => id).join(', '));
+    if (text.startsWith('fix that error on')) {
+      this.fixChildren(site.services.map(({ id }) => id).join(', '));
+      await site.stage.sleep(READING_MS);
+    }
     if ((match = /^for lane in (.*); do seq (.*); done$/.exec(text))) {
       for (const lane of wordsOf(match[1]!)) await this.type(wordsOf(match[2]!.replace('$lane', lane)));
       return 'changed';
@@ -181,9 +195,16 @@ export class EverydayOperator {
       if (again.length === 0 || !asks) break;
       answer = await site.type((last = wordsOf(again[0]!)));
     }
-    if (answer.exit !== 0)
+    if (answer.exit !== 0 && !(answer.code === 'LANES_NOT_MOVED' && (await this.lacksOnlyStandby())))
       throw new Failure(5, `${kindOf({ text: lineOf(words) })} fails with ${answer.code}`, answer.says);
     return 'changed';
+  }
+
+  /** A move that has ended an outage still waits for a standby with a broken child, which has a finding of its own. */
+  private async lacksOnlyStandby(): Promise<boolean> {
+    const { site } = this;
+    const hasBrokenChild = site.working().some(({ id }) => site.application?.defects.has(id));
+    return hasBrokenChild && (await site.failingLanes(PATIENCE_MS)).length === 0;
   }
 
   private async restoreNodes(ids: readonly string[]): Promise<Outcome> {

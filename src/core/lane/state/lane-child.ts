@@ -138,6 +138,8 @@ export class LaneChild {
     this.wasUnavailable = !this.wasUnavailable;
     const state = this.wasUnavailable ? 'unavailable' : 'available';
     this.options.emit({ type: 'producer', state, why: unavailable ?? '' });
+    // A snapshot may have fallen due meanwhile, and a resting lane has no next block to trigger it.
+    this.snapshots?.advanced();
   }
 
   private standingChanged(replica: ChildState, { isWrong, obstacle }: StateWatch): void {

@@ -5,9 +5,10 @@ import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { describeRewrite, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../../format/child-report.js';
 import type { ChildReport } from '../../../base/child-report.js';
 import type { Rewrite } from '../../../base/state-history.js';
+import { fact, time } from '../statements.js';
 import { afterWrongSnapshot, restoreDependency, withoutSnapshot } from '../why-unable.js';
 import { idsOf, list, type Facts } from './facts.js';
-import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { aboutSequencer, observed, type Declarations, type Observation, type Reason, type Topic } from './topic.js';
 
 const FINDINGS = {
   PRODUCER_FAILED: { kind: 'availability', severity: 'WARN', check: 'leader', explanation: 'shared' },
@@ -62,13 +63,14 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
   const each = (
     code: Observation['code'],
     textOf: (child: ChildReport) => string | undefined,
-    describe: (ids: string, text: string, child: ChildReport) => [reason: string, ...next: NextStep[]],
+    describe: (ids: string, text: string, children: ChildReport[]) => [reason: Reason, ...next: NextStep[]],
   ): Observation[] =>
     [...groupBy(running, ({ child = {} }) => textOf(child))].map(([text, alike]) => {
-      const [reason, ...next] = describe(list(idsOf(alike)), text, alike[0]!.child!);
+      const children = alike.map(({ child }) => child!);
+      const [reason, ...next] = describe(list(idsOf(alike)), text, children);
       const found = observed(code, reason, [], next);
       if (code !== 'SNAPSHOT_FAILED' && alike.some(({ id }) => id === leader?.id)) found.impact = 'callers';
-      if (code === 'SNAPSHOT_FAILED' && alike.some(({ child }) => child?.failure?.isOfSnapshot))
+      if (code === 'SNAPSHOT_FAILED' && children.some(({ failure }) => failure?.isOfSnapshot))
         found.explains = ['PRODUCER_FLAPPING'];
       return alike.length === 1 ? aboutSequencer(alike[0]!.id, found) : found;
     });
@@ -77,7 +79,7 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
     ...each(
       'PRODUCER_FAILED',
       ({ failure }) => (failure?.isOver === false ? withLastWords(failure.why, failure) : undefined),
-      (ids, why, { failure }) => [`the child process of ${ids} failed: ${why}`, ...stepsAfter(lane, failure)],
+      (ids, why, children) => [describeFailure(ids, why, children), ...stepsAfter(lane, children[0]!.failure)],
     ),
     ...each(
       'PRODUCER_UNAVAILABLE',
@@ -103,6 +105,12 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
   ];
 }
 
+function describeFailure(ids: string, why: string, children: readonly ChildReport[]): Reason {
+  const failed = `the child process of ${ids} failed: ${why}`;
+  const delayMs = Math.max(...children.map(({ failure }) => failure?.restartDelayMs ?? 0));
+  return delayMs > 0 ? [fact`${failed}; it is restarted within ${time(delayMs, 'seconds')}`] : failed;
+}
+
 /** The most likely one first. */
 function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
   const { recorded, replayed, isOfLoad, lacksSnapshot } = rewrite ?? {};
@@ -117,7 +125,8 @@ function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
   return [`if the application's code changed but its version did not, ${earlier}`, NOT_DETERMINISTIC, trust];
 }
 
-function rewritten(ids: string, what: string, { rewrite }: ChildReport): [string, ...NextStep[]] {
+function rewritten(ids: string, what: string, children: readonly ChildReport[]): [string, ...NextStep[]] {
+  const { rewrite } = children[0]!;
   const outcome =
     rewrite?.replayed.version === undefined
       ? `on ${ids}, no results are returned for blocks whose outcome changed on replay`

@@ -81,9 +81,11 @@ export const HOST_SETTINGS: Topic<typeof FINDINGS> = {
       ...lostMembers(serving, facts, options),
       ...running.flatMap(failingRelay),
     ];
+    // As in `afterAddresses`, a lost address is corrected before any other restart.
+    const addressesFirst = running.toSorted((a, b) => Number(lacksAddress(b)) - Number(lacksAddress(a)));
     return [
       ...harms.map((one) => afterAddresses(one, serving)),
-      ...running.flatMap((one) => [...droppedSettings(one, serving, facts, harms), ...changedPort(one)]),
+      ...addressesFirst.flatMap((one) => [...droppedSettings(one, serving, facts, harms), ...changedPort(one)]),
     ];
   },
 };

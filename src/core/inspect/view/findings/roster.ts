@@ -209,8 +209,9 @@ export function joinRoster(facts: Facts, options: SummarizeOptions): Intent[] {
   if (seen === undefined || running.length === 0 || running.some((post) => isMember(post, seen.roster))) return [];
   const stores = absentStores(seen);
   if (stores.length === 0 && seen.founding) return [];
+  const replacedLast = stores.toSorted((a, b) => Number(isReplaced(a, seen)) - Number(isReplaced(b, seen)));
   return [
-    ...stores.map((seat) => bringBack(seat, seen)),
+    ...replacedLast.map((seat) => bringBack(seat, seen)),
     advice(
       'only if every store that is registered for automatic recovery is lost, register the stores of ' +
         'the running sequencers instead',

@@ -49,7 +49,11 @@ function planIntents(found: Observation, lane: LaneContext): NextStep[] {
   const postponed = down
     .filter(({ id }) => found.next.flatMap(sequencersOf).includes(id))
     .map((one) => advice(`${one.id} is down for maintenance by ${one.by}; when that is over`, uncordonStep(one)));
-  return withPreconditions([...steps, ...postponed], obstaclesTo(found, steps[0], lane));
+  // The outage lasts until that host is back.
+  const isNeeded =
+    found.code === 'NO_LEADER' && found.next[0]?.kind === 'restart' && !steps.some((one) => stageOf(one) === 'start');
+  const own = isNeeded ? [...postponed, ...steps] : [...steps, ...postponed];
+  return withPreconditions(own, obstaclesTo(found, steps[0], lane));
 }
 
 function sequencersOf(intent: Intent): readonly string[] {
