@@ -50,7 +50,6 @@ import { StreamReader, type EntryRange } from './stream-reader.js';
 import { parseNodeUrl, type NodeUrl } from './url.js';
 import type { LinePool, SharedLines } from './shared/lines.js';
 import { runScript } from './wire/run-script.js';
-import type { Wire } from './wire/wire.js';
 import { readDataId, UNHURRIED_MS, DataWatch } from './data-watch.js';
 
 export interface RedisNodeOptions extends ServerAccess {
