@@ -51,5 +51,6 @@ test.each([
       { ready: true },
       { ready: false, why: expect.stringMatching(/applying block 1 .*is suspended on this sequencer for 4\d\d s/) },
     ]);
+    expect(hanging.producer.machine.replica.report().failure?.restartDelayMs).toBeGreaterThan(400_000);
   },
 );
