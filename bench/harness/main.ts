@@ -49,6 +49,7 @@ const ORDER = [
   'readmission',
   'copies',
   'standby',
+  'year',
   'resize',
   'data',
   'repair',

@@ -1,0 +1,25 @@
+// The operations of `history` and `standby` on the blocks of a whole year, with this build alone. It needs 10 GB of disk.
+import { AgedCluster } from '../test/support/aged-cluster.js';
+import { atMost, type Bench } from './harness/words.js';
+import { measureCopy, reportCopy } from './history/new-standby.js';
+import { backUp, recover, reportCost, restart, STALE_NODE } from './history/operations.js';
+
+export const bench: Bench = {
+  title: 'restart, backup, recovery and a new standby with 31 million blocks',
+  limitS: 600,
+  fullLimitS: 14_400,
+  async run(on) {
+    const blocks = on.pick(31_000_000, 31_000);
+    on.say(`generating ${blocks} blocks`);
+    const cluster = await AgedCluster.create({ blocks, keys: 'uuid', ...STALE_NODE });
+    try {
+      on.say('measuring');
+      reportCost(on, 'restart', await restart(cluster));
+      reportCost(on, 'recover', await recover(cluster), atMost(200));
+      reportCost(on, 'first backup', await backUp(cluster));
+      reportCopy(on, 'new standby', await measureCopy(cluster));
+    } finally {
+      await cluster.stop();
+    }
+  },
+};
