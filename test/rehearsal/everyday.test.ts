@@ -26,11 +26,14 @@ const APPLICATIONS_FAILED_BEFORE = {
   'a snapshot falls due while the child of a frozen lane is unavailable': 166,
   'the leader has lost its --keep, and a standby its address': 314,
   'the only registered store is on a host that is down for maintenance': 560,
+  'the leader has lost its child during a hold': 1449,
+  'a group is lost, and the children of the other are unavailable': 1487,
+  'a snapshot succeeds again in a resting lane': 1714,
 };
 
 test('faults of an application: the operator follows the first step → every story ends well', async () => {
   const seeds = Object.values(APPLICATIONS_FAILED_BEFORE).join();
-  expect(await rehearse('--everyday', '--applications', '--only', seeds)).toMatch(/^8 passed, 0 failed\n$/m);
+  expect(await rehearse('--everyday', '--applications', '--only', seeds)).toMatch(/^11 passed, 0 failed\n$/m);
 });
 
 test('everyday faults: the order of the steps is reversed → a story fails', async () => {

@@ -74,10 +74,9 @@ export function buildReport(lanes: readonly LaneFindings[]): ClusterReport {
   // Of equal findings, those of the default lane come first, and then those of no lane, which often explain the rest.
   const orderOf = ({ lane }: LaneFindings): string => lane ?? ' ';
   const sorted = lanes.toSorted((a, b) => (orderOf(a) < orderOf(b) ? -1 : Number(a.lane !== b.lane)));
-  // All lanes share a store, so one lane's child keeps it over its bound in every lane.
   const isChildStuck = lanes.some(({ findings }) => findings.some(({ code }) => STUCK_CHILD_CODES.includes(code)));
   const rank = (one: Occurrence): number =>
-    isChildStuck && one.found.code === 'STORE_OVER_BOUND' ? Number.MAX_SAFE_INTEGER : rankOf(one);
+    isChildStuck && needsChildren(one.found) ? Number.MAX_SAFE_INTEGER : rankOf(one);
   const findings = groupByCause(sorted, (lane) => lane.findings)
     .map((group) => ({ group, worst: group.reduce((a, b) => (isMoreTelling(b, a) ? b : a)) }))
     .sort((a, b) => byUrgency(a.worst.found, b.worst.found) || rank(a.worst) - rank(b.worst))
@@ -93,6 +92,14 @@ export function buildReport(lanes: readonly LaneFindings[]): ClusterReport {
   const unfinished = mergeWork(sorted.flatMap((lane) => lane.unfinished ?? []));
   const planned = findings.map((one, at) => ({ ...one, next: planOf(one, at === 0 ? findings : [], unfinished) }));
   return { verdict: findings[0]?.verdict ?? 'OK', findings: planned, notices, unfinished };
+}
+
+/**
+ * Whether the child of any other lane can keep this finding from ending. All lanes share a store, and the lanes of a
+ * lost group move to the children of another.
+ */
+function needsChildren({ code, subject }: Found): boolean {
+  return code === 'STORE_OVER_BOUND' || (code === 'NO_LEADER' && subject?.kind === 'group');
 }
 
 /** The steps of a finding, after those of `others` that its callers need first. */

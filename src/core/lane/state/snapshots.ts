@@ -34,6 +34,10 @@ const WAY_BACK_MS = 60 * 60_000;
 /** A build that mends a bad one must not cost the way back to the one before that. */
 const FORMER_VERSIONS = 2;
 
+interface Parts extends ChoiceParts {
+  presences: { checkSoon(): void };
+}
+
 export type SnapshotsParts = Omit<ChoiceParts, 'child' | 'states'>;
 
 export class Snapshots implements SnapshotApi {
@@ -60,7 +64,7 @@ export class Snapshots implements SnapshotApi {
   constructor(
     private readonly options: SequencerOptions,
     private readonly ports: SnapshotPorts,
-    private readonly parts: ChoiceParts,
+    private readonly parts: Parts,
   ) {
     this.child = parts.child;
     this.choice = new SnapshotChoice(options, ports, parts, (error) => this.warn(error));
@@ -175,6 +179,8 @@ export class Snapshots implements SnapshotApi {
     await this.taking?.catch(() => undefined);
     return (this.taking ??= this.change(() => this.takeNow()).finally(() => {
       this.taking = null;
+      // The outcome may begin or end a finding, and a resting lane seldom looks for news.
+      this.parts.presences.checkSoon();
       this.advanced();
     }));
   }

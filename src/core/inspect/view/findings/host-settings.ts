@@ -5,6 +5,7 @@ import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { GUARDS, hasBackup, hasChild, type SettingsSummary } from '../../../format/settings-summary.js';
 import type { Statement, SummarizeOptions } from '../cluster-view.js';
 import type { AbsentSequencer, SequencerRow } from '../presence.js';
+import { isHeld } from '../standstill.js';
 import { isFresh } from '../summaries.js';
 import { verb } from '../words.js';
 import { list, type Facts } from './facts.js';
@@ -86,7 +87,7 @@ export const HOST_SETTINGS: Topic<typeof FINDINGS> = {
     return [
       ...harms.map((one) => afterAddresses(one, serving)),
       ...addressesFirst.flatMap((one) => [...droppedSettings(one, serving, facts, harms), ...changedPort(one)]),
-    ];
+    ].map((one) => afterResume(one, facts));
   },
 };
 
@@ -260,6 +261,14 @@ function afterAddresses(found: Observation, serving: readonly SequencerRow[]): O
   if (found.code !== 'CHILD_MISSING' && found.code !== 'BACKUP_DROPPED') return found;
   const others = serving.filter((one) => one.id !== found.subject?.id && lacksAddress(one));
   return { ...found, next: [...others.flatMap(({ summary }) => restoreAddress(summary!)), ...found.next] };
+}
+
+/** Under a hold, no sequencer would take over from the restarted leader, not even that leader itself. */
+function afterResume(found: Observation, facts: Facts): Observation {
+  const { id } = facts.leader ?? {};
+  if (found.code === 'RELAY_FAILING' || id === undefined || found.subject?.id !== id || !isHeld(facts)) return found;
+  const resume = advice(`failover is paused, so a restart of ${id} would stop the lane; first`, seq('resume'));
+  return { ...found, next: [resume, ...found.next] };
 }
 
 function lacksAddress({ summary }: SequencerRow): boolean {
