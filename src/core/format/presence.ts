@@ -120,6 +120,8 @@ const HOST = {
   keep: text,
   storeLimitBytes: number,
   overBound: text,
+  /** The de-duplication window is the reason, so only another setting ends it. */
+  keysExceedKeep: yesOrNo,
   backupLagMs: number,
   /** The time from which that lag counts. */
   backupAsOfMs: number,

@@ -24,7 +24,7 @@ export interface KeeperOptions {
   bound: Bound;
   clock: Clock;
   log: Pick<HostLog, 'line'>;
-  /** It sets `overBound`. */
+  /** It sets `overBound` and `keysExceedKeep`. */
   facts: HostFacts;
   lanes(): KeptLane[];
   /** Every lane that will run here has been opened. Until then, the first ones would pay for the size of all. */
@@ -188,6 +188,7 @@ export class Keeper {
       if (facts.overBound !== undefined)
         log.line('info', `the store is within --keep ${bound.text} again`, { event: 'keep' });
       facts.overBound = undefined;
+      facts.keysExceedKeep = undefined;
       this.overSince = null;
       return;
     }
@@ -200,6 +201,7 @@ export class Keeper {
     const text = `more than --keep ${bound.text}; old blocks cannot be deleted, because ${NEEDS[by]}${dormant}`;
     if (text === facts.overBound) return;
     facts.overBound = text;
+    facts.keysExceedKeep = by === 'keys' || undefined;
     const where = over.name === DEFAULT_LANE || dormant !== '' ? '' : ` (mostly in lane ${over.name})`;
     const fields = { event: 'keep', code: 'STORE_OVER_BOUND', lane: over.name, neededBy: by, firstHeight: over.first };
     log.line('warn', `the store holds ${text}${where}`, fields);

@@ -142,6 +142,7 @@ export class EverydayOperator {
     if ((match = /^free up space on the disk of (\S+),/.exec(text))) return this.freeDisk(match[1]!);
     if ((match = /^start (\w) on |^seq run .*--id (\w) /.exec(text))) return this.start(match[1] ?? match[2]!);
     if ((match = /^(?:restart|stop) (\w) .*?with (--\w+)/.exec(text))) return this.correctFlag(match[1]!, match[2]!);
+    if ((match = /^restart (\w) with a larger --keep/.exec(text))) return this.raiseKeep(match[1]!);
     if ((match = /^seq run .*<NEW>.* --group (\S+)/.exec(text))) return this.addProcess(match[1]!);
     if (text.startsWith('start a sequencer whose store has')) {
       const outcomes = await Promise.all(site.services.map(({ id }) => this.start(id)));
@@ -261,6 +262,11 @@ export class EverydayOperator {
   private async correctFlag(id: string, flag: string): Promise<Outcome> {
     if (this.site.mistakes.get(id)?.flag !== flag) return 'nothing';
     this.site.mistakes.delete(id);
+    return this.restart(id);
+  }
+
+  private raiseKeep(id: string): Promise<Outcome> {
+    this.site.raisedKeep.add(id);
     return this.restart(id);
   }
 

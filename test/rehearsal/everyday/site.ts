@@ -18,6 +18,8 @@ export class EverydaySite extends ScriptedSite {
   readonly flags = new Map<string, Record<string, string>>();
   /** The flag that a sequencer is started without, or with a wrong value. */
   readonly mistakes = new Map<string, { flag: string; value?: string }>();
+  /** The sequencers whose `--keep` the operator has raised. */
+  readonly raisedKeep = new Set<string>();
   readonly paused = new Set<Service>();
   /** Servers whose hosts will not come back. */
   readonly lostServers = new Set<string>();
@@ -69,6 +71,7 @@ export class EverydaySite extends ScriptedSite {
       ...super.runWords(service),
       ...Object.entries(this.flags.get(service.id) ?? {}).flatMap(([name, value]) => [`--${name}`, value]),
     ];
+    if (this.raisedKeep.has(service.id)) words[words.indexOf('--keep') + 1] = `${TRIMMING_BLOCKS - 2}`;
     const { flag, value } = this.mistakes.get(service.id) ?? {};
     if (flag === '--apply') return words;
     if (this.application) words.push(...APPLICATION_FLAGS.child);

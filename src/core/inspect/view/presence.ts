@@ -191,6 +191,7 @@ const OPTIONAL_FACTS = [
   'certificateUntrusted',
   'backupBehind',
   'overBound',
+  'keysExceedKeep',
   'stranded',
   'catchUp',
   'canTakeOver',

@@ -285,7 +285,8 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
   }
   if (s.overBound !== undefined) {
     const reason = `the store of ${s.id} holds ${s.overBound}`;
-    const next = [seq('explain', 'STORE_OVER_BOUND')];
+    const raise = advice(`restart ${s.id} with a larger --keep that covers the de-duplication window`);
+    const next = [...(s.keysExceedKeep ? [raise] : []), seq('explain', 'STORE_OVER_BOUND')];
     found.push({ ...observed('STORE_OVER_BOUND', reason, [], next), sharedError: s.overBound });
   }
   if (s.margin === 'falling') {
