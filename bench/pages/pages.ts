@@ -6,10 +6,11 @@ import { AVAILABILITY_TABLES } from './availability-tables.js';
 import { NOT_MEASURED, type TableBuilder } from './cells.js';
 import { COMPARISON_TABLES } from './comparison-tables.js';
 import { COST_TABLES } from './cost-tables.js';
+import { HISTORY_TABLES } from './history-tables.js';
 import { drawPeersChart } from './peers-chart.js';
 import { STORE_TABLES } from './store-tables.js';
 
-const PAGES = ['README.md', 'docs/BENCHMARKS.md'];
+const PAGES = ['README.md', 'docs/BENCHMARKS.md', 'docs/UPGRADING.md'];
 const BLOCK = /^(<!-- bench: (.+) -->)\n[^]*?^(<!-- end -->)/gm;
 
 const TABLES: Record<string, TableBuilder> = {
@@ -17,6 +18,7 @@ const TABLES: Record<string, TableBuilder> = {
   ...AVAILABILITY_TABLES,
   ...COST_TABLES,
   ...STORE_TABLES,
+  ...HISTORY_TABLES,
 };
 
 const TEXTS: Record<string, (recording: Recording) => string> = {

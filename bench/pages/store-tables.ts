@@ -39,6 +39,30 @@ export const STORE_TABLES: Record<string, TableBuilder> = {
     ];
   }),
 
+  'ten million keys': fromBench('key-scale', (bench) => {
+    const row = (label: string, what: string): string[] => [
+      label,
+      ...BUILDS.map((build) => bench.figure(`${what}, ${build}`)),
+    ];
+    return [
+      ['with ten million keys', 'this release', 'previous release'],
+      row('Anonymous memory, one lane', 'one lane: memory'),
+      row('Anonymous memory, 1,000 lanes', 'many lanes: memory'),
+      row('Restart after `kill -9`, one lane', 'one lane: restart'),
+      row('Restart after `kill -9`, until 1,000 lanes are open', 'many lanes: restart'),
+      ['Rate of one lane ÷ that with a million keys', bench.figure('one lane: rate'), ''],
+    ];
+  }),
+
+  rollback: fromBench('key-scale', (bench) => [
+    [
+      `a rollback to 0.7.0, with ${bench.figure('rollback: blocks')} blocks of one key each`,
+      'until the sequencer runs',
+    ],
+    ['with `store downgrade`', bench.figure('rollback with store')],
+    ['without it', bench.figure('rollback without store')],
+  ]),
+
   'second copies': fromBench('copies', (bench) => [
     ['while the standby is stopped', 'measured'],
     ['Receipts lost with the leader, after four minutes at 200 blocks/s', bench.figure('receipts that its store')],
