@@ -36,6 +36,7 @@ const CHILD = { child: 'apply' };
 const HTTP = { http: 'h:80' };
 const GROUP = { group: 'one' };
 const FLEET = { lanes: 'many' };
+const UNHELD = { nodes: [], heldOn: [], quorum: 1 };
 const REJECTING = { httpErrors: [{ route: 'query', code: 'NO_STATE_MACHINE', requests: 9 }] };
 
 // prettier-ignore
@@ -59,7 +60,7 @@ test.each<[string, running: SequencerRow[], absent: SequencerRow[], codes: strin
   ['a random port became a fixed one', [host('a', [{ http: 'h:0' }, { http: 'h:80' }])], [], []],
   ['the host got a new address', [host('a', [{ http: 'h:80' }, { http: 'i:80' }])], [], []],
 ])('host settings: a leads, and %s', (_, sequencers, absent, codes) => {
-  const facts = { lane: sequencers[0]!.lanes ? 'l' : '', leader: { id: 'a' }, sequencers, absent } as unknown as Facts;
+  const facts = { ...UNHELD, lane: sequencers[0]!.lanes ? 'l' : '', leader: { id: 'a' }, sequencers, absent } as unknown as Facts;
   expect(HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined }).map(({ code }) => code)).toEqual(codes);
 });
 
@@ -71,10 +72,21 @@ test.each<[string, starts: Settings[], flags: string, statements: number]>([
   ['with its schedule', [{ ...BACKUP, ...SCHEDULE }, {}], '--backup /b --backup-every 5m --backup-keep all', 1],
   ['beside --keep', [{ ...BACKUP, ...KEEP }, KEEP], '--backup /b', 2],
 ])('the backup was dropped %s → the advice restores all of it', (_, starts, flags, statements) => {
-  const facts = { lane: '', leader: { id: 'a' }, sequencers: [host('a', starts)], absent: [] } as unknown as Facts;
+  const facts = { ...UNHELD, lane: '', leader: { id: 'a' }, sequencers: [host('a', starts)], absent: [] } as unknown as Facts;
   const [found] = HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined });
   expect(found!.next[0]).toMatchObject({ text: `stop a on h and start it with ${flags}` });
   expect(found!.statements).toHaveLength(statements);
+});
+
+test.each([
+  ['a', ['r1'], true],
+  ['a', [], false],
+  ['b', ['r1'], false],
+])('a has lost its child, %s leads, and holds are on %j → resume comes first: %s', (id, heldOn, isResumed) => {
+  const sequencers = [host('a', [CHILD, {}]), host('b', [CHILD])];
+  const facts = { ...UNHELD, heldOn, lane: '', leader: { id }, sequencers, absent: [] } as unknown as Facts;
+  const [found] = HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined });
+  expect(stepTexts(found!.next as never)[0]!.endsWith('seq resume')).toBe(isResumed);
 });
 
 const NEW = 'seq run --id NEW --http HOST:PORT';
