@@ -6,7 +6,8 @@ const READY = 'until it is ready';
 
 export const HISTORY_TABLES: Record<string, TableBuilder> = {
   'replacing a machine': (recording) => {
-    const [standby, year] = [new Cells(recording, 'standby'), new Cells(recording, 'year')];
+    const standby = new Cells(recording, 'standby');
+    const year = new Cells(recording, 'year');
     const row = (label: string, what: string): string[] => [
       label,
       ...['200,000', '2,000,000'].map((blocks) => standby.figure(`${blocks} blocks, this build: ${what}`)),
@@ -20,7 +21,8 @@ export const HISTORY_TABLES: Record<string, TableBuilder> = {
   },
 
   'long chain': (recording) => {
-    const [history, standby] = [new Cells(recording, 'history'), new Cells(recording, 'standby')];
+    const history = new Cells(recording, 'history');
+    const standby = new Cells(recording, 'standby');
     const ofCommand = (label: string, operation: string, what: string): string[] => [
       label,
       ...['this build', '0.'].map((build) => history.figure(`${operation} at * blocks, ${build}*: ${what}`)),
