@@ -58,12 +58,12 @@ export function damagedPage(fd: number, snapshot: Snapshot, mostPages: number): 
     if (wrong !== undefined) return wrong;
   }
   const bytes = Buffer.alloc(snapshot.pageSize);
+  const walk = { snapshot, queue, maxPages: mostPages, grown };
   for (let at = 0; at < queue.length && at < mostPages; at++) {
     const { page, levels } = queue[at]!;
     if (seen.has(page)) return `page ${page} is referenced twice`;
     seen.add(page);
-    const wrong =
-      pageIsWrong(fd, bytes, queue[at]!, snapshot) ?? nodesAreWrong(bytes, levels, { snapshot, queue, grown });
+    const wrong = pageIsWrong(fd, bytes, queue[at]!, snapshot) ?? nodesAreWrong(bytes, levels, walk);
     if (wrong !== undefined) return `page ${page}: ${wrong}`;
   }
   return undefined;
@@ -85,6 +85,7 @@ function pageIsWrong(fd: number, bytes: Buffer, { page, levels }: Visit, { txnid
 interface Walk {
   snapshot: Snapshot;
   queue: Visit[];
+  maxPages: number;
   grown(tree: TreeHead): string | undefined;
 }
 
@@ -121,11 +122,13 @@ function dataInPage(bytes: Buffer, start: number): number {
   return bytes.readUInt16LE(start + 4) === BIG_DATA ? BIG_BYTES : bytes.readUInt32LE(start);
 }
 
-function branchIsWrong(bytes: Buffer, start: number, levels: number, { snapshot, queue }: Walk): string | undefined {
+function branchIsWrong(bytes: Buffer, start: number, levels: number, walk: Walk): string | undefined {
+  const { snapshot, queue, maxPages } = walk;
   const child = BigInt(bytes.readUInt32LE(start)) + (BigInt(bytes.readUInt16LE(start + 4)) << 32n);
   if (child < 2n || child > snapshot.lastPage)
     return `the entry points to the invalid page ${child} (the last page is ${snapshot.lastPage})`;
-  queue.push({ page: child, levels: levels - 1 });
+  // The branches of a large store name millions of pages that will not be read.
+  if (queue.length < maxPages) queue.push({ page: child, levels: levels - 1 });
   return undefined;
 }
 
