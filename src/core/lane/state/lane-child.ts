@@ -21,6 +21,7 @@ export interface LaneChildParts extends StateWatchParts, Omit<SnapshotsParts, 'r
   eligibility: Eligibility;
   follower: Follower;
   leadership: Leadership;
+  presences: StateWatchParts['presences'] & { checkSoon(): void };
 }
 
 export class LaneChild {
