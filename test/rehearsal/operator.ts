@@ -329,6 +329,9 @@ export class Operator {
         const [like] = this.named([action.like]);
         return like && (async () => this.start([await site.add(like.duty)]));
       }
+      // These stories change no flags.
+      case 'restart-running':
+        return undefined;
       case 'unlist-node':
         if (!site.listed.has(action.id)) return undefined;
         return async () => {

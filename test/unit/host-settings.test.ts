@@ -1,5 +1,5 @@
 // The findings about one host's flags, in states that the stories of test/scenarios/settings cannot stage.
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { compareSettings } from '../../src/cli/present/cluster/setting-differences.js';
 import { ownSummary } from '../../src/cli/run/own-summary.js';
 import { PER_HOST_SETTINGS } from '../../src/cli/support/settings-table.js';
@@ -12,6 +12,13 @@ import type { SettingsSummary } from '../../src/core/format/settings-summary.js'
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { HOST_SETTINGS } from '../../src/core/inspect/view/findings/host-settings.js';
 import type { SequencerRow } from '../../src/core/inspect/view/presence.js';
+import { inLane, seqIn, type NextStep } from '../../src/core/base/steps.js';
+import { COPIES } from '../../src/core/inspect/view/findings/copies.js';
+import { DELETED_STORE } from '../../src/core/inspect/view/findings/deleted-store.js';
+import type { Topic } from '../../src/core/inspect/view/findings/topic.js';
+import { WARNINGS } from '../../src/core/inspect/view/findings/warnings.js';
+import { stepsForAllLanes } from '../../src/core/inspect/view/planner/lane-steps.js';
+import { restartedBy } from '../../src/core/inspect/view/planner/safe-restarts.js';
 import { SimClock } from '../sim/sim-clock.js';
 import { addSequencer } from '../../src/core/inspect/view/findings/intents.js';
 import { plannedSteps } from '../support/planned-steps.js';
@@ -36,7 +43,6 @@ const CHILD = { child: 'apply' };
 const HTTP = { http: 'h:80' };
 const GROUP = { group: 'one' };
 const FLEET = { lanes: 'many' };
-const UNHELD = { nodes: [], heldOn: [], quorum: 1 };
 const REJECTING = { httpErrors: [{ route: 'query', code: 'NO_STATE_MACHINE', requests: 9 }] };
 
 // prettier-ignore
@@ -60,7 +66,7 @@ test.each<[string, running: SequencerRow[], absent: SequencerRow[], codes: strin
   ['a random port became a fixed one', [host('a', [{ http: 'h:0' }, { http: 'h:80' }])], [], []],
   ['the host got a new address', [host('a', [{ http: 'h:80' }, { http: 'i:80' }])], [], []],
 ])('host settings: a leads, and %s', (_, sequencers, absent, codes) => {
-  const facts = { ...UNHELD, lane: sequencers[0]!.lanes ? 'l' : '', leader: { id: 'a' }, sequencers, absent } as unknown as Facts;
+  const facts = { lane: sequencers[0]!.lanes ? 'l' : '', leader: { id: 'a' }, sequencers, absent } as unknown as Facts;
   expect(HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined }).map(({ code }) => code)).toEqual(codes);
 });
 
@@ -72,21 +78,57 @@ test.each<[string, starts: Settings[], flags: string, statements: number]>([
   ['with its schedule', [{ ...BACKUP, ...SCHEDULE }, {}], '--backup /b --backup-every 5m --backup-keep all', 1],
   ['beside --keep', [{ ...BACKUP, ...KEEP }, KEEP], '--backup /b', 2],
 ])('the backup was dropped %s → the advice restores all of it', (_, starts, flags, statements) => {
-  const facts = { ...UNHELD, lane: '', leader: { id: 'a' }, sequencers: [host('a', starts)], absent: [] } as unknown as Facts;
+  const facts = { lane: '', leader: { id: 'a' }, sequencers: [host('a', starts)], absent: [] } as unknown as Facts;
   const [found] = HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined });
   expect(found!.next[0]).toMatchObject({ text: `stop a on h and start it with ${flags}` });
   expect(found!.statements).toHaveLength(statements);
 });
 
-test.each([
-  ['a', ['r1'], true],
-  ['a', [], false],
-  ['b', ['r1'], false],
-])('a has lost its child, %s leads, and holds are on %j → resume comes first: %s', (id, heldOn, isResumed) => {
-  const sequencers = [host('a', [CHILD, {}]), host('b', [CHILD])];
-  const facts = { ...UNHELD, heldOn, lane: '', leader: { id }, sequencers, absent: [] } as unknown as Facts;
-  const [found] = HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined });
-  expect(stepTexts(found!.next as never)[0]!.endsWith('seq resume')).toBe(isResumed);
+const HEALTHY = { retentionWhy: '', storeDamaged: '', configDigest: '', lag: 0, url: 'http://a', ready: true };
+
+function stepsOf(topic: Topic, code: string, faulty: SequencerRow, other: SequencerRow, more: object) {
+  const sequencers = [
+    { ...HEALTHY, ...faulty },
+    { ...HEALTHY, url: 'http://b', ...other },
+  ];
+  const quiet = { lane: '', nodes: [], heldOn: [], hold: null, pending: null, clocks: [], absent: [], quorum: 1 };
+  const facts = { ...quiet, leader: { id: 'a' }, sequencers, ...more } as unknown as Facts;
+  const found = topic.rule!({ facts, options: {}, blocker: undefined }).find((one) => one.code === code)!;
+  return plannedSteps(found.next, facts);
+}
+
+const effectsOf = (steps: NextStep[]) =>
+  steps.flatMap((step) => restartedBy(step) ?? (seqIn(step)?.command === 'resume' ? 'resume' : []));
+
+// prettier-ignore
+describe.each<[code: string, Topic, SequencerRow]>([
+  ['CHILD_MISSING', HOST_SETTINGS, host('a', [{ ...HTTP, ...CHILD }, HTTP], REJECTING)],
+  ['BACKUP_DROPPED', HOST_SETTINGS, host('a', [{ ...HTTP, ...BACKUP }, HTTP])],
+  ['STORE_OVER_BOUND', WARNINGS, host('a', [HTTP], { overBound: 'more', keysExceedKeep: true })],
+  ['STORE_DELETED', DELETED_STORE, host('a', [HTTP], { storeDeleted: true })],
+  ['BACKUP_LOST', COPIES, host('a', [HTTP], { backup: { lost: { from: 1, to: 2 } } })],
+])('%s advises a restart of a', (code, topic, faulty) => {
+  test.each<[string, startsOfB: Settings[], facts: object, before: string[]]>([
+    ['nothing is in the way', [HTTP], {}, []],
+    ['a leads under a hold', [HTTP], { heldOn: ['r1'] }, ['resume']],
+    ['b leads under a hold', [HTTP], { heldOn: ['r1'], leader: { id: 'b' } }, []],
+    ['b has lost its address', [HTTP, {}], {}, ['b']],
+    ['b has lost its address, and leads under a hold', [HTTP, {}], { heldOn: ['r1'], leader: { id: 'b' } }, ['resume', 'b']],
+  ])('%s', (_, starts, facts, before) => {
+    const effects = effectsOf(stepsOf(topic, code, faulty, host('b', starts), facts));
+    expect([...new Set(effects)]).toEqual([...before, 'a']);
+  });
+});
+
+test('a process is to be restarted, and another of its lanes has a hold → that lane is resumed first', () => {
+  const faulty = host('a', [{ ...HTTP, ...BACKUP }, HTTP]);
+  const [free, held] = [{ lane: 'x' }, { lane: 'y', heldOn: ['r1'] }].map((facts) => ({
+    lane: facts.lane,
+    next: inLane(facts.lane, stepsOf(HOST_SETTINGS, 'BACKUP_DROPPED', faulty, host('b', [HTTP]), facts)),
+  }));
+  const [first, second] = stepsForAllLanes(free!, [free!, held!]);
+  expect(seqIn(first)).toMatchObject({ command: 'resume', lane: 'y' });
+  expect(restartedBy(second!)).toBe('a');
 });
 
 const NEW = 'seq run --id NEW --http HOST:PORT';

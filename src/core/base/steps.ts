@@ -51,6 +51,8 @@ export interface RedisStep {
 export type ManualAction =
   /** Start these sequencers, or all of them, with their existing stores. */
   | { type: 'start-sequencers'; ids?: readonly string[] }
+  /** Stop this running sequencer, and start it with the change that the sentence names. */
+  | { type: 'restart-running'; id: string }
   /** Make the stores of these sequencers readable, by starting them or by passing them with `--store`. */
   | { type: 'read-stores'; ids?: readonly string[] }
   /** Pass this directory, or every store, to `seq cluster recover`. */
@@ -118,6 +120,11 @@ export function advice(text: string, command?: SeqStep | GivenStep): NextStep {
 /** Advice that asks for one of the known manual actions. */
 export function manual(action: ManualAction, text: string): NextStep {
   return { kind: 'advice', text, action };
+}
+
+/** Advice that stops a running sequencer. The planner puts what makes that safe before it. */
+export function restartRunning(id: string, text: string, command?: SeqStep): NextStep {
+  return { kind: 'advice', text, ...(command && { command }), action: { type: 'restart-running', id } };
 }
 
 export function essential(step: NextStep): NextStep {

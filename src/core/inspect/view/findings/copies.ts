@@ -1,5 +1,5 @@
 // Blocks that lack a copy which the operator expects them to have (I20, docs/GUARANTEES.md). Pure.
-import { advice, blank, seq } from '../../../base/steps.js';
+import { advice, blank, restartRunning, seq } from '../../../base/steps.js';
 import { formatSize } from '../../../base/units.js';
 import type { UncopiedLimit } from '../../../format/copy-reports.js';
 import { blocksText } from '../copy-facts.js';
@@ -119,7 +119,11 @@ function lostBackup({ id, alive, backup, launch }: SequencerRow): Observation[] 
       "or back up a store that has the blocks, such as a restore of the backup's old files",
       seq('backup create', blank('TARGET'), { store: blank('DIR') }),
     ),
-    advice(`if the blocks are gone for good, stop ${id} and start it once with --intended backup-loss`, again),
+    restartRunning(
+      id,
+      `if the blocks are gone for good, stop ${id} and start it once with --intended backup-loss`,
+      again,
+    ),
   ];
   return [{ subject: { kind: 'backup', id }, ...observed('BACKUP_LOST', reason, [], next) }];
 }

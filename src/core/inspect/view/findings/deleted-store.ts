@@ -1,5 +1,5 @@
 // A sequencer whose store was deleted keeps writing to the open files, so nothing else shows the loss. Pure.
-import { advice, blank, seq } from '../../../base/steps.js';
+import { advice, blank, restartRunning, seq } from '../../../base/steps.js';
 import type { SequencerRow } from '../presence.js';
 import { canLead } from '../why-unable.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
@@ -35,7 +35,7 @@ function deletedStore({ id, url, lanes, heightFrom = 1 }: SequencerRow, all: rea
   const hasCopy = lanes === undefined && peers.some((one) => (one.heightFrom ?? 1) <= heightFrom);
   const restart = `restart ${id} with all its flags (not with --again)`;
   const step = hasCopy
-    ? advice(`move the directory back, or ${restart}, so that it copies the blocks of another sequencer`)
+    ? restartRunning(id, `move the directory back, or ${restart}, so that it copies the blocks of another sequencer`)
     : advice(
         `keep ${id} running until its blocks have another copy, and only then ${restart}; to save them now`,
         seq('backup create', blank('TARGET'), { http: url || blank('URL') }),

@@ -1,11 +1,10 @@
 // The harm that the flags of one host do to a lane. A difference alone is no finding, because rolling changes and a
 // single backup host are normal. A sequencer without a summary is unknown, and is never blamed. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, seq, type NextStep } from '../../../base/steps.js';
+import { advice, restartRunning, seq, type NextStep } from '../../../base/steps.js';
 import { GUARDS, hasBackup, hasChild, type SettingsSummary } from '../../../format/settings-summary.js';
 import type { Statement, SummarizeOptions } from '../cluster-view.js';
 import type { AbsentSequencer, SequencerRow } from '../presence.js';
-import { isHeld } from '../standstill.js';
 import { isFresh } from '../summaries.js';
 import { verb } from '../words.js';
 import { list, type Facts } from './facts.js';
@@ -82,12 +81,12 @@ export const HOST_SETTINGS: Topic<typeof FINDINGS> = {
       ...lostMembers(serving, facts, options),
       ...running.flatMap(failingRelay),
     ];
-    // As in `afterAddresses`, a lost address is corrected before any other restart.
+    // A lost address is corrected before any other restart.
     const addressesFirst = running.toSorted((a, b) => Number(lacksAddress(b)) - Number(lacksAddress(a)));
     return [
-      ...harms.map((one) => afterAddresses(one, serving)),
+      ...harms,
       ...addressesFirst.flatMap((one) => [...droppedSettings(one, serving, facts, harms), ...changedPort(one)]),
-    ].map((one) => afterResume(one, facts));
+    ];
   },
 };
 
@@ -100,7 +99,7 @@ const SHARED_SETTINGS = ['child', 'http', 'admin', 'keep', 'group'];
 const DEPENDENT_SETTINGS: Partial<Record<string, string[]>> = { backup: ['backup-every', 'backup-keep'] };
 
 /** A fleet only holds the default lane, without a child or an address. */
-function serves({ lanes }: { lanes?: 'many' }, { lane }: Facts): boolean {
+export function serves({ lanes }: { lanes?: 'many' }, { lane }: Facts): boolean {
   return lane !== DEFAULT_LANE || lanes === undefined;
 }
 
@@ -118,7 +117,7 @@ function flagOf(name: string): string {
 
 /** Both steps are advice, because they belong on that host and need its process stopped. */
 export function restartWith(summary: SettingsSummary, name: string, value?: string): NextStep[] {
-  const { launch } = summary;
+  const { id, launch } = summary;
   const again = (flags: Record<string, string>) =>
     launch?.by === 'command' ? seq('run', { again: true, store: launch.store, ...flags }) : undefined;
   const restart = `stop ${nameOf(summary)} and start it with`;
@@ -130,9 +129,13 @@ export function restartWith(summary: SettingsSummary, name: string, value?: stri
   const flags = restored.map((one) => `${flagOf(one.name)} ${one.value}`).join(' ');
   return [
     value === undefined
-      ? advice(`${restart} ${flagOf(name)}`)
-      : advice(`${restart} ${flags}`, again(Object.fromEntries(restored.map((one) => [one.name, one.value])))),
-    advice(`if the change is intended, ${restart} --intended ${name}`, again({ intended: name })),
+      ? restartRunning(id, `${restart} ${flagOf(name)}`)
+      : restartRunning(
+          id,
+          `${restart} ${flags}`,
+          again(Object.fromEntries(restored.map((one) => [one.name, one.value]))),
+        ),
+    restartRunning(id, `if the change is intended, ${restart} --intended ${name}`, again({ intended: name })),
   ];
 }
 
@@ -251,27 +254,12 @@ function lostAddress({ id, summary, lanes }: SequencerRow, serving: readonly Seq
   return [aboutSequencer(id, { ...found, explains: ['LEADER_UNREACHED'] })];
 }
 
-function restoreAddress(summary: SettingsSummary): NextStep[] {
+export function restoreAddress(summary: SettingsSummary): NextStep[] {
   const address = lossOf(summary, 'http')?.value;
   return address === undefined ? [] : restartWith(summary, 'http', address).slice(0, 1);
 }
 
-/** The advised restart could hand the lane to a standby that has lost its `--http`, so that is corrected first. */
-function afterAddresses(found: Observation, serving: readonly SequencerRow[]): Observation {
-  if (found.code !== 'CHILD_MISSING' && found.code !== 'BACKUP_DROPPED') return found;
-  const others = serving.filter((one) => one.id !== found.subject?.id && lacksAddress(one));
-  return { ...found, next: [...others.flatMap(({ summary }) => restoreAddress(summary!)), ...found.next] };
-}
-
-/** Under a hold, no sequencer would take over from the restarted leader, not even that leader itself. */
-function afterResume(found: Observation, facts: Facts): Observation {
-  const { id } = facts.leader ?? {};
-  if (found.code === 'RELAY_FAILING' || id === undefined || found.subject?.id !== id || !isHeld(facts)) return found;
-  const resume = advice(`failover is paused, so a restart of ${id} would stop the lane; first`, seq('resume'));
-  return { ...found, next: [resume, ...found.next] };
-}
-
-function lacksAddress({ summary }: SequencerRow): boolean {
+export function lacksAddress({ summary }: SequencerRow): boolean {
   return summary !== undefined && summary.settings['http'] === undefined;
 }
 
@@ -309,9 +297,9 @@ function failingRelay({ id, host, unreachedGroups = [] }: SequencerRow): Observa
     const reason = [`${id} on ${host} cannot relay requests to group ${group}`, detail];
     const fix =
       url === ''
-        ? `restart ${target} with --http HOST:PORT`
-        : `check --advertise and --http of ${target}, and that ${host} can connect to that address`;
-    return aboutSequencer(id, observed('RELAY_FAILING', reason, [], [advice(fix)]));
+        ? restartRunning(target, `restart ${target} with --http HOST:PORT`)
+        : advice(`check --advertise and --http of ${target}, and that ${host} can connect to that address`);
+    return aboutSequencer(id, observed('RELAY_FAILING', reason, [], [fix]));
   });
 }
 
@@ -335,6 +323,6 @@ function droppedSettings(
   if (dropped.length === 0) return [];
   const flags = list(dropped.map(flagOf));
   const reason = `${nameOf(summary)} was restarted without ${flags}`;
-  const next = [advice(`restart ${nameOf(summary)} with ${flags}, or with --intended ${dropped.join()}`)];
+  const next = [restartRunning(id, `restart ${nameOf(summary)} with ${flags}, or with --intended ${dropped.join()}`)];
   return [aboutSequencer(id, observed('SETTING_DROPPED', reason, [], next))];
 }

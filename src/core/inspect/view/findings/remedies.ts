@@ -1,6 +1,6 @@
 // Decides who fixes a node whose stream differs from the committed chain: the leader, the next leader, or `seq repair`.
 // Every command takes the answer from here, so they all name the same step. Pure.
-import { advice, seq, type NextStep } from '../../../base/steps.js';
+import { advice, restartRunning, seq, type NextStep } from '../../../base/steps.js';
 import { describeNodeProblem } from '../../../format/node-problems.js';
 import type { NodeRow } from '../cluster-view.js';
 import { activeLeader, connectionProblem, type Leadership } from '../leader-view.js';
@@ -70,7 +70,7 @@ export function noReadmitRemedy(view: Leadership): Obstruction | undefined {
   return {
     reason: `${leader.id} will not re-admit it because it runs with --no-readmit`,
     next: [
-      advice(`restart ${leader.id} without --no-readmit`),
+      restartRunning(leader.id, `restart ${leader.id} without --no-readmit`),
       successor === undefined
         ? advice('or stop every sequencer, and then re-admit the node', seq('repair'))
         : advice(`or let ${successor.id} lead`, seq('stepdown', { to: successor.id })),

@@ -1,7 +1,7 @@
 // Findings that do not stop the cluster but still need an operator. Pure.
 import { configStep, EVICTION_CAVEAT } from '../../../base/config-step.js';
 import { groupBy } from '../../../base/group-by.js';
-import { advice, seq } from '../../../base/steps.js';
+import { advice, restartRunning, seq } from '../../../base/steps.js';
 import { producerText } from '../../../protocol/producers.js';
 import { wrongClockText } from '../../../nodes/node-clocks.js';
 import type { LeaderRow } from '../cluster-view.js';
@@ -285,7 +285,7 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
   }
   if (s.overBound !== undefined) {
     const reason = `the store of ${s.id} holds ${s.overBound}`;
-    const raise = advice(`restart ${s.id} with a larger --keep that covers the de-duplication window`);
+    const raise = restartRunning(s.id, `restart ${s.id} with a larger --keep that covers the de-duplication window`);
     const next = [...(s.keysExceedKeep ? [raise] : []), seq('explain', 'STORE_OVER_BOUND')];
     found.push({ ...observed('STORE_OVER_BOUND', reason, [], next), sharedError: s.overBound });
   }
@@ -384,5 +384,5 @@ function addresslessLeader({ id, producer }: SequencerRow, sequencers: readonly 
   if (producer !== AGREED_PRODUCERS.batch || takers.length === 0) return [];
   const reason =
     `${list(takers.map((one) => one.id))} cannot forward to the leader ${id}, because ` + `it runs without --http`;
-  return [observed('LEADER_UNREACHED', reason, [], [advice(`restart ${id} with --http`)])];
+  return [observed('LEADER_UNREACHED', reason, [], [restartRunning(id, `restart ${id} with --http`)])];
 }

@@ -11,6 +11,7 @@ import type { LaneContext, Observation } from '../findings/topic.js';
 import { isHeld } from '../standstill.js';
 import { reasonText } from '../statements.js';
 import { canLead } from '../why-unable.js';
+import { prepareRestart } from './safe-restarts.js';
 import { stageOf, withPreconditions } from './stages.js';
 import { additionSteps, restartSteps } from './starts.js';
 
@@ -84,7 +85,7 @@ function stepsFor(intent: Intent, inMaintenance: readonly string[], lane: LaneCo
       return isBlocked ? [] : [essential(advice(text, seq('node replace', flags)))];
     }
     default:
-      return [intent];
+      return prepareRestart(intent, lane.facts);
   }
 }
 

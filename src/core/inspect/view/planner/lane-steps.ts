@@ -2,6 +2,7 @@
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { readsLanes, stepLine } from '../../../base/step-lines.js';
 import { seqIn, withCommand, type NextStep, type SeqStep } from '../../../base/steps.js';
+import { restartedBy } from './safe-restarts.js';
 import { effectOf } from './stages.js';
 
 export interface LaneSteps {
@@ -35,8 +36,11 @@ export function stepsForAllLanes(shown: LaneSteps, all: readonly LaneSteps[]): N
   effects.delete(undefined);
   // The command has no --lanes, or each lane has sequencers of its own.
   const ofOthers = all.flatMap(({ next }) => next.filter((step) => effects.has(effectOf(step))));
+  // A restart interrupts every lane of the process, so the hold of any of them is in its way.
+  const firstSteps = shown.next.some(restartedBy) ? all.flatMap(({ next }) => next.slice(0, 1)) : [];
+  const resumes = firstSteps.filter((step) => seqIn(step)?.command === 'resume');
   const lines = new Map<string, NextStep>();
-  for (const step of [...steps, ...ofOthers]) if (!lines.has(lineOf(step))) lines.set(lineOf(step), step);
+  for (const step of [...resumes, ...steps, ...ofOthers]) if (!lines.has(lineOf(step))) lines.set(lineOf(step), step);
   return [...lines.values()];
 }
 

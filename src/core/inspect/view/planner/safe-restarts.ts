@@ -1,0 +1,32 @@
+// What must happen before an operator stops a running sequencer, so that the restart causes no outage. Pure.
+import { advice, seq, type NextStep } from '../../../base/steps.js';
+import type { Facts } from '../findings/facts.js';
+import { lacksAddress, restoreAddress, serves } from '../findings/host-settings.js';
+import { isHeld } from '../standstill.js';
+
+/** The id of the running sequencer that this step stops, if it stops one. */
+export function restartedBy(step: NextStep): string | undefined {
+  return step.kind === 'advice' && step.action?.type === 'restart-running' ? step.action.id : undefined;
+}
+
+/** Returns the step, after the steps that make it safe. */
+export function prepareRestart(step: NextStep, facts: Facts): NextStep[] {
+  const id = restartedBy(step);
+  if (id === undefined) return [step];
+  return [...restoreOtherAddresses(id, facts), step].flatMap((one) => [...endHold(one, facts), one]);
+}
+
+/** A sequencer that has lost its `--http` could take over, and callers would not reach it. */
+function restoreOtherAddresses(id: string, facts: Facts): NextStep[] {
+  const unreachable = facts.sequencers.filter(
+    (one) => one.alive && one.role !== 'stopping' && serves(one, facts) && lacksAddress(one),
+  );
+  return unreachable.some((one) => one.id === id) ? [] : unreachable.flatMap(({ summary }) => restoreAddress(summary!));
+}
+
+/** Under a hold, no sequencer would take over from a restarted leader, not even that leader itself. */
+function endHold(restart: NextStep, facts: Facts): NextStep[] {
+  const id = restartedBy(restart);
+  if (id !== facts.leader?.id || !isHeld(facts)) return [];
+  return [advice(`failover is paused, so a restart of ${id} would stop the lane; first`, seq('resume'))];
+}
