@@ -28,7 +28,8 @@ const COMPACT_AT = 1024;
 
 export class OwnWire implements Wire {
   private socket: Socket | null = null;
-  private waiting: Waiting[] = [];
+  /** The entries before `first` are cleared, because each would keep its reply in memory through its promise. */
+  private waiting: (Waiting | undefined)[] = [];
   private first = 0;
   private lost: Error | null = null;
   private gathering = false;
@@ -154,7 +155,7 @@ export class OwnWire implements Wire {
 
   /** Removes the first entry of the queue, because it is answered. */
   private removeFirst(): void {
-    this.first += 1;
+    this.waiting[this.first++] = undefined;
     if (this.first === this.waiting.length) {
       this.waiting.length = 0;
       this.first = 0;
@@ -169,7 +170,7 @@ export class OwnWire implements Wire {
     const left = this.waiting.slice(this.first);
     this.waiting = [];
     this.first = 0;
-    for (const waits of left) waits.reject(this.lost);
+    for (const waits of left) waits!.reject(this.lost);
   }
 }
 
