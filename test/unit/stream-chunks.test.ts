@@ -14,6 +14,7 @@ const view = {
   floor: 0,
   config: '',
   cluster: 'c.1',
+  info: {},
 } as unknown as NodeView;
 const entry = (height: number): Entry => ({
   height,
@@ -84,4 +85,33 @@ describe('streams, a piece at a time', () => {
     expect(seen.r1).toEqual(all);
     expect(seen.r2).toEqual(all.slice(0, expected));
   });
+});
+
+test.each<[usedMemory: string | undefined, heights: number, maxEntries: number]>([
+  ['2000000', 1000, 666],
+  ['300000000', 1000, 34],
+  [undefined, 1000, 34],
+  ['300000000', 6400, 202],
+])('a server uses %s bytes, and %i heights begin with small blocks → at most %i in a reply', async (used, to, max) => {
+  const counts: number[] = [];
+  const read = (range: { from: number; to: number }) => {
+    const entries = Array.from({ length: range.to - range.from + 1 }, (_, at) => entry(range.from + at));
+    counts.push(entries.length);
+    return Promise.resolve({ outcome: 'accepted', incarnation: 'i', value: { entries, damaged: [], lastId: '' } });
+  };
+  const value = { ...view, head: to, info: { used_memory: used } };
+  const probes = [{ id: 'r1', reply: { outcome: 'accepted', incarnation: 'i', value } }] as never;
+  const nodes = [{ id: 'r1', read }] as never;
+  let heights = 0;
+  for await (const chunk of readChunks({
+    nodes,
+    probes,
+    limitMs: 100,
+    clock: systemClock,
+    from: 1,
+    to,
+    newestFirst: false,
+  }))
+    heights += chunk.to - chunk.from + 1;
+  expect({ heights, max: Math.max(...counts) }).toEqual({ heights: to, max });
 });

@@ -23,6 +23,10 @@ const FIRST_PIECE = 16;
  * the old generation.
  */
 const MOST_ENTRIES = 1536;
+/** A server that uses less memory cannot send a reply that is too large. */
+const SMALL_SERVER_BYTES = 32 * 1024 * 1024;
+/** On other servers, a chunk has this many heights, or this share of a longer range. */
+const MAX_CHUNK = { heights: 32, share: 1 / 32 };
 /** Pieces of fewer heights are not requested ahead of time. */
 const AHEAD_FROM = 8;
 /** More entries than any server holds. */
@@ -66,6 +70,7 @@ export async function* readChunks(options: ChunkOptions): AsyncGenerator<Chunk> 
     ),
   );
   const silent = new Set<string>();
+  const maxCount = Math.min(Math.ceil(MOST_ENTRIES / nodes.length), maxHeights([...views.values()], to - from + 1));
   let count = FIRST_PIECE;
   let low = newestFirst ? to + 1 : from;
   let high = newestFirst ? to : from - 1;
@@ -141,7 +146,7 @@ export async function* readChunks(options: ChunkOptions): AsyncGenerator<Chunk> 
       }
     }
     const chunk = { from: low, to: high, ledgers, entries };
-    count = Math.max(1, Math.min(Math.ceil(MOST_ENTRIES / nodes.length), count * 4, Math.floor(PIECE_BYTES / largest)));
+    count = Math.max(1, Math.min(maxCount, count * 4, Math.floor(PIECE_BYTES / largest)));
     // The servers read the next piece while the caller works on this one. Large blocks would be in memory twice.
     next = entries.size > 0 && count >= AHEAD_FROM ? askNext() : null;
     yield chunk;
@@ -149,6 +154,15 @@ export async function* readChunks(options: ChunkOptions): AsyncGenerator<Chunk> 
     if (entries.size === 0) return;
     next ??= askNext();
   }
+}
+
+/**
+ * Small blocks say nothing about the next ones, and Redis limits a reply only by its number of entries. Without this
+ * limit, the burst after an idle period would arrive in one reply, from every node at once.
+ */
+function maxHeights(views: readonly NodeView[], total: number): number {
+  if (views.every(({ info }) => Number(info['used_memory']) <= SMALL_SERVER_BYTES)) return Infinity;
+  return Math.max(MAX_CHUNK.heights, Math.ceil(total * MAX_CHUNK.share));
 }
 
 /** Whether the read lacks the lowest height of the range that the node had not trimmed when it was probed. */
