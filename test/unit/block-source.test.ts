@@ -8,6 +8,7 @@ import { BlockSource, BlockUnavailable, type AnchoredRange } from '../../src/cor
 import { readLocal } from '../../src/core/read/offline.js';
 import { belowFloor, readArchives } from '../../src/core/read/tail-archive.js';
 import { CHAIN, copiesOf, type CopyShape } from '../support/block-copies.js';
+import { ChainMaker } from '../support/blocks.js';
 
 /** Four blocks make one chunk. */
 const RANGE: AnchoredRange = { from: 1, to: 20, anchor: CHAIN[19]!.hash, chunkBytes: 2000 };
@@ -125,6 +126,30 @@ test.each<[CopyShape, string]>([
     blocks: [],
     error: { code, why: expect.stringContaining('a: its block 3') },
   });
+});
+
+test.each([
+  [1024, { readBeforeFirst: 200, trusted: [] }],
+  [1024 ** 2, { readBeforeFirst: 64 + 2 + 16, trusted: [200] }],
+])('tail: 200 blocks of %i bytes below the nodes → %j', async (size, expected) => {
+  const maker = new ChainMaker();
+  const chain = Array.from({ length: 200 }, () => maker.block([{ data: Buffer.alloc(size) }]));
+  const range = { from: 1, to: 200, anchor: chain.at(-1)!.hash };
+  let reads = 0;
+  async function* read(from: number, to: number) {
+    for (const block of chain.slice(from - 1, to)) {
+      reads += 1;
+      yield await Promise.resolve(block);
+    }
+  }
+  const trusted: number[] = [];
+  const blocks = readArchives([{ name: 'a', read }], [range], (failure) => belowFloor(range, failure), {
+    onDistantAnchor: (height) => trusted.push(height),
+  });
+  const first = await blocks.next();
+  expect({ readBeforeFirst: reads, trusted }).toEqual(expected);
+  const all = [first.value as CommittedBlock, ...(await collect(blocks)).blocks];
+  expect(all.map(({ hash }) => hash)).toEqual(chain.map(({ hash }) => hash));
 });
 
 test('catch-up: each peer has a different damaged block → the store gets every block', async () => {

@@ -24,8 +24,8 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
       'that the nodes no longer retain come from --store, --backup, --peer or the running sequencers, ' +
       'once their hash chain is verified up to a block that is committed on the nodes. If one of these ' +
       'sources is damaged or stops, the command names it on stderr and continues with the next one.',
-    'With --since, and for a start more than 10,000 blocks below the nodes, a source that has the committed block is ' +
-      'trusted for earlier hashes. Each link is then verified when the output reaches it.',
+    'With --since, and for a start more than 10,000 blocks or 64 MiB below the nodes, a source that has the ' +
+      'committed block is trusted for earlier hashes. Each link is then verified when the output reaches it.',
     'With --items, each line has the height, the index and the item, separated by tabs. Printable ' +
       'UTF-8 is printed unchanged, and anything else as base64:…. --raw prints only the bytes of each ' +
       'item and a newline. A block built by a child process (--producer exec) is printed as a single ' +

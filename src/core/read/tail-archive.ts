@@ -34,7 +34,9 @@ export interface CheckpointOptions {
 }
 
 const CHUNK_BYTES = 16 * 1024 * 1024;
-const DISTANT_ANCHOR_BLOCKS = 10_000;
+const DISTANT_ANCHOR = { blocks: 10_000, bytes: 64 * 1024 * 1024 };
+
+class AnchorIsDistant extends Error {}
 
 /**
  * Yields the first of `ranges` that the archives can supply together. If there is none, `toError` gets the failure
@@ -49,15 +51,11 @@ export async function* readArchives(
   const source = new BlockSource(archives, options);
   for (const range of ranges) {
     let next = range.from;
-    const onDistantAnchor = range.to - range.from > DISTANT_ANCHOR_BLOCKS ? options.onDistantAnchor : undefined;
-    const isSplit = options.usesCheckpoints || onDistantAnchor !== undefined;
     try {
-      for await (const part of isSplit ? splitAtCheckpoints(source, range, options) : [range])
-        for await (const block of source.readAnchored({ ...part, chunkBytes: CHUNK_BYTES })) {
-          if (next === range.from && part.to < range.to) onDistantAnchor?.(range.to);
-          yield block;
-          next += 1;
-        }
+      for await (const block of readRange(source, range, options)) {
+        yield block;
+        next += 1;
+      }
       return;
     } catch (error) {
       if (options.signal?.aborted) return;
@@ -68,6 +66,41 @@ export async function* readArchives(
       if (range === ranges.at(-1)) throw toError(error);
     }
   }
+}
+
+async function* readRange(
+  source: BlockSource,
+  range: AnchoredRange,
+  options: BlockSourceOptions & CheckpointOptions,
+): AsyncGenerator<CommittedBlock> {
+  const { usesCheckpoints, onDistantAnchor } = options;
+  let isDistant = onDistantAnchor !== undefined && range.to - range.from > DISTANT_ANCHOR.blocks;
+  if (!usesCheckpoints && !isDistant) {
+    try {
+      const onRead = onDistantAnchor && limitVerifiedBytes();
+      return yield* source.readAnchored({ ...range, chunkBytes: CHUNK_BYTES, onRead });
+    } catch (error) {
+      if (!(error instanceof AnchorIsDistant)) throw error;
+      isDistant = true;
+    }
+  }
+  for await (const part of splitAtCheckpoints(source, range, options))
+    for await (const block of source.readAnchored({ ...part, chunkBytes: CHUNK_BYTES })) {
+      if (isDistant && block.height === range.from && part.to < range.to) onDistantAnchor?.(range.to);
+      yield block;
+    }
+}
+
+/** Only reading shows the size of a range. Each height counts once, so it throws before any block is yielded. */
+function limitVerifiedBytes(): AnchoredRange['onRead'] {
+  let bytes = 0;
+  let countedTo = 0;
+  return ({ height, data }): undefined => {
+    if (height <= countedTo) return;
+    countedTo = height;
+    bytes += data.length;
+    if (bytes > DISTANT_ANCHOR.bytes) throw new AnchorIsDistant();
+  };
 }
 
 export function belowFloor({ from, to }: AnchoredRange, failure: BlockUnavailable): SeqError {
