@@ -74,7 +74,7 @@ const USAGE = `usage: npm run bench -- [NAME …] [--check] [--short] [--only TE
   --only    only cases with TEXT in their name (repeatable), e.g. 'npm run bench -- commit --only "n3 none"'
   --json    one JSON document on stdout (npm writes there, too: npm run -s bench -- --json)
   --write   puts the results into ${LATEST} and the manual, and new ratios into ${BASELINE};
-            other benches keep their results, unless those are of another machine
+            other benches keep their results, unless Node.js, a server's version or the memory differs
   npm run bench -- watch live|beside     what the live screen costs
 `;
 

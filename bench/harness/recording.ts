@@ -1,17 +1,17 @@
-// The content of bench/latest.json, which holds the newest result of each bench on one machine. Pure.
+// The content of bench/latest.json, which holds the newest result of each bench. Pure.
 import type { Machine } from './machine.js';
 import type { Outcome } from './words.js';
 
 export interface RecordedOutcome extends Outcome {
   /** The version of seq and its commit. */
   build: string;
-  /** The build and the processors. */
-  measuredOn: string;
+  processors: string;
   /** The command line that repeats the run. */
   command: string;
 }
 
 export interface Recording {
+  /** Of the latest run. */
   machine: Machine;
   outcomes: RecordedOutcome[];
 }
@@ -35,18 +35,19 @@ function formatCommand({ name, form }: Outcome, { cases, env }: RunConditions): 
   ].join(' ');
 }
 
-/** Replaces the results of these benches. Those of other benches stay only if the machine is the same. */
+/** The pages state these once, for all results. */
+const SHARED_CONDITIONS = ['memory', 'node', 'redis', 'etcd', 'nats-server'];
+
+/** Replaces the results of these benches. Those of other benches stay, unless a shared condition has changed. */
 export function addToRecording(before: Recording | null, outcomes: readonly Outcome[], run: RunConditions): Recording {
   const { machine } = run;
-  const build = `${machine['seq']} (commit ${run.commit})`;
-  const measuredOn = `Release ${build} on ${machine['processors']}`;
-  const added = outcomes.map((outcome) => ({ ...outcome, build, measuredOn, command: formatCommand(outcome, run) }));
+  const { seq, processors = 'unknown' } = machine;
+  const build = `${seq} (commit ${run.commit})`;
+  const added = outcomes.map((outcome) => ({ ...outcome, build, processors, command: formatCommand(outcome, run) }));
   // A peer's program is listed only while it is installed, so a missing entry is no difference.
-  if (
-    before === null ||
-    Object.entries(before.machine).some(([key, value]) => key !== 'seq' && (machine[key] ?? value) !== value)
-  )
-    return { machine, outcomes: added };
+  const hasChanged = ([key, value]: [string, string]): boolean =>
+    SHARED_CONDITIONS.includes(key) && (machine[key] ?? value) !== value;
+  if (before === null || Object.entries(before.machine).some(hasChanged)) return { machine, outcomes: added };
   const kept = before.outcomes.filter(({ name }) => !added.some((outcome) => outcome.name === name));
   return { machine: { ...before.machine, ...machine }, outcomes: [...kept, ...added] };
 }

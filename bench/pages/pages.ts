@@ -22,22 +22,26 @@ const TABLES: Record<string, TableBuilder> = {
 };
 
 const TEXTS: Record<string, (recording: Recording) => string> = {
-  machine: ({ machine: { processors, memory }, outcomes }) =>
-    `${describeBuilds(outcomes)} Servers, sequencers and clients shared one machine (${memory}, CPU cores: ${processors}).`,
+  machine: describeMachines,
   software: ({ machine: { system, node, redis, 'nats-server': nats = NOT_MEASURED, etcd = NOT_MEASURED } }) =>
     `The software was ${system?.split(',')[0]}, Node.js ${node}, Redis ${redis}, NATS ${nats} and etcd ${etcd}.`,
-  commands: ({ outcomes }) => ['```sh', ...outcomes.map(({ command }) => command), '```'].join('\n'),
+  commands: ({ outcomes }) =>
+    ['```sh', ...outcomes.map(({ command, build }) => `${command}    # ${build}`), '```'].join('\n'),
 };
 
-/** Names the build of most benches, and then each bench that ran on another one. */
-function describeBuilds(outcomes: Recording['outcomes']): string {
-  const benchesOf = (build: string): string[] =>
-    outcomes.filter((outcome) => outcome.build === build).map(({ name }) => `\`${name}\``);
-  const [main = NOT_MEASURED, ...others] = [...new Set(outcomes.map(({ build }) => build))].sort(
-    (a, b) => benchesOf(b).length - benchesOf(a).length,
+/** Names the releases and the processors of most benches, and then each bench that ran on other processors. */
+function describeMachines({ machine, outcomes }: Recording): string {
+  const benchesOn = (processors: string): string[] =>
+    outcomes.filter((outcome) => outcome.processors === processors).map(({ name }) => `\`${name}\``);
+  const [main = NOT_MEASURED, ...others] = [...new Set(outcomes.map(({ processors }) => processors))].sort(
+    (a, b) => benchesOn(b).length - benchesOn(a).length,
   );
-  const exceptions = others.map((build) => ` Those of ${benchesOf(build).join(', ')} are of ${build}.`);
-  return `${others.length === 0 ? 'All' : 'Most'} figures are of release ${main}.${exceptions.join('')}`;
+  const releases = [...new Set(outcomes.map(({ build }) => build.split(' ')[0]))].sort();
+  return [
+    `The figures are of release ${releases.join(' or ')}.`,
+    `Servers, sequencers and clients shared one machine (${machine['memory']}, CPU cores: ${main}).`,
+    ...others.map((processors) => `The benches ${benchesOn(processors).join(', ')} ran on ${processors}.`),
+  ].join(' ');
 }
 
 function formatTable([heading = [], ...rows]: string[][]): string {

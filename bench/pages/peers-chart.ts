@@ -53,7 +53,7 @@ export function drawPeersChart({ outcomes }: Recording): string {
   const conditions = [
     '200 B items, three replicas, each product through its own client for Node. Items/s: more is better. Delay: less is better.',
     "seq (--eager) syncs the leader's disk before every receipt. JetStream and Redis Streams sync nothing before they answer.",
-    outcome ? `${outcome.measuredOn} cores, which all processes shared.` : NOT_MEASURED,
+    outcome ? `Release ${outcome.build} on ${outcome.processors} cores, which all processes shared.` : NOT_MEASURED,
   ];
   parts.push(...conditions.map((line, at) => text(MARGIN, y + at * 17, line, `fill="${QUIET}" font-size="12"`)));
   const height = y + conditions.length * 17;

@@ -8,9 +8,11 @@ import { renderPages } from '../../bench/pages/pages.js';
 
 const recording = JSON.parse(readFileSync('bench/latest.json', 'utf8')) as Recording;
 
-test('the recorded results → all of one machine, and each names its release and commit', () => {
-  for (const { measuredOn, build } of recording.outcomes) {
-    expect(measuredOn).toBe(`Release ${build} on ${recording.machine['processors']}`);
+test('the recorded results → the page names the processors, the release and the commit of each', () => {
+  const page = new Map(renderPages(recording)).get('docs/BENCHMARKS.md');
+  for (const { processors, build, command } of recording.outcomes) {
+    expect(page).toContain(processors);
+    expect(page).toContain(`${command}    # ${build}`);
     expect(build).toMatch(/^[\d.]+ \(commit [0-9a-f]{8}/);
   }
 });

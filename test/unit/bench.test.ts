@@ -224,7 +224,6 @@ describe('the recording', () => {
     ['the same conditions', {}, ['a 1', 'b 2']],
     ['a peer that was installed since', { etcd: '3.4' }, ['a 1', 'b 2']],
     ['another release', { seq: '1.1.0' }, ['a 1', 'b 2']],
-    ['another processor', { processors: '2 × B' }, ['b 2']],
     ['another Node.js', { node: 'v22' }, ['b 2']],
   ])('a run with %s → only comparable results stay', (_, change, expected) => {
     const before = addToRecording(null, [outcome('a', []), outcome('b', [])], run);
@@ -233,6 +232,12 @@ describe('the recording', () => {
       machine: { ...machine, ...change },
     });
     expect(after.outcomes.map(({ name, seconds }) => `${name} ${seconds}`)).toEqual(expected);
+  });
+
+  test('a run on another processor → each result keeps the name of its own', () => {
+    const before = addToRecording(null, [outcome('a', []), outcome('b', [])], run);
+    const after = addToRecording(before, [outcome('b', [])], { ...run, machine: { ...machine, processors: '2 × B' } });
+    expect(after.outcomes.map(({ name, processors }) => `${name} ${processors}`)).toEqual(['a 2 × A', 'b 2 × B']);
   });
 
   test('a partial run → its command has the cases and the variables of the benches', () => {
