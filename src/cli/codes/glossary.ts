@@ -352,7 +352,7 @@ export const CONCEPTS: Record<string, Term[]> = {
     term(
       'backfill, catch up, refill',
       'To copy committed blocks to a node that lacks them. The leader does this automatically, and `seq repair` ' +
-        'does it when there is no leader.',
+        'does it when there is no leader. A new sequencer also backfills, by copying older blocks into its store.',
       'seq repair plan',
     ),
     term(
