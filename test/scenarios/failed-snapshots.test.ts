@@ -40,6 +40,21 @@ test('replicas fail alike, but not equally often → one finding, which a good s
   expect(await lane.findings()).toEqual([]);
 });
 
+test('snapshots fail in a lane that gets no further block → a finding, which ends by itself after the fix', async () => {
+  let fault: 'reply' | undefined = 'reply';
+  const lane = new Deployment();
+  lane.snapshotEvery = { blocks: Infinity, ms: 5000 };
+  lane.start('a', { features, snapshotFault: () => fault });
+  await lane.until(() => lane.leader !== undefined);
+  await lane.add(1);
+  const { height } = lane.leader!.sequencer.status();
+  await lane.pass(20_000);
+  expect(await lane.findings()).toEqual([expect.stringContaining('no ink')]);
+  fault = undefined;
+  await lane.pass(20_000);
+  expect([await lane.findings(), lane.leader!.sequencer.status().height]).toEqual([[], height]);
+});
+
 test.each([
   { blocks: 1, ms: Infinity },
   { blocks: Infinity, ms: 1000 },

@@ -89,6 +89,8 @@ export type InTurn = <T>(work: () => Promise<T>) => Promise<T>;
 export interface SnapshotApi extends SnapshotSource {
   /** Of the state as it is now. Throws SNAPSHOT_FAILED, NO_SNAPSHOTS or STATE_DIVERGED. */
   take(): Promise<SnapshotInfo>;
+  /** The lowest block that `--keep` spares for an earlier version of the child. Infinity if it spares none. */
+  readonly keptForRollbackFrom?: Height;
 }
 
 /** A snapshot as `open` names it. `bytes` decides how long the child may take to load it. */

@@ -78,6 +78,11 @@ export class Snapshots implements SnapshotApi {
     return this.choice.trouble ?? (count < FAILURES_TOLD ? undefined : `the last attempts have failed: ${why}`);
   }
 
+  get keptForRollbackFrom(): Height {
+    // Without a newer snapshot, the running version needs those blocks itself.
+    return this.sparedAbove < (this.heights[0] ?? 0) ? this.sparedAbove + 1 : Infinity;
+  }
+
   get name(): string {
     return this.ports.folder.name;
   }
@@ -159,7 +164,9 @@ export class Snapshots implements SnapshotApi {
     const { clock, identity, store } = this.options;
     const { blocks, ms } = this.ports.every;
     const height = this.heights[0] ?? 0;
-    if (toldHeight <= (this.last?.height ?? height) || !this.mayTake) return;
+    // A failed attempt is repeated without a new block, or an idle lane would neither report nor end its failure.
+    const isCurrent = toldHeight <= (this.last?.height ?? height) && this.failures.count === 0;
+    if (isCurrent || !this.mayTake) return;
     // A new snapshot takes the place of a wrong one, also for the peers and the backup.
     if (this.choice.endDetour()) return this.takeUnasked();
     this.last ??= { height, atMs: Math.min(clock.wall(), store.header(height + 1)?.timestamp ?? Infinity) };
