@@ -434,6 +434,34 @@ test.each([
   expect(warnings).toEqual([n, 2]);
 });
 
+const overBound = (overBoundBy: string): Row => ({ overBound: `too much for ${overBoundBy}`, overBoundBy });
+const UNSAVED: Row = { child: { snapshots: 'BOOM' } };
+const LOCKED_OUT: Row = { ready: false, margin: 'outside', unreached: ['seq-a'], tokenDeniedBy: ['seq-a'] };
+
+// prettier-ignore
+test.each<[string, a: Row, b: Row, onTerminal: string[], forPrograms: number]>([
+  ["the standby's child fails", {}, FAILED, ['PRODUCER_FAILED'], 2],
+  ['the backup fails, and both stores grow', { ...BACKUP, ...overBound('backup') }, { ...BACKUP, ...overBound('backup') }, ['BACKUP_BEHIND'], 4],
+  ['snapshots fail, and a store grows', { ...UNSAVED, ...overBound('child') }, UNSAVED, ['SNAPSHOT_FAILED'], 2],
+  ['snapshots fail, and keys fill a store', { ...UNSAVED, ...overBound('keys') }, UNSAVED, ['SNAPSHOT_FAILED', 'STORE_OVER_BOUND'], 2],
+  ["the backup fails, and the other sequencer's store grows", BACKUP, overBound('backup'), ['BACKUP_BEHIND', 'STORE_OVER_BOUND'], 2],
+  ['a new standby has a wrong token', { url: 'http://a' }, LOCKED_OUT, ['LEADER_UNREACHED'], 3],
+])('%s → a terminal has an entry for each cause', (_, a, b, onTerminal, forPrograms) => {
+  const view = viewOf(a, b);
+  const { findings = [], data } = statusResultOf(view, true);
+  const listed = [reportForLane('', view).counted[0]!, ...findings.filter(({ verdict }) => verdict !== 'NOTICE')];
+  expect(listed.map(({ code }) => code)).toEqual(onTerminal);
+  expect(data.report!.findings).toHaveLength(forPrograms);
+});
+
+test.each<[Row, boolean]>([
+  [{}, false],
+  [{ lanes: 'many' }, true],
+])('a child fails with %j → corrected code needs a restart of the sequencer: %s', (row, needsRestart) => {
+  const found = viewOf(row, { ...row, ...FAILED }).findings.find(({ code }) => code === 'PRODUCER_FAILED')!;
+  expect(stepTexts(found.next).join().includes('restart seq-b')).toBe(needsRestart);
+});
+
 test('a backfill without a source → a notice, and the verdict stays', () => {
   const view = viewOf({}, { backfillSuspended: true, heightFrom: 2 });
   expect(view).toMatchObject({ verdict: viewOf({}, {}).verdict, notices: [{ code: 'BACKFILL_SUSPENDED' }] });

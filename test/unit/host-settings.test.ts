@@ -84,6 +84,20 @@ test.each<[string, starts: Settings[], flags: string, statements: number]>([
   expect(found!.statements).toHaveLength(statements);
 });
 
+// prettier-ignore
+test.each<[Settings, flags: string]>([
+  [BACKUP, '--backup /b'],
+  [GROUP, '--group one'],
+  [{ ...KEEP, ...BACKUP, ...CHILD }, `--keep ${KEEP.keep} --backup /b --apply -- CMD`],
+  [{ 'http-cert': '/c', 'http-key': '/k' }, '--http-cert FILE --http-key FILE'],
+])('the standby has dropped %j → one command restores all of it', (settings, flags) => {
+  const standby = host('b', [settings, {}]);
+  standby.summary!.launch = { host: 'h', by: 'command', store: '/s' };
+  const facts = { lane: '', leader: { id: 'a' }, sequencers: [host('a', [settings]), standby], absent: [] } as unknown as Facts;
+  const [found] = HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined });
+  expect(stepTexts([seqIn(found!.next[0] as NextStep)!])).toEqual([`seq run --again --store /s ${flags}`]);
+});
+
 const HEALTHY = { retentionWhy: '', storeDamaged: '', configDigest: '', lag: 0, url: 'http://a', ready: true };
 
 function stepsOf(topic: Topic, code: string, faulty: SequencerRow, other: SequencerRow, more: object) {
@@ -104,7 +118,7 @@ const effectsOf = (steps: NextStep[]) =>
 describe.each<[code: string, Topic, SequencerRow]>([
   ['CHILD_MISSING', HOST_SETTINGS, host('a', [{ ...HTTP, ...CHILD }, HTTP], REJECTING)],
   ['BACKUP_DROPPED', HOST_SETTINGS, host('a', [{ ...HTTP, ...BACKUP }, HTTP])],
-  ['STORE_OVER_BOUND', WARNINGS, host('a', [HTTP], { overBound: 'more', keysExceedKeep: true })],
+  ['STORE_OVER_BOUND', WARNINGS, host('a', [HTTP], { overBound: 'more', overBoundBy: 'keys' })],
   ['STORE_DELETED', DELETED_STORE, host('a', [HTTP], { storeDeleted: true })],
   ['BACKUP_LOST', COPIES, host('a', [HTTP], { backup: { lost: { from: 1, to: 2 } } })],
 ])('%s advises a restart of a', (code, topic, faulty) => {

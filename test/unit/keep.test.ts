@@ -125,7 +125,8 @@ describe('the keeper', () => {
     const backup = world.savedTo === undefined ? undefined : ({ savedTo: () => world.savedTo } as BackedBlocks);
     const limits = { ...DEFAULT_LIMITS, retainBlocks: world.retainBlocks };
     const lane = { store, clock, nodes, backup, limits, timing: DEFAULT_TIMING, producer: world.producer as Producer };
-    const lanes = [{ name: '', store, needed: new NeededBlocks(lane, () => ({ config })) }];
+    const sequencer = { snapshots: { keptForRollbackFrom: 31 } } as never;
+    const lanes = [{ name: '', store, needed: new NeededBlocks(lane, () => ({ config })), sequencer }];
     const facts: HostFacts = {};
     const lines: string[] = [];
     new Keeper({
@@ -159,6 +160,7 @@ describe('the keeper', () => {
     ['keys are remembered', { keepItems: 30 }, 71, /keys are still in the de-duplication window/],
     ['a child without snapshots', { producer: { needsChain: true } }, 1, /the child process needs/],
     ['a child with a snapshot at 60', { producer: { neededFrom: () => 61 } }, 61, /the child process needs/],
+    ['an earlier version has a snapshot at 30', { producer: { neededFrom: () => 31 } }, 31, /a rollback/],
     ['the backup ends at 20', { savedTo: 20 }, 21, /not been backed up/],
     ['the backup has had no round', { savedTo: 0 }, 1, /not been backed up/],
   ])('keep: %s', async (_name, world, first, why) => {

@@ -124,7 +124,7 @@ test.each<[Partial<LaneCopies>[], string]>([
   [[{}, {}], '2 stores in every lane; backup: at most 12 s old'],
   [
     [{}, { stores: ['a'], backup: 'none', waiting: { blocks: 7, bytes: 1, lastsMs: 0 } }],
-    '1 store in 1 of 2 lanes; 7 extra blocks on the nodes, cap reached; backup: none in 1 of 2 lanes, otherwise at most 12 s old',
+    '1 store in 1 of 2 lanes, more in the rest; 7 extra blocks on the nodes, cap reached; backup: none in 1 of 2 lanes, otherwise at most 12 s old',
   ],
 ])('the line of status for %j', (lanes, text) => {
   expect(

@@ -78,6 +78,7 @@ export const DATA = {
       'the idempotency keys in the older blocks are still within the de-duplication window ' +
         '(--dedup-window and --dedup-items of `seq cluster set`)',
       'a child process has no recent snapshot, so it needs the older blocks to rebuild its state',
+      'a new version of the child process started within the last hour, and a rollback would need the older blocks',
       'the older blocks have not been backed up yet',
     ],
     todo: ['fix the cause that `seq status` reports, or raise --keep (docs/DISK.md)'],

@@ -120,8 +120,8 @@ const HOST = {
   keep: text,
   storeLimitBytes: number,
   overBound: text,
-  /** The de-duplication window is the reason, so only another setting ends it. */
-  keysExceedKeep: yesOrNo,
+  /** What needs the old blocks, such as `keys` or `backup` (host/needed-blocks.ts). */
+  overBoundBy: text,
   backupLagMs: number,
   /** The time from which that lag counts. */
   backupAsOfMs: number,

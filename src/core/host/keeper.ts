@@ -17,14 +17,14 @@ export interface KeptLane {
   name: string;
   store: ChainStore;
   needed: Pick<NeededBlocks, 'lowest' | 'isStale' | 'askNodes'>;
-  sequencer?: Pick<Sequencer, 'uncopiedTail'>;
+  sequencer?: Pick<Sequencer, 'uncopiedTail' | 'snapshots'>;
 }
 
 export interface KeeperOptions {
   bound: Bound;
   clock: Clock;
   log: Pick<HostLog, 'line'>;
-  /** It sets `overBound` and `keysExceedKeep`. */
+  /** It sets `overBound` and `overBoundBy`. */
   facts: HostFacts;
   lanes(): KeptLane[];
   /** Every lane that will run here has been opened. Until then, the first ones would pay for the size of all. */
@@ -188,20 +188,21 @@ export class Keeper {
       if (facts.overBound !== undefined)
         log.line('info', `the store is within --keep ${bound.text} again`, { event: 'keep' });
       facts.overBound = undefined;
-      facts.keysExceedKeep = undefined;
+      facts.overBoundBy = undefined;
       this.overSince = null;
       return;
     }
     this.overSince ??= clock.now();
     if (clock.now() - this.overSince < HOST_TIMES.overBoundMs) return;
     this.overSince = clock.now();
-    const { by } = lastingNeed(over);
+    const { by, from } = lastingNeed(over);
+    const cause = by === 'child' && over.sequencer?.snapshots?.keptForRollbackFrom === from ? 'rollback' : by;
     const dormant = bound.unit === 'bytes' ? this.describeDormant() : '';
     // It has no numbers that change: every lane announces a new text.
-    const text = `more than --keep ${bound.text}; old blocks cannot be deleted, because ${NEEDS[by]}${dormant}`;
+    const text = `more than --keep ${bound.text}; old blocks cannot be deleted, because ${NEEDS[cause]}${dormant}`;
     if (text === facts.overBound) return;
     facts.overBound = text;
-    facts.keysExceedKeep = by === 'keys' || undefined;
+    facts.overBoundBy = cause;
     const where = over.name === DEFAULT_LANE || dormant !== '' ? '' : ` (mostly in lane ${over.name})`;
     const fields = { event: 'keep', code: 'STORE_OVER_BOUND', lane: over.name, neededBy: by, firstHeight: over.first };
     log.line('warn', `the store holds ${text}${where}`, fields);

@@ -13,6 +13,7 @@ export const NEEDS = {
   child:
     'the child process needs them for replay (it has no recent snapshot, or it may have to fall back ' +
     'to an older one; see --snapshot-every)',
+  rollback: 'a rollback of the child process may need them for an hour after its new version has started',
   backup: 'they have not been backed up yet',
   nodes: 'the nodes still retain them or are unreachable (--retain-blocks, --retain-bytes)',
 } as const;

@@ -1,6 +1,6 @@
 // The start of a sequencer whose store has no record for `--again`, from the settings that it has published. Pure.
 import { DEFAULT_LANE } from '../base/default-lane.js';
-import { blank, seq, type AdviceStep, type StepFlags } from '../base/steps.js';
+import { blank, seq, type AdviceStep, type Blank } from '../base/steps.js';
 import { GUARDS, type PublishedSummary } from '../format/settings-summary.js';
 import { NUMERIC_SETTINGS } from '../protocol/lane-settings.js';
 
@@ -24,7 +24,8 @@ export function retypedStart({ id, host, settings }: PublishedSummary, store: st
   };
 }
 
-function flagValue(name: string, text: string): StepFlags[string] {
+/** The value of a flag, from the text that was published for it. */
+export function flagValue(name: string, text: string): Blank | string | string[] | true {
   if (FILE_FLAGS.includes(name)) return blank('FILE');
   // A long value is published in part.
   if (text.endsWith('...')) return blank('VALUE');

@@ -107,7 +107,7 @@ export function isShownInDetails({ code, nodes }: Finding, view: ClusterView): b
   const voteless = view.nodes.filter(({ admitted, admission }) => !admitted && admission !== null);
   return (
     voteless.every(({ hasRestarted }) => hasRestarted) ||
-    voteless.some(({ id, state }) => id === nodes[0] && state === 'EMPTY')
+    voteless.some(({ id, state, admission }) => id === nodes[0] && (state === 'EMPTY' || admission === 'admitting'))
   );
 }
 

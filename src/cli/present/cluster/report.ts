@@ -1,9 +1,9 @@
 // The findings and notices of the cluster report, as `seq status` and `seq check all` list them. Pure.
 import { duration } from '../../../core/base/duration.js';
-import { namesText } from '../../../core/base/names-text.js';
 import { advice, isSeq, type NextStep } from '../../../core/base/steps.js';
 import { overallVerdict, type ScopedReport } from '../../../core/inspect/survey/scoped-report.js';
 import { isCauseOf, type ClusterFinding, type ClusterNotice } from '../../../core/inspect/view/cluster-report.js';
+import { foldConsequences } from '../../../core/inspect/view/planner/consequences.js';
 import { findingText, withoutRepetitions } from '../../../core/inspect/view/report-text.js';
 import {
   describeWork,
@@ -18,44 +18,53 @@ import type { Data } from '../../output/outputs.js';
 import { allKeys } from '../all-keys.js';
 import type { ListedFinding } from '../result.js';
 
+type Found = ClusterNotice & Partial<ClusterFinding>;
+
 /** These may be the only sign of a second chain, so no screen is too small for them. */
 const PINNED_CODES = ['STORE_FOREIGN', 'START_BLOCKED'];
 /** A younger finding is simply "now". */
 const MIN_SHOWN_AGE_MS = 60_000;
 
-/** What follows the headline. A root cause is left out where the text of its effect begins with it. */
-export function listFindings(
-  { findings, notices, counted, headline }: ScopedReport,
-  ownLane: string,
-  isBrief = false,
-): ListedFinding[] {
-  return [...findings.filter((one) => one !== counted[0]), ...notices]
-    .filter((one) => !findings.some((effect) => isCauseOf(one, effect)))
-    .flatMap((one: ClusterNotice & Partial<ClusterFinding>, at, all): ListedFinding | [] => {
-      const { verdict = 'NOTICE', code, lane } = one;
-      const repeats = isBrief ? withSameError(one, [...counted.slice(0, 1), ...all]).slice(1) : [];
-      if (repeats.includes(one)) {
-        const text = `${code} also on ${namesText(repeats.map(({ subject }) => subject.id))}, for the same reason`;
-        return one === repeats[0] ? { verdict, code, text, next: [] } : [];
-      }
-      const above = [...counted.slice(0, 1), ...all.slice(0, at)];
-      const text = findingText(isBrief ? withoutRepetitions(one, above) : one, ownLane);
-      const warning = lane === null || lane === ownLane ? text : `${code} in ${text}`;
-      return {
-        verdict,
-        code,
-        text: verdict === 'NOTICE' ? text : withAge(text, one),
-        ...(verdict !== 'NOTICE' && { warning }),
-        // Until the operator has chosen a chain, any other step could extend the wrong one.
-        next: headline.reasonCode === 'FORKED' ? [] : verdict === 'NOTICE' ? one.next.map(withCondition) : one.next,
-        isPinned: PINNED_CODES.includes(code),
-        ...(verdict === 'NOTICE' && isNoticeOfWork(one) && { audience: 'programs' as const }),
-      };
-    });
+/** A root cause is left out where the text of its effect begins with it. Each finding comes with its added clauses. */
+function selectFindings({ findings, notices, counted: [first] }: ScopedReport, isBrief: boolean): Map<Found, string[]> {
+  const others = [...findings, ...notices].filter(
+    (one) => one !== first && !findings.some((effect) => isCauseOf(one, effect)),
+  );
+  const all = first ? [first, ...others] : others;
+  return isBrief ? foldConsequences(all, first) : new Map(all.map((one) => [one, []]));
 }
 
-function withSameError({ code, sharedError }: ClusterNotice, all: readonly ClusterNotice[]): ClusterNotice[] {
-  return sharedError ? all.filter((one) => one.code === code && one.sharedError === sharedError) : [];
+/** The clauses of a terminal's first line. */
+export function briefHeadline(report: ScopedReport): string[] {
+  const {
+    briefClauses,
+    counted: [first],
+  } = report;
+  const folded = first ? selectFindings(report, true).get(first)! : [];
+  return [...briefClauses.with(-1, withAge(briefClauses.at(-1)!, first)), ...folded];
+}
+
+/** What follows the headline. */
+export function listFindings(report: ScopedReport, ownLane: string, isBrief = false): ListedFinding[] {
+  const { counted, headline } = report;
+  const selected = selectFindings(report, isBrief);
+  return [...selected.keys()].flatMap((one, at, all): ListedFinding | [] => {
+    if (one === counted[0]) return [];
+    const { verdict = 'NOTICE', code, lane } = one;
+    const own = findingText(isBrief ? withoutRepetitions(one, all.slice(0, at)) : one, ownLane);
+    const text = [own, ...selected.get(one)!].join('; ');
+    const warning = lane === null || lane === ownLane ? text : `${code} in ${text}`;
+    return {
+      verdict,
+      code,
+      text: verdict === 'NOTICE' ? text : withAge(text, one),
+      ...(verdict !== 'NOTICE' && { warning }),
+      // Until the operator has chosen a chain, any other step could extend the wrong one.
+      next: headline.reasonCode === 'FORKED' ? [] : verdict === 'NOTICE' ? one.next.map(withCondition) : one.next,
+      isPinned: PINNED_CODES.includes(code),
+      ...(verdict === 'NOTICE' && isNoticeOfWork(one) && { audience: 'programs' as const }),
+    };
+  });
 }
 
 /** A brief list leaves out how to extend a freeze or a hold, which needs a value from the operator. */
@@ -75,7 +84,7 @@ function withCondition(step: NextStep): NextStep {
   return isSeq(step) && step.flags['undo'] ? advice('when it is no longer needed', step) : step;
 }
 
-export function withAge(text: string, found: ClusterNotice | undefined): string {
+function withAge(text: string, found: ClusterNotice | undefined): string {
   const ageMs = found?.ageMs ?? 0;
   return ageMs < MIN_SHOWN_AGE_MS ? text : `${text} (${beganText(ageMs, found?.isMinAge)})`;
 }

@@ -1,4 +1,5 @@
 // The Result of `seq status`: the cluster report, followed by the details of one lane or the table of many. Pure.
+import { isSeq } from '../../../core/base/steps.js';
 import type { Status } from '../../../core/inspect/report/status.js';
 import { overallVerdict } from '../../../core/inspect/survey/scoped-report.js';
 import { stageOf } from '../../../core/inspect/view/planner/stages.js';
@@ -11,7 +12,7 @@ import { isShownInDetails, laneDetails, type ClusterData } from './cluster-view.
 import { windowFact } from './dedup-window.js';
 import { locksData, withLocks } from './locks.js';
 import { fleetDetails, groupTable } from './overview.js';
-import { findingFacts, listFindings, listUnfinished, reportData, withAge } from './report.js';
+import { briefHeadline, findingFacts, listFindings, listUnfinished, reportData } from './report.js';
 import { copiesLines, powerCutOf, restartOf, statusLines, UNREAD_LANES } from './status-lines.js';
 
 interface StatusDisplay {
@@ -59,9 +60,7 @@ function withReport<Details, Row>(
   if (groups.length > 0 && !(isBrief && areLanesUnknown))
     tables.splice(isBrief ? 1 : tables.length, 0, groupTable(groups, isBrief));
   const { next, ...headline } = report.headline;
-  const clauses = isBrief
-    ? report.briefClauses.with(-1, withAge(report.briefClauses.at(-1)!, report.counted[0]))
-    : report.clauses;
+  const clauses = isBrief ? briefHeadline({ ...report, findings, notices }) : report.clauses;
   const clusterData: ClusterData = {
     ...callers,
     groups: groups.length > 0 ? groups : undefined,
@@ -91,9 +90,11 @@ function withReport<Details, Row>(
   return withLocks(isBrief ? asSummary(result) : result, status.locks);
 }
 
-/** The finding HELD has the same facts and the same step. */
+/** HELD, or the NO_LEADER that a hold causes, has the same facts and the same step. */
 function withoutReportedHolds({ unfinished, findings }: Status['report']): Status['report']['unfinished'] {
-  const held = findings.flatMap(({ code, lanes }) => (code === 'HELD' ? lanes : []));
+  const held = findings.flatMap(({ code, lanes, next }) =>
+    code === 'HELD' || (code === 'NO_LEADER' && isSeq(next[0], 'resume')) ? lanes : [],
+  );
   return unfinished.filter(({ kind, lanes }) => kind !== 'hold' || !lanes.every((lane) => held.includes(lane)));
 }
 

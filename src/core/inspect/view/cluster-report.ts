@@ -12,7 +12,7 @@ import { mergeWork, workInLane, workSteps, type UnfinishedWork } from './unfinis
 import { isSameFact, statementText } from './statements.js';
 
 export interface ClusterNotice
-  extends Omit<BareFinding, 'verdict'>, Pick<Finding, 'cause' | 'statements' | 'sharedError'> {
+  extends Omit<BareFinding, 'verdict'>, Pick<Finding, 'cause' | 'statements' | 'sharedError' | 'resultOf'> {
   /** The same in every report for as long as the cause lasts. */
   key: string;
   subject: Subject;
@@ -186,7 +186,7 @@ function isMoreTelling<T extends Found & BareFinding>(one: Occurrence<T>, other:
 }
 
 function merge(group: readonly Occurrence[], { key, found, source: { lane } }: Occurrence): ClusterNotice {
-  const { code, reason, nodes, cause, sharedError, statements = [reason] } = found;
+  const { code, reason, nodes, cause, sharedError, resultOf, statements = [reason] } = found;
   const next = stepsForAllLanes(
     { lane: lane ?? DEFAULT_LANE, next: found.next },
     group.flatMap(({ found: { next }, source: { lane } }) => (lane === null ? [] : { lane, next })),
@@ -207,6 +207,7 @@ function merge(group: readonly Occurrence[], { key, found, source: { lane } }: O
     next,
     ...(cause && { cause }),
     ...(sharedError && { sharedError }),
+    ...(resultOf && { resultOf }),
     subject: subjectOf(found, lane ?? ''),
     lanes: namesOf(group),
     lane,

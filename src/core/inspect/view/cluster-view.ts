@@ -49,6 +49,8 @@ export interface FindingDetails {
   subject?: Subject;
   /** The subject's own error. A terminal states it for only one of the subjects that report it under this code. */
   sharedError?: string | undefined;
+  /** A terminal replaces it by `text`, below a finding about the sequencer `id` that has one of these codes. */
+  resultOf?: { codes: readonly ReasonCode[]; id: string; text: string } | undefined;
   /** The default is that of the declaration, or else `callers` for CRIT and `margin` for the rest. */
   impact?: Impact;
   /** How long ago it began, by a fact on the nodes. Never the time for which the observer has seen it. */

@@ -79,7 +79,8 @@ function describeLanes(lanes: readonly LaneCopies[]): [stores: string, backup: s
     count === lanes.length ? 'every lane' : `${count} of ${lanes.length} lanes`;
   const fewest = lanes.reduce((min, { stores }) => Math.min(min, stores.length), Infinity);
   const withFewest = lanes.filter((one) => one.stores.length === fewest);
-  const stores = `${countText(fewest, 'store')} in ${share(withFewest.length)}`;
+  const rest = withFewest.length < lanes.length ? ', more in the rest' : '';
+  const stores = `${countText(fewest, 'store')} in ${share(withFewest.length)}${rest}`;
   if (lanes.every(({ backup }) => backup === 'none')) return [stores, 'none'];
   const states = lanes.map(({ backup }) =>
     typeof backup === 'string' ? backup : backup.fault || (backup.saved ? backup.ageMs : 'range unknown'),

@@ -191,7 +191,7 @@ const OPTIONAL_FACTS = [
   'certificateUntrusted',
   'backupBehind',
   'overBound',
-  'keysExceedKeep',
+  'overBoundBy',
   'stranded',
   'catchUp',
   'canTakeOver',

@@ -1,10 +1,11 @@
 // What the sequencers say about their children (docs/EXEC.md): one that fails, is behind, has no snapshots that serve,
 // or replays blocks to something else than was recorded. Pure.
 import { groupBy } from '../../../base/group-by.js';
-import { advice, seq, type NextStep } from '../../../base/steps.js';
+import { advice, essential, seq, type NextStep } from '../../../base/steps.js';
 import { describeRewrite, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../../format/child-report.js';
 import type { ChildReport } from '../../../base/child-report.js';
 import type { Rewrite } from '../../../base/state-history.js';
+import type { SequencerRow } from '../presence.js';
 import { fact, time } from '../statements.js';
 import { afterWrongSnapshot, restoreDependency, withoutSnapshot } from '../why-unable.js';
 import { idsOf, list, type Facts } from './facts.js';
@@ -63,14 +64,13 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
   const each = (
     code: Observation['code'],
     textOf: (child: ChildReport) => string | undefined,
-    describe: (ids: string, text: string, children: ChildReport[]) => [reason: Reason, ...next: NextStep[]],
+    describe: (ids: string, text: string, alike: SequencerRow[]) => [reason: Reason, ...next: NextStep[]],
   ): Observation[] =>
     [...groupBy(running, ({ child = {} }) => textOf(child))].map(([text, alike]) => {
-      const children = alike.map(({ child }) => child!);
-      const [reason, ...next] = describe(list(idsOf(alike)), text, children);
+      const [reason, ...next] = describe(list(idsOf(alike)), text, alike);
       const found = observed(code, reason, [], next);
       if (code !== 'SNAPSHOT_FAILED' && alike.some(({ id }) => id === leader?.id)) found.impact = 'callers';
-      if (code === 'SNAPSHOT_FAILED' && children.some(({ failure }) => failure?.isOfSnapshot))
+      if (code === 'SNAPSHOT_FAILED' && alike.some(({ child }) => child?.failure?.isOfSnapshot))
         found.explains = ['PRODUCER_FLAPPING'];
       return alike.length === 1 ? aboutSequencer(alike[0]!.id, found) : found;
     });
@@ -79,7 +79,7 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
     ...each(
       'PRODUCER_FAILED',
       ({ failure }) => (failure?.isOver === false ? withLastWords(failure.why, failure) : undefined),
-      (ids, why, children) => [describeFailure(ids, why, children), ...stepsAfter(lane, children[0]!.failure)],
+      (ids, why, alike) => [describeFailure(ids, why, alike), ...fixChild(ids, lane, alike[0]!)],
     ),
     ...each(
       'PRODUCER_UNAVAILABLE',
@@ -105,10 +105,21 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
   ];
 }
 
-function describeFailure(ids: string, why: string, children: readonly ChildReport[]): Reason {
+function describeFailure(ids: string, why: string, alike: readonly SequencerRow[]): Reason {
   const failed = `the child process of ${ids} failed: ${why}`;
-  const delayMs = Math.max(...children.map(({ failure }) => failure?.restartDelayMs ?? 0));
-  return delayMs > 0 ? [fact`${failed}; it is restarted within ${time(delayMs, 'seconds')}`] : failed;
+  const delayMs = Math.max(...alike.map(({ child }) => child?.failure?.restartDelayMs ?? 0));
+  const what = alike[0]!.lanes ? 'the lane' : 'it';
+  return delayMs > 0 ? [fact`${failed}; ${what} is restarted within ${time(delayMs, 'seconds')}`] : failed;
+}
+
+/** A fleet opens a failed lane again in the child that it has, so corrected code takes effect only after a restart. */
+function fixChild(ids: string, lane: string, { child, lanes }: SequencerRow): NextStep[] {
+  const toCause = stepsAfter(lane, child?.failure);
+  if (child?.failure?.otherLane !== undefined) return toCause;
+  const then = lanes
+    ? `if that changes its code, restart ${ids} (one at a time), because a shared child keeps running`
+    : 'the sequencer restarts it automatically';
+  return [...toCause, essential(advice(`fix the child process; ${then}`))];
 }
 
 /** The most likely one first. */
@@ -125,8 +136,8 @@ function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
   return [`if the application's code changed but its version did not, ${earlier}`, NOT_DETERMINISTIC, trust];
 }
 
-function rewritten(ids: string, what: string, children: readonly ChildReport[]): [string, ...NextStep[]] {
-  const { rewrite } = children[0]!;
+function rewritten(ids: string, what: string, alike: readonly SequencerRow[]): [string, ...NextStep[]] {
+  const { rewrite } = alike[0]!.child!;
   const outcome =
     rewrite?.replayed.version === undefined
       ? `on ${ids}, no results are returned for blocks whose outcome changed on replay`

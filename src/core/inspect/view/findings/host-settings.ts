@@ -1,8 +1,10 @@
 // The harm that the flags of one host do to a lane. A difference alone is no finding, because rolling changes and a
 // single backup host are normal. A sequencer without a summary is unknown, and is never blamed. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, restartRunning, seq, type NextStep } from '../../../base/steps.js';
+import { advice, blank, isBlank, restartRunning, seq } from '../../../base/steps.js';
+import type { NextStep, SeqStep, StepFlags } from '../../../base/steps.js';
 import { GUARDS, hasBackup, hasChild, type SettingsSummary } from '../../../format/settings-summary.js';
+import { flagValue } from '../../../nodes/retyped-start.js';
 import type { Statement, SummarizeOptions } from '../cluster-view.js';
 import type { AbsentSequencer, SequencerRow } from '../presence.js';
 import { isFresh } from '../summaries.js';
@@ -62,7 +64,8 @@ const FINDINGS = {
     kind: 'notice',
     explanation: {
       meaning:
-        'A sequencer was restarted without its token file, a TLS file, an address, --keep, --group or its child.',
+        'A sequencer was restarted without its token file, a TLS file, an address, its child, ' +
+        '--keep, --backup or --group.',
       causes: ['a flag was forgotten at a restart'],
       todo: ['restart it with that flag', 'or restart it with `--intended NAME`'],
     },
@@ -93,10 +96,13 @@ export const HOST_SETTINGS: Topic<typeof FINDINGS> = {
 /** A backup host that is patched or rebooted is back within this time. */
 const BACKUP_HOST_AWAY_MS = 3_600_000;
 /** Their loss does no harm yet. It is noticed while another sequencer of the lane still has them. */
-const SHARED_SETTINGS = ['child', 'http', 'admin', 'keep', 'group'];
+const SHARED_SETTINGS = ['child', 'http', 'admin', 'keep', 'group', 'backup'];
 
 /** The settings that are dropped together with another one. */
-const DEPENDENT_SETTINGS: Partial<Record<string, string[]>> = { backup: ['backup-every', 'backup-keep'] };
+const DEPENDENT_SETTINGS: Partial<Record<string, string[]>> = {
+  backup: ['backup-every', 'backup-keep'],
+  'http-cert': ['http-key'],
+};
 
 /** A fleet only holds the default lane, without a child or an address. */
 export function serves({ lanes }: { lanes?: 'many' }, { lane }: Facts): boolean {
@@ -115,27 +121,31 @@ function flagOf(name: string): string {
   return name === 'child' ? '--apply -- CMD' : `--${name}`;
 }
 
-/** Both steps are advice, because they belong on that host and need its process stopped. */
-export function restartWith(summary: SettingsSummary, name: string, value?: string): NextStep[] {
-  const { id, launch } = summary;
-  const again = (flags: Record<string, string>) =>
-    launch?.by === 'command' ? seq('run', { again: true, store: launch.store, ...flags }) : undefined;
-  const restart = `stop ${nameOf(summary)} and start it with`;
+/**
+ * Restores these lost settings, or else declares their loss as intended. Both steps are advice, because they belong on
+ * that host and need its process stopped.
+ */
+export function restartWith(summary: SettingsSummary, ...names: string[]): NextStep[] {
+  const { id, launch, lost } = summary;
+  const again = (flags: StepFlags, more?: Pick<SeqStep, 'child'>): SeqStep | undefined =>
+    launch?.by === 'command' ? { ...seq('run', { again: true, store: launch.store, ...flags }), ...more } : undefined;
   // A value that was dropped at another start may have been dropped on purpose.
-  const related = summary.lost.filter(
-    (one) => DEPENDENT_SETTINGS[name]?.includes(one.name) && one.atMs === lossOf(summary, name)?.atMs,
-  );
-  const restored = value === undefined ? [] : [{ name, value }, ...related];
-  const flags = restored.map((one) => `${flagOf(one.name)} ${one.value}`).join(' ');
+  const restored = names.flatMap((name) => {
+    const loss = name === 'child' ? undefined : lossOf(summary, name);
+    const related = lost.filter((one) => DEPENDENT_SETTINGS[name]?.includes(one.name) && one.atMs === loss?.atMs);
+    return loss ? [loss, ...related].map((one) => [one.name, flagValue(one.name, one.value)] as const) : [];
+  });
+  const apply = names.includes('child');
+  const flags = [
+    ...restored.map(([name, value]) => `--${name} ${isBlank(value) ? value.blank : String(value)}`),
+    ...(apply ? [flagOf('child')] : []),
+  ];
+  const start = again({ ...Object.fromEntries(restored), apply }, apply ? { child: [blank('CMD')] } : {});
+  const restart = `stop ${nameOf(summary)} and start it with`;
+  const intended = names.join();
   return [
-    value === undefined
-      ? restartRunning(id, `${restart} ${flagOf(name)}`)
-      : restartRunning(
-          id,
-          `${restart} ${flags}`,
-          again(Object.fromEntries(restored.map((one) => [one.name, one.value]))),
-        ),
-    restartRunning(id, `if the change is intended, ${restart} --intended ${name}`, again({ intended: name })),
+    restartRunning(id, `${restart} ${flags.join(' ')}`, start),
+    restartRunning(id, `if the change is intended, ${restart} --intended ${intended}`, again({ intended })),
   ];
 }
 
@@ -174,9 +184,9 @@ function backupLossOf(sequencer: SequencerRow | AbsentSequencer): BackupLoss[] {
   const { summary, seenMs } = sequencer;
   if (summary === undefined) return [];
   if (!hasBackup(summary)) {
-    const { atMs, value } = lossOf(summary, 'backup') ?? {};
+    const { atMs } = lossOf(summary, 'backup') ?? {};
     if (atMs === undefined) return [];
-    return [{ summary, atMs, what: 'was restarted without --backup', next: restartWith(summary, 'backup', value) }];
+    return [{ summary, atMs, what: 'was restarted without --backup', next: restartWith(summary, 'backup') }];
   }
   const runsWith = 'runsWith' in sequencer ? sequencer.runsWith : undefined;
   const state = runsWith ? `now runs with ${runsWith}` : fact`was last seen ${time(seenMs ?? 0, 'rounded')} ago`;
@@ -236,7 +246,7 @@ function lostAddresses(serving: readonly SequencerRow[], { leader }: Facts): Obs
       `${nameOf(summary)} was restarted without --http`,
       `it no longer listens at ${before}, and callers cannot reach the lanes that it takes over`,
     ];
-    return [aboutSequencer(id, observed('ADDRESS_LOST', reason, [], restartWith(summary, 'http', before)))];
+    return [aboutSequencer(id, observed('ADDRESS_LOST', reason, [], restartWith(summary, 'http')))];
   });
 }
 
@@ -250,13 +260,12 @@ function lostAddress({ id, summary, lanes }: SequencerRow, serving: readonly Seq
     ...(others.length > 0 ? [`${list(others.map(nameOf))} also ${verb(others, 'runs', 'run')} without --http`] : []),
   ];
   const restarts = others.flatMap(restoreAddress);
-  const found = observed('ADDRESS_LOST', reason, [], restartWith(summary, 'http', before).toSpliced(1, 0, ...restarts));
+  const found = observed('ADDRESS_LOST', reason, [], restartWith(summary, 'http').toSpliced(1, 0, ...restarts));
   return [aboutSequencer(id, { ...found, explains: ['LEADER_UNREACHED'] })];
 }
 
 export function restoreAddress(summary: SettingsSummary): NextStep[] {
-  const address = lossOf(summary, 'http')?.value;
-  return address === undefined ? [] : restartWith(summary, 'http', address).slice(0, 1);
+  return lossOf(summary, 'http') === undefined ? [] : restartWith(summary, 'http').slice(0, 1);
 }
 
 export function lacksAddress({ summary }: SequencerRow): boolean {
@@ -271,7 +280,7 @@ function changedPort({ id, summary }: SequencerRow): Observation[] {
   const portOf = (address: string): string => address.slice(address.lastIndexOf(':') + 1);
   if (portOf(before) === '0' || portOf(before) === portOf(now)) return [];
   const reason = `${nameOf(summary)} was restarted with --http ${now}, and no longer listens at ${before}`;
-  return [aboutSequencer(id, observed('SETTING_DROPPED', reason, [], restartWith(summary, 'http', before)))];
+  return [aboutSequencer(id, observed('SETTING_DROPPED', reason, [], restartWith(summary, 'http')))];
 }
 
 function lostMembers(serving: readonly SequencerRow[], facts: Facts, options: SummarizeOptions): Observation[] {
@@ -280,10 +289,12 @@ function lostMembers(serving: readonly SequencerRow[], facts: Facts, options: Su
   if (group === undefined) return [];
   return (options.summaries ?? []).flatMap((summary): Observation[] => {
     const now = summary.settings['group'];
-    const hasLeft = summary.lost.some(({ name, value }) => name === 'group' && value === group);
-    if (!hasLeft || now === undefined || !isFresh(summary) || serving.some(({ id }) => id === summary.id)) return [];
+    // It may have left several groups, and returns to that of this lane.
+    const lost = summary.lost.filter(({ name, value }) => name === 'group' && value === group);
+    if (lost.length === 0 || now === undefined || !isFresh(summary) || serving.some(({ id }) => id === summary.id))
+      return [];
     const reason = `group ${group} has lost ${nameOf(summary)}, which was restarted with --group ${now}`;
-    const found = observed('GROUP_MEMBER_LOST', reason, [], restartWith(summary, 'group', group));
+    const found = observed('GROUP_MEMBER_LOST', reason, [], restartWith({ ...summary, lost }, 'group'));
     // A process that has stopped since is reported as absent.
     const absent = facts.absent.find(({ id }) => id === summary.id);
     if (absent !== undefined && absent.seenMs <= summary.ageMs) return [];
@@ -321,8 +332,6 @@ function droppedSettings(
     (name) => summary.settings[name] === undefined && lossOf(summary, name) !== undefined && !isReported(name),
   );
   if (dropped.length === 0) return [];
-  const flags = list(dropped.map(flagOf));
-  const reason = `${nameOf(summary)} was restarted without ${flags}`;
-  const next = [restartRunning(id, `restart ${nameOf(summary)} with ${flags}, or with --intended ${dropped.join()}`)];
-  return [aboutSequencer(id, observed('SETTING_DROPPED', reason, [], next))];
+  const reason = `${nameOf(summary)} was restarted without ${list(dropped.map(flagOf))}`;
+  return [aboutSequencer(id, observed('SETTING_DROPPED', reason, [], restartWith(summary, ...dropped)))];
 }

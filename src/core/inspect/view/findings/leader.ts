@@ -313,7 +313,7 @@ function replaceExcluded(excluded: readonly AbsentSequencer[], { group }: Summar
   if (excluded.length === 0) return [];
   const corrections = excluded.flatMap(({ summary }) => {
     const before = summary?.lost.find(({ name }) => name === 'lanes');
-    return summary && before ? restartWith(summary, 'lanes', before.value).slice(0, 1) : [];
+    return summary && before ? restartWith(summary, 'lanes').slice(0, 1) : [];
   });
   const lanes = group?.pattern ?? blank('PATTERN');
   return [...corrections, addSequencer({ lanes, ...NEW_SEQUENCER })];
@@ -377,7 +377,16 @@ function standbyFindings(all: Facts, options: SummarizeOptions): Observation[] {
   }
   const reasons = [...others.map(whyUnable), ...describeRetired(retiredIds(all, options)), ...gone.map(lastSeen)];
   const reason = [`no sequencer can take over if ${leader.id} fails`, ...reasons];
-  return [{ ...observed('NO_STANDBY', reason, [], restoreStandby(facts, leader.id, options)), toldAbsent: gone }];
+  const found = observed('NO_STANDBY', reason, [], restoreStandby(facts, leader.id, options));
+  const only = reasons.length === 1 ? others[0] : undefined;
+  const resultOf = only && { codes: findObstacleCodes(only), id: only.id, text: 'there is no standby' };
+  return [{ ...found, toldAbsent: gone, resultOf }];
+}
+
+/** The findings that may say why this sequencer is not ready. */
+function findObstacleCodes({ blockedByChild, margin }: SequencerRow): Observation['code'][] {
+  if (margin === 'outside') return ['RETENTION_LOST'];
+  return blockedByChild ? ['PRODUCER_FAILED', 'PRODUCER_UNAVAILABLE', 'STATE_DIVERGED'] : [];
 }
 
 function restoreStandby(facts: Facts, except: string, options: SummarizeOptions): Intent[] {

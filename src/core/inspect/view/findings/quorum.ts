@@ -70,6 +70,8 @@ export function noQuorum(facts: Facts, options: SummarizeOptions): Observation |
 /** A terminal names the cause here, in place of a finding for each node. */
 function describeNotAdmitted(nodes: readonly NodeRow[]): Statement {
   const full = `${list(idsOf(nodes))} ${verb(nodes, 'is', 'are')} not admitted`;
+  if (nodes.every(({ state, admission }) => state === 'EMPTY' || admission === 'admitting'))
+    return [{ full, brief: `${full}, because ${verb(nodes, 'it is', 'they are')} empty or not completely refilled` }];
   if (!nodes.every(({ hasRestarted }) => hasRestarted)) return full;
   const brief = `${list(idsOf(nodes))} ${verb(nodes, 'has', 'have')} restarted and may have lost recent writes`;
   return [{ full, brief }];

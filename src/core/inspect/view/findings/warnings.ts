@@ -283,12 +283,7 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
       sharedError: s.backupFailure,
     });
   }
-  if (s.overBound !== undefined) {
-    const reason = `the store of ${s.id} holds ${s.overBound}`;
-    const raise = restartRunning(s.id, `restart ${s.id} with a larger --keep that covers the de-duplication window`);
-    const next = [...(s.keysExceedKeep ? [raise] : []), seq('explain', 'STORE_OVER_BOUND')];
-    found.push({ ...observed('STORE_OVER_BOUND', reason, [], next), sharedError: s.overBound });
-  }
+  if (s.overBound !== undefined) found.push(overBound(s));
   if (s.margin === 'falling') {
     found.push(
       observed('RETENTION_CLOSING', [behind, 'the nodes will soon trim the blocks that it needs'], [], [watch]),
@@ -303,9 +298,33 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
     found.push(observed('RETENTION_LOST', stranded, [], [seq('explain', 'RETENTION_LOST')]));
   } else if (s.margin === 'outside') {
     const lost = 'the nodes have trimmed the blocks that it needs, so it must fetch them from another sequencer';
-    found.push(observed('RETENTION_LOST', [behind, lost], [], [watch]));
+    const resultOf = { codes: ['LEADER_UNREACHED'] as const, id: s.id, text: `${s.id} cannot catch up` };
+    found.push({
+      ...observed('RETENTION_LOST', [behind, lost], [], [watch]),
+      ...(s.tokenDeniedBy?.length && { resultOf }),
+    });
   }
   return found.map((one) => aboutSequencer(s.id, one));
+}
+
+/** By what keeps the old blocks (host/needed-blocks.ts). */
+const OVER_BOUND_CAUSES = new Map<string | undefined, Observation['code'][]>([
+  ['backup', ['BACKUP_BEHIND']],
+  ['child', ['SNAPSHOT_FAILED', 'PRODUCER_FAILED', 'PRODUCER_UNAVAILABLE', 'STATE_DIVERGED']],
+]);
+
+function overBound({ id, overBound: why, overBoundBy: by }: SequencerRow): Observation {
+  const raise = restartRunning(id, `restart ${id} with a larger --keep that covers the de-duplication window`);
+  const wait = advice(
+    `check that the disk of ${id} has space for that hour; the blocks are then deleted automatically`,
+  );
+  const next = [...(by === 'keys' ? [raise] : by === 'rollback' ? [wait] : []), seq('explain', 'STORE_OVER_BOUND')];
+  const codes = OVER_BOUND_CAUSES.get(by);
+  return {
+    ...observed('STORE_OVER_BOUND', `the store of ${id} holds ${why}`, [], next),
+    sharedError: why,
+    resultOf: codes && { codes, id, text: `the store of ${id} exceeds --keep` },
+  };
 }
 
 /** `cluster init` refuses such a server, but its policy can be changed while it runs. */

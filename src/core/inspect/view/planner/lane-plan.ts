@@ -17,7 +17,7 @@ import { additionSteps, restartSteps } from './starts.js';
 
 /** `all` are the observations of the lane, including this one. */
 export function planFinding(found: Observation, all: readonly Observation[], lane: LaneContext): Notice {
-  const { code, nodes, ageMs, sharedError } = found;
+  const { code, nodes, ageMs, sharedError, resultOf } = found;
   const sharesNodes = (other: Observation): boolean =>
     nodes.length === 0 || other.nodes.length === 0 || other.nodes.some((id) => nodes.includes(id));
   const cause = all.find((other) => other.explains?.includes(code) && sharesNodes(other));
@@ -38,6 +38,7 @@ export function planFinding(found: Observation, all: readonly Observation[], lan
     }),
     ...(subject && { subject }),
     ...(sharedError && { sharedError }),
+    ...(resultOf && { resultOf }),
     ...(ageMs !== undefined && { ageMs }),
   };
 }
