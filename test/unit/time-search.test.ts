@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { CommittedBlock } from '../../src/core/base/ports.js';
 import { findTimeStart, TimeTrimmed, type TimestampSource } from '../../src/core/base/time-search.js';
+import { BlockPending } from '../../src/core/base/store-backfill.js';
 import { BlockTrimmed } from '../../src/core/base/trimmed.js';
 import { makeBlock } from '../../src/core/format/block.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
@@ -54,6 +55,20 @@ async function outcomeOf(blocks: AsyncIterable<CommittedBlock>): Promise<string>
 
 describe('the search', () => {
   const times = [2, 2, 4, 6, 6, 6, 7, 9, 9];
+
+  test('blocks are being backfilled → only a time that may need them has to wait', async () => {
+    for (let first = 2; first <= times.length; first++)
+      for (let sinceMs = 1; sinceMs <= 10; sinceMs++) {
+        const timestampAt = async (height: number) => {
+          if (height < first) throw new BlockPending(height, 'the source');
+          return times[height - 1]!;
+        };
+        const found = findTimeStart({ head: times.length, preferredFrom: 1, timestampAt }, sinceMs);
+        const height = times.filter((time) => time < sinceMs).length;
+        if (height < first) await expect(found).rejects.toMatchObject({ code: 'BLOCK_PENDING' });
+        else expect(await found).toEqual({ sinceMs, height, isBefore: true });
+      }
+  });
 
   test('agrees with a scan for every time, first block and preferred range', async () => {
     for (let first = 1; first <= times.length; first++)

@@ -4,13 +4,14 @@ import type { Height } from '../protocol/types.js';
 import { SeqError } from './errors.js';
 import type { CommittedBlock } from './ports.js';
 import { advice, seq } from './steps.js';
+import { BlockPending } from './store-backfill.js';
 import { BlockTrimmed } from './trimmed.js';
 
 export interface TimestampSource {
   head: Height;
   /** Lower blocks come from a slower source or are gone, so they are requested only if the answer depends on them. */
   preferredFrom: Height;
-  /** Throws BlockTrimmed below the retained history. Any other error ends the search. */
+  /** Throws BlockTrimmed or BlockPending below the available history. Any other error ends the search. */
   timestampAt(height: Height): Promise<number>;
 }
 
@@ -41,14 +42,14 @@ export class TimeTrimmed extends BlockTrimmed {
   }
 }
 
-/** Reads about log2(blocks) timestamps on each side of `preferredFrom`. Throws TimeTrimmed. */
+/** Reads about log2(blocks) timestamps on each side of `preferredFrom`. Throws TimeTrimmed or BlockPending. */
 export async function findTimeStart(source: TimestampSource, sinceMs: number): Promise<TimeStart> {
   const { head, preferredFrom } = source;
   const aboveHead = { height: head + 1, timestamp: Infinity };
   let low = 1;
   let high = aboveHead;
-  /** Set while the block below `low` is gone, and not known to be older than the time. */
-  let trimmed: BlockTrimmed | undefined;
+  /** Set while the block below `low` cannot be read, and is not known to be older than the time. */
+  let missing: BlockTrimmed | BlockPending | undefined;
   while (low < high.height) {
     const from = preferredFrom < high.height ? Math.max(low, preferredFrom) : low;
     const height = Math.floor((from + high.height) / 2);
@@ -57,18 +58,20 @@ export async function findTimeStart(source: TimestampSource, sinceMs: number): P
       if (timestamp >= sinceMs) high = { height, timestamp };
       else {
         low = height + 1;
-        trimmed = undefined;
+        missing = undefined;
       }
     } catch (error) {
-      if (!(error instanceof BlockTrimmed) || error.firstHeight <= height || error.firstHeight > head) throw error;
-      low = error.firstHeight;
-      trimmed = error;
+      if (!(error instanceof BlockTrimmed || error instanceof BlockPending)) throw error;
+      low = error instanceof BlockTrimmed ? error.firstHeight : height + 1;
+      if (low <= height || low > head) throw error;
+      missing = error;
       // Trimming has overtaken the search.
       if (low > high.height) high = aboveHead;
     }
   }
-  if (trimmed && high.timestamp > sinceMs) throw new TimeTrimmed(trimmed, high.timestamp);
-  const isBefore = low > 1 && !trimmed;
+  if (missing && !(missing instanceof BlockTrimmed)) throw missing;
+  if (missing && high.timestamp > sinceMs) throw new TimeTrimmed(missing, high.timestamp);
+  const isBefore = low > 1 && !missing;
   return { sinceMs, height: isBefore ? low - 1 : low, isBefore };
 }
 
