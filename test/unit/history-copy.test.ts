@@ -52,6 +52,9 @@ interface Scenario {
   /** In sizes of the chain. */
   freeSpace?: number;
   peerStoreBytes?: number;
+  /** When the nodes list a stopped sequencer, which this process has never seen running. */
+  stopped?: Period;
+  uncopied?: BackfillOptions['uncopied'];
   /** For each block. */
   readMs?: number;
 }
@@ -110,7 +113,15 @@ async function join(scenario: Scenario) {
     const sequencers = peers.flatMap(({ down, former }, at) =>
       former || during(down) ? [] : { id: `${at}`, url: `${at}`, role: 'follower', height: FLOOR, extra },
     );
-    const value = { admission: 'admitted', sequencers, floor: FLOOR, floorHash: CHAIN.at(-1)!.hash, head: FLOOR + 1 };
+    const absent = during(scenario.stopped) ? [{ id: 'old' }] : [];
+    const value = {
+      admission: 'admitted',
+      sequencers,
+      absent,
+      floor: FLOOR,
+      floorHash: CHAIN.at(-1)!.hash,
+      head: FLOOR + 1,
+    };
     return { replies: [{ outcome: 'accepted', value }] } as unknown as ProbeResult;
   };
   const { signal: stopping } = new AbortController();
@@ -192,6 +203,18 @@ test.each<[string, Scenario, first: number, cause?: string]>([
     cause === 'no-source' && first > 1 ? { target: 1, isSuspended: true, awaitsSource } : undefined,
   );
 });
+
+test.each<[string, Scenario, awaitsSource: true | undefined]>([
+  ['is listed', { stopped: [0, Infinity] }, true],
+  ['is no longer listed', { stopped: [0, 100] }, undefined],
+  ['was forgotten', { stopped: [0, Infinity], uncopied: { isRetired: () => true } as never }, undefined],
+])(
+  'the running peer lacks old blocks, and a stopped one %s → whether readers may retry',
+  async (_, scenario, awaitsSource) => {
+    const { state } = await join({ ...scenario, peers: [{ first: 9 }] });
+    expect(state).toEqual({ target: 1, isSuspended: true, awaitsSource });
+  },
+);
 
 test('the key window arrives first, and every block is sent once', async () => {
   const { sent } = await join({});

@@ -119,7 +119,7 @@ function mayBeForgotten({ item, uncheckedTo }: ItemTrace, wanted: WantedItem): b
 
 function describeUnchecked({ dedupWindow, uncheckedTo, wasSearched }: ItemTrace): string {
   if (wasSearched)
-    return `is in no block after ${uncheckedTo}, but may be in an older one, which the sequencers no longer have`;
+    return `is in no block after ${uncheckedTo}, but may be in an older one, which no running sequencer supplied`;
   if (!dedupWindow) return 'is not in the de-duplication window, but may be in an older block';
   return (
     `is not in the de-duplication window (the last ${duration(dedupWindow.lengthMs)}), but may be in ` +

@@ -8,7 +8,7 @@ import type { SequencerOptions } from '../options.js';
 
 export type SourceOptions = Pick<
   SequencerOptions,
-  'id' | 'url' | 'peers' | 'peerPort' | 'backup' | 'store' | 'emit'
+  'id' | 'url' | 'peers' | 'peerPort' | 'backup' | 'store' | 'emit' | 'uncopied'
 > & {
   schedule: Pick<SequencerOptions['schedule'], 'fleetUrls'>;
 };
@@ -20,6 +20,8 @@ export class BackfillSources {
   private readonly exhausted = new Set<string>();
   /** It remembers which copy responded last, so it is replaced only when the list of copies changes. */
   private current: { names: string; source: BlockSource } | undefined;
+  /** The sequencers that the nodes list as stopped. Their addresses and blocks are unknown. */
+  private stoppedIds: string[] = [];
 
   constructor(
     private readonly options: SourceOptions,
@@ -31,8 +33,17 @@ export class BackfillSources {
     return Math.max(0, ...[...this.heartbeats.values()].map((one) => factOf(one, 'storeBytes') ?? 0));
   }
 
+  /** Whether every source has replied that it lacks the block, and no stopped sequencer may still have it. */
+  isFinal({ faults }: BlockUnavailable): boolean {
+    const { id: ownId, uncopied } = this.options;
+    const hasStoppedPeer = this.stoppedIds.some((id) => id !== ownId && !uncopied?.isRetired(id));
+    return !hasStoppedPeer && faults.length + this.exhausted.size > 0 && faults.every(({ kind }) => kind !== 'failed');
+  }
+
   learn(seen: ProbeResult): void {
-    for (const one of admittedViews(seen).flatMap(({ sequencers }) => sequencers)) {
+    const views = admittedViews(seen);
+    if (views.length > 0) this.stoppedIds = views.flatMap(({ absent = [] }) => absent.map(({ id }) => id));
+    for (const one of views.flatMap(({ sequencers }) => sequencers)) {
       if (one.id === this.options.id || feedOf(one) === '') continue;
       const before = this.heartbeats.get(one.id);
       // A peer may have been restarted with another store or with a backup.

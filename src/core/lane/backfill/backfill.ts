@@ -170,12 +170,12 @@ export class Backfill {
     if (this.store.state?.isSuspended === false && (isAbsent || clock.now() - outage.since >= SOURCE_TIMEOUT_MS)) {
       // With `--keep`, it is normal that every source has trimmed old blocks.
       if (isAbsent && keep !== undefined) return this.store.end();
-      await this.store.suspend({ awaitsSource: !isAbsent });
+      await this.store.suspend({ awaitsSource: !this.sources.isFinal(failure) });
       this.warn('no-source', `no source supplied them (${outage.why}). The backfill continues if one appears`);
       this.hooks.onStateChanged();
       outage.attempts = 0;
     }
-    if (isAbsent && this.store.state?.awaitsSource) await this.store.suspend();
+    if (this.store.state?.awaitsSource && this.sources.isFinal(failure)) await this.store.suspend();
     const isSuspended = this.store.state?.isSuspended;
     if (isSuspended) this.sources.excludeExhausted(failure);
     const delayMs = backoffMs(isSuspended ? RETRY.suspended : RETRY.active, ++outage.attempts);

@@ -147,7 +147,7 @@ export class Eligibility {
         this.reason = `its block producer is not ready: ${behind}`;
       } else if (pause === '' && backfill?.progress) {
         this.lastResort = 'backfill';
-        this.reason = `it can take over, but is still ${backfill.progress}`;
+        this.reason = `it leads only as a last resort, because it is still ${backfill.progress}`;
       }
       this.could = this.reason === '';
     }
