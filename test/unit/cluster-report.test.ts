@@ -462,6 +462,17 @@ test.each<[Row, boolean]>([
   expect(stepTexts(found.next).join().includes('restart seq-b')).toBe(needsRestart);
 });
 
+test.each([
+  [1, ['only 3 to 8']],
+  [6, ['no 3 to 5', 'only 6 to 8']],
+  [9, ['no 3 to 8']],
+])("blocks 3 to 8 have no second copy, and the leader's store begins at %i → %j", (heightFrom, expected) => {
+  const singleCopy = { heightFrom: 3, heightTo: 8, limit: 'retain-blocks', isChosen: true, capBytes: 1 } as const;
+  const { reason } = viewOf({ singleCopy, heightFrom }, {}).notices[0]!;
+  const stated = [...reason.matchAll(/\b(no|only) [^;]* blocks (\d+ to \d+)/g)];
+  expect(stated.map(([, copies, range]) => `${copies} ${range}`)).toEqual(expected);
+});
+
 test('a backfill without a source → a notice, and the verdict stays', () => {
   const view = viewOf({}, { backfillSuspended: true, heightFrom: 2 });
   expect(view).toMatchObject({ verdict: viewOf({}, {}).verdict, notices: [{ code: 'BACKFILL_SUSPENDED' }] });

@@ -55,7 +55,7 @@ test.each<[string, running: SequencerRow[], absent: SequencerRow[], codes: strin
   ['an older release has the child', [host('a', [{}]), older('b', { child: {} })], [], ['CHILD_MISSING']],
   ['an older leader lacks the child', [older('a'), host('b', [CHILD])], [], []],
   ['a rolling restart adds the child', [host('a', [{}]), host('b', [{}, CHILD], {}, 200)], [], []],
-  ['a follower without the child gets no query', [host('a', [CHILD]), host('b', [{}])], [], []],
+  ['a follower without the child gets no query', [host('a', [CHILD]), host('b', [{}])], [], ['SETTING_DROPPED']],
   ['that follower had the child', [host('a', [CHILD]), host('b', [CHILD, {}])], [], ['SETTING_DROPPED']],
   ['that follower rejects queries', [host('a', [CHILD]), host('b', [CHILD, {}], REJECTING)], [], ['CHILD_MISSING']],
   ['no sequencer has a child', [host('a', [{}], REJECTING), host('b', [{}])], [], []],
@@ -63,6 +63,7 @@ test.each<[string, running: SequencerRow[], absent: SequencerRow[], codes: strin
   ['a standby lost its address', [host('a', [HTTP]), host('b', [HTTP, {}])], [], ['SETTING_DROPPED']],
   ["a fleet's standby lost its address", [host('a', [HTTP], FLEET), host('b', [HTTP, {}], FLEET)], [], ['ADDRESS_LOST']],
   ['a member lost its group', [host('a', [GROUP], FLEET), host('b', [GROUP, {}], FLEET)], [], ['SETTING_DROPPED']],
+  ['the only sequencer with the child is down', [host('a', [{}])], [host('b', [CHILD])], ['CHILD_MISSING']],
   ['a random port became a fixed one', [host('a', [{ http: 'h:0' }, { http: 'h:80' }])], [], []],
   ['the host got a new address', [host('a', [{ http: 'h:80' }, { http: 'i:80' }])], [], []],
 ])('host settings: a leads, and %s', (_, sequencers, absent, codes) => {

@@ -91,7 +91,7 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
       ({ snapshots }) => snapshots,
       (ids, why) => [
         `${ids} cannot use snapshots: ${why}`,
-        advice(`fix that error on ${ids}, and then take a snapshot`, seq('snapshot')),
+        advice(`fix that error on ${ids} (new code needs a restart), and then take a snapshot`, seq('snapshot')),
       ],
     ),
     ...each(

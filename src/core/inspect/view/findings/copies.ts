@@ -89,8 +89,12 @@ function singleCopy(leader: SequencerRow, facts: Facts): Observation {
     maxmemory: 'half of their maxmemory',
     keep: "the size of the leader's --keep",
   };
+  const { id, heightFrom: first = 1 } = leader;
+  const deleted = { ...heights, heightTo: Math.min(heights.heightTo, first - 1) };
+  const stored = { ...heights, heightFrom: Math.max(heights.heightFrom, first) };
   const reason = [
-    `only the store of ${leader.id} is known to have ${blocksText(heights)}`,
+    first > heights.heightFrom && `no store or backup is known to have ${blocksText(deleted)}, which ${id} has deleted`,
+    first <= heights.heightTo && `only the store of ${id} is known to have ${blocksText(stored)}`,
     `the nodes were trimmed to stay within ${limits[limit]}`,
   ];
   if (isChosen) return observed('SINGLE_COPY_BY_LIMIT', reason, [], []);

@@ -10,6 +10,7 @@ import type { AbsentSequencer, SequencerRow } from '../presence.js';
 import { isFresh } from '../summaries.js';
 import { verb } from '../words.js';
 import { list, type Facts } from './facts.js';
+import { withoutRetired } from './known-stores.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { fact, time } from '../statements.js';
 
@@ -65,7 +66,7 @@ const FINDINGS = {
     explanation: {
       meaning:
         'A sequencer was restarted without its token file, a TLS file, an address, its child, ' +
-        '--keep, --backup or --group.',
+        '--keep, --backup or --group. A new standby without the child of its lane gets this notice too.',
       causes: ['a flag was forgotten at a restart'],
       todo: ['restart it with that flag', 'or restart it with `--intended NAME`'],
     },
@@ -200,17 +201,20 @@ function backupLossOf(sequencer: SequencerRow | AbsentSequencer): BackupLoss[] {
 function missingChild(
   row: SequencerRow,
   serving: readonly SequencerRow[],
-  { leader }: Facts,
-  { hosts = [] }: SummarizeOptions,
+  facts: Facts,
+  options: SummarizeOptions,
 ): Observation[] {
   const { id, summary } = row;
   if (summary === undefined || hasChild(summary) || summary.intended.some(({ name }) => name === 'child')) return [];
   const hadChild = lossOf(summary, 'child')?.value === 'apply';
-  const holders = serving.filter((other) => isEstablishedChild(other, summary));
+  const known = [...serving, ...withoutRetired(facts, options).absent.filter((one) => serves(one, facts))];
+  const holders = known.filter((other) => isEstablishedChild(other, summary));
   if (!hadChild && holders.length === 0) return [];
-  const isRejecting = rejectsQueries(hosts.find((one) => one.id === id && row.lanes) ?? row);
-  if (!isRejecting && id !== leader?.id) return [];
-  const harm = isRejecting ? 'rejects queries' : 'leads';
+  const isRejecting = rejectsQueries(options.hosts?.find((one) => one.id === id && row.lanes) ?? row);
+  const isHarmful = isRejecting || id === facts.leader?.id;
+  // `droppedSettings` reports it together with the other flags of that restart.
+  if (!isHarmful && hadChild) return [];
+  const harm = isRejecting ? 'rejects queries' : isHarmful ? 'leads' : 'could take over';
   const whose = hadChild
     ? 'it had before'
     : `${list(holders.map((one) => one.id))} ${holders.length > 1 ? 'have' : 'has'}`;
@@ -218,12 +222,19 @@ function missingChild(
     `${nameOf(summary)} ${harm} without the child process (--apply) that ${whose}`,
     'it returns no results and answers no queries',
   ];
-  return [aboutSequencer(id, observed('CHILD_MISSING', reason, [], restartWith(summary, 'child')))];
+  return [
+    aboutSequencer(
+      id,
+      observed(isHarmful ? 'CHILD_MISSING' : 'SETTING_DROPPED', reason, [], restartWith(summary, 'child')),
+    ),
+  ];
 }
 
 /** Not so for a child that a rolling restart is adding, or for one of another group, which a move has checked. */
-function isEstablishedChild({ summary, child, producer }: SequencerRow, lacking: SettingsSummary): boolean {
-  if (summary === undefined) return child !== undefined && !producer.startsWith('exec');
+function isEstablishedChild(other: SequencerRow | AbsentSequencer, lacking: SettingsSummary): boolean {
+  const { summary } = other;
+  if (summary === undefined)
+    return 'producer' in other && other.child !== undefined && !other.producer.startsWith('exec');
   const isNew = summary.changes.some(({ name, from }) => name === 'child' && from === '');
   if (isNew && summary.startedAtMs > lacking.startedAtMs) return false;
   return summary.settings['child'] === 'apply' && summary.settings['group'] === lacking.settings['group'];
