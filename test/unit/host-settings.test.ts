@@ -99,6 +99,12 @@ test.each<[Settings, flags: string]>([
   expect(stepTexts([seqIn(found!.next[0] as NextStep)!])).toEqual([`seq run --again --store /s ${flags}`]);
 });
 
+test('a new leader has no child, and the sequencer that has it is down → that one is started first', () => {
+  const facts = { lane: '', leader: { id: 'a' }, sequencers: [host('a', [{}])], absent: [host('b', [CHILD])] };
+  const [found] = HOST_SETTINGS.rule!({ facts: facts as unknown as Facts, options: {}, blocker: undefined });
+  expect(found!.next[0]).toEqual({ kind: 'restart', ids: ['b'] });
+});
+
 const HEALTHY = { retentionWhy: '', storeDamaged: '', configDigest: '', lag: 0, url: 'http://a', ready: true };
 
 function stepsOf(topic: Topic, code: string, faulty: SequencerRow, other: SequencerRow, more: object) {

@@ -10,6 +10,7 @@ import type { AbsentSequencer, SequencerRow } from '../presence.js';
 import { isFresh } from '../summaries.js';
 import { verb } from '../words.js';
 import { list, type Facts } from './facts.js';
+import { restart } from './intents.js';
 import { withoutRetired } from './known-stores.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { fact, time } from '../statements.js';
@@ -142,11 +143,11 @@ export function restartWith(summary: SettingsSummary, ...names: string[]): NextS
     ...(apply ? [flagOf('child')] : []),
   ];
   const start = again({ ...Object.fromEntries(restored), apply }, apply ? { child: [blank('CMD')] } : {});
-  const restart = `stop ${nameOf(summary)} and start it with`;
+  const stopAndStart = `stop ${nameOf(summary)} and start it with`;
   const intended = names.join();
   return [
-    restartRunning(id, `${restart} ${flags.join(' ')}`, start),
-    restartRunning(id, `if the change is intended, ${restart} --intended ${intended}`, again({ intended })),
+    restartRunning(id, `${stopAndStart} ${flags.join(' ')}`, start),
+    restartRunning(id, `if the change is intended, ${stopAndStart} --intended ${intended}`, again({ intended })),
   ];
 }
 
@@ -222,12 +223,10 @@ function missingChild(
     `${nameOf(summary)} ${harm} without the child process (--apply) that ${whose}`,
     'it returns no results and answers no queries',
   ];
-  return [
-    aboutSequencer(
-      id,
-      observed(isHarmful ? 'CHILD_MISSING' : 'SETTING_DROPPED', reason, [], restartWith(summary, 'child')),
-    ),
-  ];
+  // Its new child may need a snapshot, which only a sequencer that has run the child can supply.
+  const needsHolder = !hadChild && !serving.some((one) => holders.includes(one));
+  const next = [...(needsHolder ? [restart(holders.map((one) => one.id))] : []), ...restartWith(summary, 'child')];
+  return [aboutSequencer(id, observed(isHarmful ? 'CHILD_MISSING' : 'SETTING_DROPPED', reason, [], next))];
 }
 
 /** Not so for a child that a rolling restart is adding, or for one of another group, which a move has checked. */
