@@ -47,7 +47,15 @@ test.concurrent.for(ROWS.map(([file, only, kind, from, to, says]) => ({ file, on
   'doctored: $file, a $kind → the test fails',
   { timeout: 900_000 },
   async ({ file, only, from, to, says }, { expect }) => {
-    const args = [join(root, 'node_modules/vitest/vitest.mjs'), 'run', `test/released/${file}.test.ts`, '-t', only];
+    // A file has a case for each release, and each would wait for its whole timeout.
+    const args = [
+      join(root, 'node_modules/vitest/vitest.mjs'),
+      'run',
+      '--bail=1',
+      `test/released/${file}.test.ts`,
+      '-t',
+      only,
+    ];
     const env = { ...process.env, NO_COLOR: '1', SEQ_TEST_RELEASES: dirname(builtRelease(SECOND)) };
     const { failed, output } = await new Promise<{ failed: boolean; output: string }>((resolve) =>
       execFile(process.execPath, args, { cwd: doctored(from, to), env }, (error, stdout, stderr) =>
