@@ -87,7 +87,6 @@ test.each<[string, starts: Settings[], flags: string, statements: number]>([
 
 // prettier-ignore
 test.each<[Settings, flags: string]>([
-  [BACKUP, '--backup /b'],
   [GROUP, '--group one'],
   [{ ...KEEP, ...BACKUP, ...CHILD }, `--keep ${KEEP.keep} --backup /b --apply -- CMD`],
   [{ 'http-cert': '/c', 'http-key': '/k' }, '--http-cert FILE --http-key FILE'],

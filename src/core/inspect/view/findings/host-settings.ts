@@ -67,7 +67,7 @@ const FINDINGS = {
     explanation: {
       meaning:
         'A sequencer was restarted without its token file, a TLS file, an address, its child, ' +
-        '--keep, --backup or --group. A new standby without the child of its lane gets this notice too.',
+        '--keep or --group. A new standby without the child of its lane gets this notice too.',
       causes: ['a flag was forgotten at a restart'],
       todo: ['restart it with that flag', 'or restart it with `--intended NAME`'],
     },
@@ -341,7 +341,8 @@ function droppedSettings(
   const dropped = [...GUARDS, ...SHARED_SETTINGS.filter(isShared)].filter(
     (name) => summary.settings[name] === undefined && lossOf(summary, name) !== undefined && !isReported(name),
   );
-  if (dropped.length === 0) return [];
+  // A backup that is dropped alone has probably moved to the other host.
+  if (dropped.every((name) => name === 'backup')) return [];
   const reason = `${nameOf(summary)} was restarted without ${list(dropped.map(flagOf))}`;
   return [aboutSequencer(id, observed('SETTING_DROPPED', reason, [], restartWith(summary, ...dropped)))];
 }
