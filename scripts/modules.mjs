@@ -118,7 +118,7 @@ export const PUBLIC_FILES = {
     survey/hanging view/findings/cordon survey/fleet-report
     view/copies view/delays view/fleet-facts view/lane-load view/leader-view view/pending-text view/write-refusal
     survey/whole view/check-answer view/cluster-view view/epochs view/findings/quorum view/findings/facts
-    view/planner/stages view/planner/starts view/statements view/verdict view/unfinished
+    view/planner/consequences view/planner/stages view/planner/starts view/statements view/verdict view/unfinished
     view/findings/remedies view/forks view/inspect view/lease view/model view/no-answer view/power-cut view/presence
     view/freeze view/reach-command view/restart-safety view/standstill view/why-unable view/words`,
   'core/lane': `
