@@ -58,7 +58,7 @@ interface Sandbox {
   readEnv(): Record<string, string>;
 }
 
-const PACKAGE_FILES = ['bin', 'dist', 'examples', 'node_modules', 'oclif.manifest.json', 'package.json'];
+const PACKAGE_FILES = ['bin', 'dist', 'examples', 'node_modules', 'oclif.manifest.json', 'package.json', 'schemas'];
 /** A kubelet's back-off grows to five minutes. */
 const RESTART_MS = 5000;
 /** A probe that has not passed yet is repeated sooner than its period, which shortens the test. */
