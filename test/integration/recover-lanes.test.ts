@@ -449,6 +449,9 @@ test(
     const height = await late.submit('late', 'k1');
     await Promise.all([first.kill(), late.kill()]);
     await Promise.all(Object.values(nodes).map((server) => server.restart()));
+    // A dumped heartbeat that expires after the dry run would make the plan stale.
+    for (const redis of Object.values(nodes).map(client))
+      await until('the heartbeats to expire', async () => (await redis.keys('seq:t-1:sequencer:*')).length === 0);
     const confirmed = async (...scope: string[]) => {
       const words = ['cluster', 'recover', ...scope, '--accept-possible-loss'];
       await done(nodes, ...words, '--confirm', (await done(nodes, ...words, '--dry-run')).data!.digest);
