@@ -134,23 +134,13 @@ describe('usage', () => {
     ],
   ];
   const tried = (name: string) => ids.filter((id) => name !== 'a word too much' || command(id).strict !== false);
-  let text: Answer[][] = [];
-  let json: Answer[][] = [];
-  /** Two processes run them all, side by side, because starting a process is the expensive part. */
-  beforeAll(async () => {
-    const cases = (more: string[]) =>
-      WRONG.map(([name, args]) => tried(name).map((id): Case => ({ argv: [...words(id), ...args(id), ...more] })));
-    const sliced = async (rows: Case[][]) => {
-      const answers = await runs(rows.flat());
-      return rows.map((row) => answers.splice(0, row.length));
-    };
-    [text, json] = await Promise.all([sliced(cases([])), sliced(cases(['-o', 'json']))]);
-  }, 300_000);
 
-  test.each(WRONG.map(([name, , tells], at) => [name, tells, at] as const))(
+  test.each(WRONG)(
     '%s → 64 everywhere (3 of a check), five parts, nothing on stdout; as JSON one envelope',
-    (name, tells, at) => {
-      const said = text[at] ?? [];
+    async (name, args, tells) => {
+      const runAll = (...more: string[]) =>
+        runs(tried(name).map((id): Case => ({ argv: [...words(id), ...args(id), ...more] })));
+      const said = await runAll();
       expect(
         faults(said, (answer) => {
           const { argv, code, stdout, stderr } = answer;
@@ -168,7 +158,7 @@ describe('usage', () => {
       ).toEqual([]);
       if (name.includes('-o')) return;
       expect(
-        faults(json[at] ?? [], (answer) => [
+        faults(await runAll('-o', 'json'), (answer) => [
           ...problems(answer),
           ...(answer.stderr === '' ? [] : ['stderr is not empty']),
           ...(answer.stdout.includes('"changed": "nothing"') ? [] : ['changed is not nothing']),
