@@ -22,6 +22,7 @@ export const COMPARISON_TABLES: Record<string, TableBuilder> = {
   'headline rates': (recording) => {
     const client = new Cells(recording, 'client');
     const balanced = new Cells(recording, 'scale-out').figure(`${SEPARATE}, one lane: spread over JetStream`);
+    const manyLanes = new Cells(recording, 'many-lanes').figure('64 callers*items/s over JetStream');
     const ratios = (id: string, etcdId = id): string[] => [
       client.ratio(`${id}.jetstream`),
       client.ratio(`${etcdId}.etcd`),
@@ -37,6 +38,7 @@ export const COMPARISON_TABLES: Record<string, TableBuilder> = {
       ['the same, with 2 ms syncs and 1 ms links', ...ratios('separate-cloud').map(boldIfLoss)],
       ['64 callers spread over all servers, as behind a load balancer', boldIfLoss(balanced), ''],
       ['64 callers with a client and a lane each', ...ratios('separate-lanes').map(boldIfLoss)],
+      ['64 callers with a lane each that share a client, 1,000 new lanes', boldIfLoss(manyLanes), ''],
       ['64 callers that share a client', ...ratios('64-callers', 'synced-64').map(boldIfLoss)],
       ['1,024 callers that share a client', boldIfLoss(client.ratio('1024-callers.jetstream')), ''],
     ];
