@@ -80,7 +80,13 @@ test(
       await cutPower(lab);
       for (const name of ['r1', 'r2']) lab.removeData(name);
       await powerOn(lab, ['r3']);
-      expect((await statusWith(lab, /maintenance/)).hold).toMatchObject({ reason: 'maintenance' });
+      // A recovery sets the hold before it admits the nodes, and only admitted nodes accept a resume.
+      const held = await until('the recovery to end', async () => {
+        const { data } = await seq(lab, 'status');
+        return data?.reasonCode === 'NO_LEADER' ? data : undefined;
+      });
+      expect(held.hold).toMatchObject({ reason: 'maintenance' });
+      expect(JSON.stringify(held.findings)).toMatch(/maintenance/);
       await lab.startProcess('r3');
       expect((await seq(lab, 'resume', '-c', 'pinned')).error).toBeNull();
       expect((await seq(lab, 'node', 'admit', '--on', 'r3', '--timeout', '1m', '--yes')).error).toBeNull();

@@ -47,6 +47,14 @@ async function wipe(nodes: Nodes, running: { pid: number }[] = []): Promise<void
   for (const { pid } of running) process.kill(pid, 'SIGCONT');
 }
 
+/** Until a dumped heartbeat expires, its killed process seems to run, and the expiry makes an earlier plan stale. */
+async function restartFromDumps(nodes: Nodes, heartbeatsOf = '_fleet'): Promise<void> {
+  await Promise.all(Object.values(nodes).map((server) => server.restart()));
+  const pattern = `seq:${heartbeatsOf}:sequencer:s*`;
+  for (const redis of Object.values(nodes).map(client))
+    await until('the heartbeats to expire', async () => (await redis.keys(pattern)).length === 0);
+}
+
 /** Without what the first leader notes a moment after its first block. */
 const settingsOf = async ({ r1 }: Nodes, lane: string): Promise<string | undefined> =>
   (await client(r1!).hget(`seq:${lane}:node:admission`, 'config'))?.replace(
@@ -70,7 +78,7 @@ test(
     await done(nodes, 'lane', 'add', 'late');
     await fleet.submit('late', 'k1');
     await fleet.kill();
-    await Promise.all(Object.values(nodes).map((server) => server.restart()));
+    await restartFromDumps(nodes);
 
     expect(states(await recover(nodes, '--store', fleet.store))).toMatchObject({
       gone: 'not-needed',
@@ -97,7 +105,7 @@ test(
     await until('its record', async () => (await client(nodes['r1']!).zcard('seq:t-2:sequencers')) || undefined);
     await before.kill();
     await Promise.all(Object.values(nodes).map((server) => client(server).save()));
-    await Promise.all(Object.values(nodes).map((server) => server.restart()));
+    await restartFromDumps(nodes);
     const status = async (...args: string[]) =>
       (await seq(nodes, 'status', ...args)).data as unknown as { reason: string; next: string[] };
     expect((await status('--lanes', '*')).next[0]).toMatch(/^seq cluster recover --dry-run(?!.* --lane )/);
@@ -131,12 +139,8 @@ test(
     await done(nodes, 'lane', 'add', 'late');
     await second.submit('late', 'k1');
     await second.kill();
-    await Promise.all(Object.values(nodes).map((server) => server.restart()));
+    await restartFromDumps(nodes);
     const servers = Object.values(nodes).map(client);
-    await until('the records of the processes to expire', async () => {
-      const records = await Promise.all(servers.map((one) => one.keys('seq:_fleet:sequencer:s*')));
-      return records.flat().length === 0 || undefined;
-    });
 
     const holders = async (...args: string[]): Promise<string[]> => {
       const { data } = await done(nodes, 'cluster', 'recover', ...args, '--store', second.store, ...GONE, '-n');
@@ -278,7 +282,7 @@ test(
     const kept = [await second.submit('t-1', 'k2'), await second.submit('late', 'k2')];
     await second.kill();
     await Promise.all(Object.values(nodes).map((server) => server.kill('SIGKILL')));
-    await Promise.all(Object.values(nodes).map((server) => server.restart()));
+    await restartFromDumps(nodes);
     const behind = await run(nodes, ALL, first.store, [], ELSEWHERE, first.id);
     const ahead = await run(nodes, ALL, second.store, [], ELSEWHERE, second.id);
     const peers = ['--peer', behind.address, '--peer', ahead.address];
@@ -392,7 +396,7 @@ test(
     const late = await run(nodes, ['--lane', 'late']);
     const height = await late.submit('late', 'k1');
     await Promise.all([fleet.kill(), late.kill()]);
-    await Promise.all(Object.values(nodes).map((server) => server.restart()));
+    await restartFromDumps(nodes);
     const words = ['cluster', 'recover', '--store', fleet.store, '--accept-possible-loss'];
     const plan = await done(nodes, ...words, '--dry-run');
     expect(dataLossIn(plan.data)).toMatchObject({ risk: 'unknown', storesRead: [fleet.store] });
@@ -448,10 +452,7 @@ test(
     const late = await run(nodes, ['--lane', 'late']);
     const height = await late.submit('late', 'k1');
     await Promise.all([first.kill(), late.kill()]);
-    await Promise.all(Object.values(nodes).map((server) => server.restart()));
-    // A dumped heartbeat that expires after the dry run would make the plan stale.
-    for (const redis of Object.values(nodes).map(client))
-      await until('the heartbeats to expire', async () => (await redis.keys('seq:t-1:sequencer:*')).length === 0);
+    await restartFromDumps(nodes, 't-1');
     const confirmed = async (...scope: string[]) => {
       const words = ['cluster', 'recover', ...scope, '--accept-possible-loss'];
       await done(nodes, ...words, '--confirm', (await done(nodes, ...words, '--dry-run')).data!.digest);

@@ -55,11 +55,13 @@ test('snapshots: an empty store begins from a peer, and then from the backup alo
   );
   replicas.token = 'a-secret-token';
   const a = await replicas.start('a', ['--snapshot-every', '25']);
-  const receipts = [];
+  const receipts: { height: number; index: number }[] = [];
   for (let item = 0; item < 32; item++) receipts.push(await replicas.submit(a, `k${item}`));
   const { digest } = await replicas.state(a);
   await until('a snapshot', async () => a.log.find((line) => line.includes('"taken"')));
   expect((await fetch(`${a.url}/v1/snapshots`)).status).toBe(401);
+  // A store names the window of its last checkpoint, which may begin lower, and a new peer would copy from there.
+  await eventually(async () => expect(await replicas.status(a)).toMatchObject({ keysFrom: receipts[20]!.height }));
   const b = await replicas.start('b', ['--keep', '1000']);
   const { openedAt } = await replicas.state(b);
   expect(openedAt).toBeGreaterThanOrEqual(25);
