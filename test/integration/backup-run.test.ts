@@ -1,6 +1,6 @@
 // @module-tag slow
 // `seq run --backup` on real servers: through a change of leader, the loss of everything, and a target that fails.
-import { rmSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readCatalog } from '../../src/core/backup/catalog.js';
@@ -140,4 +140,23 @@ test('backup: the target cannot be written → commits go on, status says why, a
   expect(await (await fetch(`${a.url}/metrics`)).text()).toMatch(/^seq_backup_lag_seconds\S* \d\d/m);
   rmSync(target);
   await until('no finding', async () => (await finding()) === undefined || undefined);
+});
+
+test('backup: its directory is deleted → status offers a new backup, and that command ends the finding', async () => {
+  const home = newHome();
+  const [target, store] = [join(home, 'backup'), join(home, 'store')];
+  const nodes = await threeServers();
+  await initialise(nodes);
+  const a = await start('a', nodes, ['--backup', target, '--backup-every', '1s', '--rest'], store);
+  const lateBackup = async () =>
+    (await ask('status', ...flagsOf(nodes))).data.report.findings.find(
+      ({ code }: { code: string }) => code === 'BACKUP_BEHIND',
+    );
+  const { height } = await submit(a, 'first');
+  await until('a backup', async () => Number((await ask('backup', 'ls', target)).data?.lanes[0].height) >= height);
+  renameSync(target, `${target}.gone`);
+  const { advice } = await until('BACKUP_BEHIND', lateBackup);
+  expect(advice).toContainEqual(expect.stringContaining(`: seq backup create ${target} --store ${store}`));
+  expect(await ask('backup', 'create', target, '--store', store)).toMatchObject({ ok: true });
+  await until('the finding to end', async () => (await lateBackup()) === undefined);
 });

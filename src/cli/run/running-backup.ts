@@ -192,9 +192,11 @@ export class RunningBackup {
     const child = startCommand(['create', ...flags], target, (round: Round) => this.take(round), this.abandoned);
     this.child = child;
     this.earlyRoundAt = Infinity;
-    child.on('message', (message: SupervisedMessage) =>
-      message === 'ended' ? this.endProgress() : this.noteProgress(message),
-    );
+    child.on('message', (message: SupervisedMessage) => {
+      if (message === 'ended') this.endProgress();
+      else if (message === 'vanished') this.host.facts.backupVanished = true;
+      else this.noteProgress(message);
+    });
     child.on('error', (error) =>
       this.failed('BACKUP_UNREACHABLE', `could not start the backup process: ${error.message}`),
     );
@@ -266,6 +268,7 @@ export class RunningBackup {
     if (error?.code === 'STORE_NOT_FOUND' && error.retryable) return this.succeeded(systemClock.wall());
     if (error) return this.failed(error.code, `${error.message}: ${error.why}`);
     if (!data) return;
+    this.host.facts.backupVanished = undefined;
     for (const text of warnings) this.host.log.line('warn', `backup: ${text}`, { event: 'backup' }, text);
     const [failure] = data.failures ?? [];
     if (failure) this.failed(failure.code, failure.why);

@@ -1,4 +1,5 @@
 // The channel between `seq run` and the backup commands that it starts. This is the side of the command.
+import { BackupVanished } from '../../core/backup/errors.js';
 import type { ClusterIdentity } from '../../core/base/ports.js';
 import type { ReportProgress } from '../../core/base/progress.js';
 
@@ -15,8 +16,11 @@ export interface ProgressMessage {
   total: number;
 }
 
-/** `ended` follows each round. The round's result on stdout could overtake its last progress. */
-export type SupervisedMessage = ProgressMessage | 'ended';
+/**
+ * `ended` follows each round, because the round's result on stdout could overtake its last progress. `vanished` says
+ * that the round has found the target emptied, for which the result has no code of its own.
+ */
+export type SupervisedMessage = ProgressMessage | 'ended' | 'vanished';
 
 const MIN_MESSAGE_INTERVAL_MS = 200;
 
@@ -50,6 +54,12 @@ export function reportToSupervisor(what: string, unit: string): ReportProgress {
     sentAt = performance.now();
     sendToSupervisor({ what, unit, done, total });
   };
+}
+
+/** Passes the error of a round on. */
+export function reportFailedRound(error: unknown): never {
+  if (error instanceof BackupVanished && isSupervised()) sendToSupervisor('vanished');
+  throw error;
 }
 
 export function sendToSupervisor(message: SupervisedMessage): void {

@@ -7,7 +7,7 @@ import { presentSaved } from '../../cli/present/backup.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { EarlyRounds } from '../../cli/support/early-round.js';
 import { WATCH_FLAGS } from '../../cli/support/flags.js';
-import { readAbandonedChains } from '../../cli/support/supervisor.js';
+import { readAbandonedChains, reportFailedRound } from '../../cli/support/supervisor.js';
 import { peerSource } from '../../core/adapters/backup/peer-source.js';
 import { nothingToSave, outerTarget } from '../../core/backup/errors.js';
 import { BackupWriter } from '../../core/backup/save.js';
@@ -70,7 +70,7 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
       ...this.watcher('saved', 'blocks'),
       ofSnapshot: this.watcher('saved', 'bytes of snapshots').progress,
     };
-    const saved = await this.writer.save(target, { ...source, chains }, watcher, asOfMs);
+    const saved = await this.writer.save(target, { ...source, chains }, watcher, asOfMs).catch(reportFailedRound);
     warnOfAcceptedLoss(flags.store, (text) => saved.warnings.push(text));
     const otherLanes = source.otherLanes?.filter((name) => lane === undefined || name === lane) ?? [];
     // With seq run --backup, each group has its own writers.

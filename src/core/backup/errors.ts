@@ -83,20 +83,23 @@ export function outerTarget(target: string): string | undefined {
   return outer ?? (/^seq-backup-[1-9]\d?(\/|$)/.test(target) ? '.' : undefined);
 }
 
-export function backupVanished(target: string): SeqError {
-  return new SeqError({
-    code: 'BACKUP_UNREACHABLE',
-    message: `the backup in ${target} is gone`,
-    why: 'none of the files that were saved there exist any more; its disk may be unmounted',
-    changed: 'nothing',
-    retryable: true,
-    next: [
-      advice(
-        'remount the target, and the backup resumes by itself; or start a new backup there with the command below',
-      ),
-      seq('backup create', target, { store: blank('DIR') }),
-    ],
-  });
+/** A writer that has seen files in its target finds none. It writes nothing until they are back. */
+export class BackupVanished extends SeqError {
+  constructor(target: string) {
+    super({
+      code: 'BACKUP_UNREACHABLE',
+      message: `the backup in ${target} is gone`,
+      why: 'none of the files that were saved there exist any more; its disk may be unmounted',
+      changed: 'nothing',
+      retryable: true,
+      next: [
+        advice(
+          'remount the target, and the backup resumes by itself; or start a new backup there with the command below',
+        ),
+        seq('backup create', target, { store: blank('DIR') }),
+      ],
+    });
+  }
 }
 
 export function sourceEnded(lane: string, height: Height): SeqError {

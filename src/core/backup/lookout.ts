@@ -7,7 +7,7 @@ import { parseConfiguration } from '../protocol/configuration.js';
 import { addSegment, readCatalog, type Catalog } from './catalog.js';
 import { isNewerNote } from './chain-state.js';
 import { Draft, type DraftOptions } from './draft.js';
-import { backupForeign, backupVanished } from './errors.js';
+import { backupForeign, BackupVanished } from './errors.js';
 import { ROUNDS_MARKER, chainFolder, type ChainNote } from './files.js';
 import { headOf } from './holdings.js';
 import { twinOf } from './notes.js';
@@ -77,7 +77,7 @@ export class Lookout {
     // A directory whose disk is not mounted looks empty. A new backup in it would fill the sequencer's own disk.
     if (catalog.files === 0 && this.hasSeenFiles) {
       this.wasGone = true;
-      throw backupVanished(target.name);
+      throw new BackupVanished(target.name);
     }
     this.cache = catalog.cache;
     this.roundsToSurvey = Math.ceil(catalog.files / FILES_IN_PAGE);

@@ -127,6 +127,8 @@ const HOST = {
   backupAsOfMs: number,
   /** Since when the backup has not been written, and why. Absent while it keeps up. */
   backupBehind: text,
+  /** Present from when the backup's files have all disappeared until a round finds files again. */
+  backupVanished: yesOrNo,
   /** The leaders to which it cannot forward. */
   unreached: ids,
   /** The leaders to which it could forward earlier, and no longer can. */

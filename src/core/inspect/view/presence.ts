@@ -190,6 +190,7 @@ const OPTIONAL_FACTS = [
   'certificateExpired',
   'certificateUntrusted',
   'backupBehind',
+  'backupVanished',
   'overBound',
   'overBoundBy',
   'stranded',

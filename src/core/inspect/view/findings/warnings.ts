@@ -1,9 +1,10 @@
 // Findings that do not stop the cluster but still need an operator. Pure.
 import { configStep, EVICTION_CAVEAT } from '../../../base/config-step.js';
 import { groupBy } from '../../../base/group-by.js';
-import { advice, restartRunning, seq } from '../../../base/steps.js';
+import { advice, blank, essential, restartRunning, seq, type NextStep } from '../../../base/steps.js';
 import { producerText } from '../../../protocol/producers.js';
 import { wrongClockText } from '../../../nodes/node-clocks.js';
+import { flagValue } from '../../../nodes/retyped-start.js';
 import type { LeaderRow } from '../cluster-view.js';
 import { pendingStatements } from '../pending-text.js';
 import type { SequencerRow } from '../presence.js';
@@ -269,20 +270,7 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
     found.push(observed('STORE_DAMAGED', damaged, [], [doctor]));
   }
   // A backup that fails keeps the store from being trimmed, so the cause comes first.
-  if (s.backupBehind !== undefined) {
-    // Without an error, the process that writes the backup may be the one that hangs.
-    const writer = s.backupFailure === undefined ? 'the backup process and ' : '';
-    const fix =
-      s.backfillHeight !== undefined
-        ? advice(`if the backup of ${s.id} waits for older blocks, let the backfill end; otherwise check its target`)
-        : advice(`check ${writer}the --backup target of ${s.id}; the sequencer retries by itself`);
-    const reason = `${s.id} has written no backup ${s.backupBehind}`;
-    found.push({
-      ...observed('BACKUP_BEHIND', reason, [], [fix, seq('explain', 'BACKUP_BEHIND')]),
-      subject: { kind: 'backup', id: s.id },
-      sharedError: s.backupFailure,
-    });
-  }
+  if (s.backupBehind !== undefined) found.push(lateBackup(s));
   if (s.overBound !== undefined) found.push(overBound(s));
   if (s.margin === 'falling') {
     found.push(
@@ -305,6 +293,41 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
     });
   }
   return found.map((one) => aboutSequencer(s.id, one));
+}
+
+function lateBackup(row: SequencerRow): Observation {
+  const { id, backupBehind, backupFailure } = row;
+  const next = [...resumeBackup(row), seq('explain', 'BACKUP_BEHIND')];
+  return {
+    ...observed('BACKUP_BEHIND', `${id} has written no backup ${backupBehind}`, [], next),
+    subject: { kind: 'backup', id },
+    sharedError: backupFailure,
+  };
+}
+
+function resumeBackup({
+  id,
+  backupVanished,
+  backupFailure,
+  backfillHeight,
+  launch,
+  summary,
+}: SequencerRow): NextStep[] {
+  if (backupVanished) {
+    // A relative path would name another directory, and a long one is published in part.
+    const published = flagValue('backup', summary?.settings['backup'] ?? '');
+    const target = typeof published === 'string' && /^(\/|s3:)/.test(published) ? published : blank('TARGET');
+    const create = seq('backup create', target, { store: launch?.by === 'command' ? launch.store : blank('DIR') });
+    return [
+      advice(`if the --backup target of ${id} is unmounted, mount it; the backup then continues`),
+      essential(advice(`if its files are lost, start a new backup on the host of ${id}`, create)),
+    ];
+  }
+  if (backfillHeight !== undefined)
+    return [advice(`if the backup of ${id} waits for older blocks, let the backfill end; otherwise check its target`)];
+  // Without an error, the process that writes the backup may be the one that hangs.
+  const writer = backupFailure === undefined ? 'the backup process and ' : '';
+  return [advice(`check ${writer}the --backup target of ${id}; the sequencer retries by itself`)];
 }
 
 /** By what keeps the old blocks (host/needed-blocks.ts). */
