@@ -142,6 +142,28 @@ test(
 );
 
 test(
+  'a standby is restarted with another store → its old store keeps its address, and status says which one runs',
+  () =>
+    withLab(AUTO, async (lab) => {
+      await allOnRoster(lab);
+      const { host } = new URL(lab.url('seq-b'));
+      await lab.kill('seq-b', 'SIGTERM', 60_000);
+      const store = `${lab.dataDirectory('seq-b')}-typo`;
+      const nodes = lab.nodeFlags.flatMap((node) => ['--node', node]);
+      const own = ['--id', 'seq-b', '--store', store, '--node-timeout', '1s', '--http', host];
+      followers.push(startSequencer(home, [...own, ...nodes]).child);
+      const { reason, advice } = await statusWith(lab, /STORE_ABSENT/);
+      expect(reason).toContain(store);
+      const [, id] = /seq store forget (\w+) --dry-run/.exec(advice[0])!;
+      expect((await seq(lab, 'store', 'forget', id!, '--yes')).error).toBeNull();
+      await eventually(async () =>
+        expect((await seq(lab, 'status')).data).toMatchObject({ verdict: 'OK', powerCut: { recovers: true } }),
+      );
+    }),
+  LONG_MS,
+);
+
+test(
   'a store is missing, then a copy stands in for it → it waits and names it; no client crosses a person’s recovery',
   () =>
     withLab(AUTO, async (lab) => {

@@ -1,7 +1,7 @@
 // What `seq status` says of a power cut, by the posts of the stores.
 import { expect, test } from 'vitest';
 import { stepLine } from '../../src/core/base/step-lines.js';
-import { redis, seq } from '../../src/core/base/steps.js';
+import { redis, seq, seqIn } from '../../src/core/base/steps.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { recoveryFinding, ROSTER } from '../../src/core/inspect/view/findings/roster.js';
 import { powerCutOf, powerCutOfAll, withReplacedChain } from '../../src/core/inspect/view/power-cut.js';
@@ -14,6 +14,7 @@ import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 import { withoutRetired } from '../../src/core/inspect/view/findings/known-stores.js';
 import { observed } from '../../src/core/inspect/view/findings/topic.js';
 import { restart } from '../../src/core/inspect/view/findings/intents.js';
+import { restartedBy } from '../../src/core/inspect/view/planner/safe-restarts.js';
 import { reasonText } from '../../src/core/inspect/view/statements.js';
 import type { SummarizeOptions } from '../../src/core/inspect/view/cluster-view.js';
 import { factsWith, plannedSteps } from '../support/planned-steps.js';
@@ -169,6 +170,24 @@ test.each([true, false])('a store is offline → the first step forgets it if no
     isSpare,
     !isSpare,
   ]);
+});
+
+test.each([
+  ['on its host and address', { name: 'b', host: 'h' }, 'http://b', true],
+  ['on another host', { name: 'b', host: 'i' }, 'http://i', true],
+  ['on its host, at another address, as in another lane', { name: 'b', host: 'h' }, 'http://c', false],
+  ['under another id', { name: 'c', host: 'h' }, 'http://b', false],
+])('the store of b is offline, and another runs %s → only its own sequencer is stopped', (_, seat, url, hasChanged) => {
+  const facts = { quorum: 1, nodes: [{ id: 'r1', state: 'OK', admitted: true }], ...NO_SEQUENCERS } as unknown as Facts;
+  const at = (url: string) => ({ runs: { url, retainBlocks: 1, retainBytes: 1 } });
+  const roster = seenWith({ b: { isLive: false, ageMs: 60_000, ...at('http://b') }, other: at(url) });
+  roster.roster.stores.set('other', { ...seat, dir: '/other' });
+  const [finding] = ROSTER.rule!({ facts, options: { roster } } as never);
+  const steps = plannedSteps(finding!.next);
+  const [forget, start] = [{ command: 'store forget' }, { command: 'run', flags: { again: true, store: '/s' } }];
+  expect(steps.map(seqIn)).toMatchObject(hasChanged ? [forget, start] : [start, forget]);
+  expect(steps.some(restartedBy)).toBe(hasChanged);
+  expect(reasonText(finding!.statements).includes('/other')).toBe(hasChanged);
 });
 
 test('power cut: the nodes are empty, and no store runs → unknown', () => {

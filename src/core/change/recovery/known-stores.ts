@@ -34,11 +34,13 @@ export type ReadHere = (seat: Seat) => FolderAtHand | undefined;
 
 /** The stores of the roster that have posted, and those of a fleet's processes. */
 export async function knownStores(access: LaneAccess, seen: Posts, readHere: ReadHere): Promise<KnownStore[]> {
-  const posting = seen.posts.flatMap(({ id, isLive, runs, lost, heads }): KnownStore[] => {
+  const posting = seen.posts.flatMap(({ id, isLive, hasStopped, lost, heads, ...post }): KnownStore[] => {
     const seat = seen.roster.stores.get(id);
     if (seat === undefined) return [];
     // A store that does not run is read only when it is given: an operator may have chosen to go on without it.
     const folder = isLive ? storeHere(id, seat, readHere) : undefined;
+    // The address and the retention of a sequencer that was shut down no longer apply.
+    const runs = hasStopped ? undefined : post.runs;
     const posted = heads && { lanes: lost, heads };
     return [{ id, seat: { ...seat, isRunning: isLive }, url: runs?.url ?? '', retention: runs, posted, folder }];
   });

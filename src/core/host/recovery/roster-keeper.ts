@@ -182,7 +182,7 @@ export class RosterKeeper {
   async stop(): Promise<void> {
     await this.endTurns();
     if (this.seen?.trouble !== '' || this.own.isOutside) return;
-    const last = { ...this.own.now, ...this.rounds.post, hasStopped: true };
+    const last = { ...this.own.now, ...this.rounds.post, runs: this.runs(), hasStopped: true };
     // Without it the post merely grows old.
     await this.home.withNodes((nodes) => this.posts.exchange(nodes, last)).catch(() => undefined);
   }

@@ -1,7 +1,7 @@
 // What the roster of stores says of a cluster: for which store a recovery waits, or would. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { startMembers } from '../../../base/remedies.js';
-import { advice, essential, manual, redis, seq, type NextStep } from '../../../base/steps.js';
+import { advice, essential, manual, redis, restartRunning, seq, type NextStep } from '../../../base/steps.js';
 import { HOST_TIMES } from '../../../base/times.js';
 import { absentStores, LIVE_MS, seatText, type Posts } from '../../../nodes/roster-posts.js';
 import { parseConfiguration, type Member } from '../../../protocol/configuration.js';
@@ -29,6 +29,7 @@ const FINDINGS = {
       causes: [
         "the store's sequencer was taken out of service",
         'the store was emptied, copied or restored from a backup',
+        "the store's sequencer was started with another --store",
         'the cluster is used only for `seq lock`, so no sequencer is running',
       ],
       todo: [
@@ -245,12 +246,39 @@ function rosterFindings(facts: Facts, options: SummarizeOptions): Observation[] 
       ...forget,
       condition: `every lane has two sequencers without ${seat.name}; if it will not return`,
     };
-    const [state, end, next] = replaced.includes(seat)
-      ? ['was replaced', 'forgotten', [forget]]
-      : ['is offline', 'back', options.areGroupsComplete ? [retire, start] : [start, forget]];
-    const reason = [`${seatText(seat)} ${state}`, `automatic recovery is unavailable until that store is ${end}`];
-    return { subject: { kind: 'store', id: seat.id }, ...observed('STORE_ABSENT', reason, [], next) };
+    const found = (state: string, end: string, next: Intent[]): Observation => {
+      const reason = [`${seatText(seat)} ${state}`, `automatic recovery is unavailable until that store is ${end}`];
+      return { subject: { kind: 'store', id: seat.id }, ...observed('STORE_ABSENT', reason, [], next) };
+    };
+    if (replaced.includes(seat)) return found('was replaced', 'forgotten', [forget]);
+    const successor = findSuccessor(seat, seen);
+    if (successor === undefined)
+      return found('is offline', 'back', options.areGroupsComplete ? [retire, start] : [start, forget]);
+    const state = `is offline, because ${seat.name} now runs with ${successor.host}:${successor.dir}`;
+    return found(state, 'forgotten', chooseStore(seat));
   });
+}
+
+/**
+ * The store with which this one's sequencer runs now. The sequencers of different lanes may share an id on one host, so
+ * there only the same address proves it.
+ */
+function findSuccessor(seat: Seat & { id: string }, seen: Posts): Seat | undefined {
+  const url = seen.posts.find(({ id }) => id === seat.id)?.runs?.url;
+  const [successor] = seen.posts.flatMap(({ id, isLive, hasStopped, runs }) => {
+    const other = isLive && !hasStopped ? seen.roster.stores.get(id) : undefined;
+    return other?.name === seat.name && (other.host !== seat.host || (url && url === runs?.url)) ? other : [];
+  });
+  return successor;
+}
+
+/** Both stores are on the roster, so one of them must be forgotten whichever the sequencer keeps. */
+function chooseStore(seat: Seat & { id: string }): Intent[] {
+  const text = `otherwise stop ${seat.name}, start it on ${seat.host} with the offline store, and forget the other one`;
+  return [
+    { kind: 'forget-stores', stores: [seat], condition: `if ${seat.name} is to keep the store that it has now` },
+    essential(restartRunning(seat.name, text, seq('run', { again: true, store: seat.dir }))),
+  ];
 }
 
 /** For a host that will not come back. Only a leader shows that there is the quorum which the command needs. */
