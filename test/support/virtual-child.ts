@@ -105,7 +105,7 @@ class Child implements ChildProcess {
   private save(lane: string, path: string, state: string): void {
     const fault = this.build.snapshotFault?.();
     if (fault === 'exit') return this.crash();
-    if (fault === 'reply') return this.say(0, { type: 'snapshot-failed', lane, reason: 'no ink' });
+    if (fault === 'reply') return this.say(0, { type: 'snapshot-failed', lane, reason: `no ink for ${path}` });
     saved.set(path, state);
     this.say(0, { type: 'snapshotted', lane, state });
   }

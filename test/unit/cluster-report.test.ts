@@ -473,6 +473,22 @@ test.each([
   expect(stated.map(([, copies, range]) => `${copies} ${range}`)).toEqual(expected);
 });
 
+test('one backup is behind, and the other has just met the same error → a terminal states it once', () => {
+  const view = viewOf(BACKUP, { backupFailure: BACKUP.backupFailure });
+  expect([true, false].map((isBrief) => statusResultOf(view, isBrief).findings!.length)).toEqual([0, 1]);
+});
+
+test.each([
+  ['has sent a heartbeat since', { seenMs: 100 }, true],
+  ['may have been killed before', { seenMs: 2000 }, false],
+  ['is silent', { seenMs: 100, alive: false }, false],
+])('a start of seq-b has failed a second ago, and seq-b %s', (_, row, isSecondStart) => {
+  const report = { id: 'seq-b', lane: '', pattern: '', code: 'PORT_IN_USE', message: 'in use', ageMs: 1000 };
+  const start = { lane: '', cluster: 'c.1', usage: 'used', reports: [report] } as unknown as Facts['start'];
+  const { reason } = viewOf({}, row, { start }).notices.find(({ code }) => code === 'START_BLOCKED')!;
+  expect(reason.includes('cannot start')).toBe(!isSecondStart);
+});
+
 test('a backfill without a source → a notice, and the verdict stays', () => {
   const view = viewOf({}, { backfillSuspended: true, heightFrom: 2 });
   expect(view).toMatchObject({ verdict: viewOf({}, {}).verdict, notices: [{ code: 'BACKFILL_SUSPENDED' }] });

@@ -19,6 +19,7 @@ import type { Topic } from '../../src/core/inspect/view/findings/topic.js';
 import { WARNINGS } from '../../src/core/inspect/view/findings/warnings.js';
 import { stepsForAllLanes } from '../../src/core/inspect/view/planner/lane-steps.js';
 import { restartedBy } from '../../src/core/inspect/view/planner/safe-restarts.js';
+import { reasonText } from '../../src/core/inspect/view/statements.js';
 import { SimClock } from '../sim/sim-clock.js';
 import { addSequencer } from '../../src/core/inspect/view/findings/intents.js';
 import { plannedSteps } from '../support/planned-steps.js';
@@ -83,6 +84,13 @@ test.each<[string, starts: Settings[], flags: string, statements: number]>([
   const [found] = HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined });
   expect(found!.next[0]).toMatchObject({ text: `stop a on h and start it with ${flags}` });
   expect(found!.statements).toHaveLength(statements);
+});
+
+test('both sequencers have dropped the backup → the finding names both', () => {
+  const sequencers = [host('a', [BACKUP, {}], {}, 200), host('b', [BACKUP, {}]), host('c', [{}])];
+  const facts = { lane: '', leader: { id: 'a' }, sequencers, absent: [] } as unknown as Facts;
+  const [found] = HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined });
+  expect(reasonText(found!.statements).match(/\w on h/g)).toEqual(['a on h', 'b on h']);
 });
 
 // prettier-ignore

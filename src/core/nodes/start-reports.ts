@@ -7,8 +7,11 @@ import { isStillWaiting, type SeenReport, type StartReport } from '../format/sta
 
 const MAX_DESCRIBED = 3;
 
-/** What each sequencer waits for, or was refused for. The first clause names them all, for a narrow screen. */
-export function describeReports(reports: readonly SeenReport[]): string {
+/**
+ * What each sequencer waits for, or was refused for. The first clause names them all, for a narrow screen. `isRunning`
+ * says whether another process with the report's id is running.
+ */
+export function describeReports(reports: readonly SeenReport[], isRunning: (report: SeenReport) => boolean): string {
   const names = [...new Set(reports.map(sequencerName))].join(', ');
   const details = describeFirst(reports, (report) => {
     // An earlier process with this id may still be running.
@@ -16,7 +19,7 @@ export function describeReports(reports: readonly SeenReport[]): string {
     return `${state} (${report.code}: ${report.message})`;
   });
   // The store's lock shows that the sequencer is running.
-  const isSecondStart = reports.every(({ code }) => code === 'STORE_LOCKED');
+  const isSecondStart = reports.every((report) => report.code === 'STORE_LOCKED' || isRunning(report));
   return `${isSecondStart ? `a second start of ${names} was refused` : `${names} cannot start`}; ${details}`;
 }
 

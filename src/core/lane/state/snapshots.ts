@@ -258,8 +258,10 @@ export class Snapshots implements SnapshotApi {
     this.cancelTimer = null;
     // After a failure the next attempt waits as long as after a success.
     this.last = { height: this.child.toldHeight!, atMs: clock.wall() };
+    let draft: SnapshotDraft | undefined;
     try {
-      const taken = await this.write(await this.ports.folder.draft());
+      draft = await this.ports.folder.draft();
+      const taken = await this.write(draft);
       this.last.height = taken.height;
       this.failures = { count: 0, why: '' };
       await this.prune(taken.id);
@@ -269,7 +271,9 @@ export class Snapshots implements SnapshotApi {
     } catch (error) {
       const failure = error instanceof SeqError ? error : snapshotFailed((error as Error).message);
       const ofChild = failure.changed === 'some' ? this.child.report().failure : undefined;
-      const why = withLastWords(failure.why, ofChild && { ...ofChild, why: failure.why });
+      const text = withLastWords(failure.why, ofChild && { ...ofChild, why: failure.why });
+      // Each draft has a random path, which would keep `status` from merging the replicas that fail alike.
+      const why = draft ? text.replaceAll(draft.path, '<snapshot>') : text;
       if (failure.code === 'SNAPSHOT_FAILED') this.failures = { count: this.failures.count + 1, why };
       throw failure;
     }

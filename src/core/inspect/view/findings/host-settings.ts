@@ -169,8 +169,12 @@ function droppedBackup(facts: Facts): Observation[] {
     name === 'backup' && atMs >= latest!.atMs;
   if (latest === undefined || known.some(({ summary }) => summary?.intended.some(isIntended))) return [];
   const isTrimming = present.every(({ summary }) => summary?.settings['keep'] !== undefined);
+  const others = present.flatMap(({ summary }) =>
+    summary !== latest.summary && lossOf(summary!, 'backup') ? nameOf(summary!) : [],
+  );
   const reason = [
     fact`no backup is made, because ${nameOf(latest.summary)} ${latest.what}`,
+    others.length > 0 && `${list(others)} also ${verb(others, 'runs', 'run')} without an earlier --backup`,
     isTrimming && 'every running sequencer has --keep, and deletes old blocks that were not backed up',
   ];
   return [

@@ -46,7 +46,7 @@ function currentReports({ reports, cluster }: Pick<StartFacts, 'reports' | 'clus
 }
 
 /** One observation for the stores of other clusters, and one for all other reports. */
-export function observeReports(context: StartFacts): Observation<NextStep>[] {
+export function observeReports(context: StartFacts, sequencers: Facts['sequencers'] = []): Observation<NextStep>[] {
   const { cluster, lane, usage } = context;
   const reports = currentReports(context);
   // In a cluster that is in use, the copy of another lane's report may be about a lane of `cluster init --lane`.
@@ -56,9 +56,14 @@ export function observeReports(context: StartFacts): Observation<NextStep>[] {
   const others = reports.filter((report) => !foreign.some((one) => one === report));
   const steps = cluster === '' ? recoverySteps(others) : [];
   const explanations = [...new Set(others.map(({ code }) => code))].map((code) => seq('explain', code));
+  // The heartbeat of a killed process outlives it, so only one that is younger than the report counts.
+  const isRunning = (report: SeenReport): boolean =>
+    (report.pattern !== '' || report.lane === lane) &&
+    sequencers.some(({ id, alive, seenMs }) => id === report.id && alive && (seenMs ?? Infinity) < report.ageMs);
+  const reason = describeReports(others, isRunning);
   return [
     ...(foreign.length > 0 ? [foreignStores(foreign, context)] : []),
-    ...(others.length > 0 ? [observed('START_BLOCKED', describeReports(others), [], [...steps, ...explanations])] : []),
+    ...(others.length > 0 ? [observed('START_BLOCKED', reason, [], [...steps, ...explanations])] : []),
   ];
 }
 
@@ -94,11 +99,11 @@ function foreignStores(reports: readonly ChainReport[], { cluster, usage }: Star
   return observed('STORE_FOREIGN', reason, [], [...recoverySteps(former), giveUpChainStep(former)]);
 }
 
-export function startFindings({ start, absent }: Facts): Observation[] {
+export function startFindings({ start, absent, sequencers }: Facts): Observation[] {
   if (start.reports.length === 0) return [];
   const toldAbsent = absent.filter(({ id }) => start.reports.some((report) => report.id === id));
   const explains = effectsOfForeignStores(start);
-  return observeReports(start).map((one) => ({
+  return observeReports(start, sequencers).map((one) => ({
     ...one,
     toldAbsent,
     ...(one.code === 'STORE_FOREIGN' && { explains }),

@@ -19,8 +19,9 @@ export function foldConsequences(all: readonly Found[], headline: Found | undefi
   return new Map([...groups].map(([root, folded]) => [root, describeFolded(root, folded)]));
 }
 
+/** The codes may differ, because a notice about an error becomes a finding when the error lasts. */
 function hasSameError(one: Found, other: Found): boolean {
-  return one.sharedError !== undefined && one.code === other.code && one.sharedError === other.sharedError;
+  return one.sharedError !== undefined && one.sharedError === other.sharedError;
 }
 
 function isResultOf({ resultOf, subject, lanes, verdict }: Found, cause: Found): boolean {
@@ -31,7 +32,8 @@ function isResultOf({ resultOf, subject, lanes, verdict }: Found, cause: Found):
 }
 
 function describeFolded(root: Found, folded: readonly Found[]): string[] {
-  const alike = folded.filter(({ code }) => code === root.code).map(({ subject }) => subject.id);
+  const subjects = folded.filter((one) => hasSameError(one, root)).map(({ subject }) => subject.id);
+  const alike = [...new Set(subjects)].filter((id) => id !== root.subject.id);
   const results = folded.flatMap(({ code, resultOf }) => (code !== root.code && resultOf ? resultOf.text : []));
   return [
     ...(alike.length > 0 ? [`the same fault is also on ${namesText(alike)}`] : []),
