@@ -1,6 +1,6 @@
 // @module-tag slow
 // `seq history` and the log line of a leader change, compared with who really produced each block. In virtual time.
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { lineOf } from '../../src/core/adapters/log/lines.js';
 import { applyRepair } from '../../src/core/change/repair/repair.js';
 import { readHistory } from '../../src/core/inspect/report/history.js';
@@ -130,6 +130,22 @@ test.each([1000, 5])('history: %i blocks are retained, and Redis restarts twice 
   const after = await world.terms();
   expect([after.slice(0, 2), after.length, isGapless(after)]).toEqual([before, 3, true]);
   expect(after[2]!.gapBeforeMs).toBeGreaterThanOrEqual(world.cluster.timing.ttlMs);
+});
+
+test.each([
+  ['every term has a record', '', false],
+  ['an older release led in between', 'b', true],
+  ['an older release leads now', 'c', true],
+])('history: %s → only a term without a record needs the whole streams', async (_, oldOnes, readsAll) => {
+  const world = new World();
+  const { c } = await threeLeaders(world, oldOnes);
+  const { height } = c.store.head();
+  const read = vi.spyOn(MemoryNode.prototype, 'read');
+  onTestFinished(() => read.mockRestore());
+  expect(isGapless(await world.terms())).toBe(true);
+  const lowest = Math.min(...read.mock.calls.map(([{ from }]) => from));
+  if (readsAll) expect(lowest).toBe(1);
+  else expect(lowest).toBeGreaterThanOrEqual(height - 2);
 });
 
 test('history: a leader that was cut off comes back → the cause that it recorded', async () => {

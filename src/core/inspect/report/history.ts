@@ -1,7 +1,6 @@
 // Reads what `seq history` shows: the terms of a lane (term-timeline.ts), its events, and the operators' changes from
 // the audit records (docs/PROTOCOL.md section 2).
-import { groupBy } from '../../base/group-by.js';
-import type { Entry, Epoch, Hash, Height } from '../../protocol/types.js';
+import type { Epoch, Height } from '../../protocol/types.js';
 import { readLane, type LaneOptions, type LaneSet, type ReadLane } from '../survey/survey.js';
 import { judgeWhole, laneVerdict } from '../survey/whole.js';
 import type { ListedLane } from '../survey/reader.js';
@@ -14,18 +13,18 @@ import { newestFirst, readChanges, type AuditRecord } from './audit-log.js';
 import { refuseNoAnswer } from '../view/no-answer.js';
 import { withServiceFindings } from '../view/service.js';
 import type { ClusterView } from '../view/cluster-view.js';
-import { heldRange, readChunks } from '../stream/chunks.js';
+import { heldRange } from '../stream/chunks.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import { olderTerms } from './older-terms.js';
-import { epochOfBlock, TermOwners, UNKNOWN_LEADER } from './terms.js';
-import { addStoredTerms, highestHole, TermTimeline, type Span, type Term } from './term-timeline.js';
-import { describeTermEnd, producerEpochBound, recordedTerms } from '../../format/recorded-terms.js';
+import { readSpans } from './term-spans.js';
+import { UNKNOWN_LEADER } from './terms.js';
+import { addStoredTerms, highestHole, type Span, type Term } from './term-timeline.js';
+import { describeTermEnd } from '../../format/recorded-terms.js';
 import { generationOf } from '../../format/generation.js';
 import { maxLogRecords, READ_TERM_LOG, readTermRecords } from '../../format/term-record.js';
 import { concernsAllLanes } from '../../format/event-record.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { isWithin, ongoingAt, timelineOf, type TimelineEntry, type TimeWindow } from './timeline.js';
-import { rowsOf } from '../stream/matrix.js';
 import { readAnswer } from '../../format/leader-answer.js';
 
 /** Removes secrets from the text of records. */
@@ -69,7 +68,7 @@ interface LaneHistoryOptions extends Omit<HistoryOptions, 'nodes' | 'strangers' 
 }
 
 export const RECENT_TIMELINE = { ageMs: 24 * 60 * 60 * 1000, entries: 100 };
-/** Whole streams are read. */
+/** Whole streams may be read. */
 const LANES_AT_ONCE = 8;
 const ALL_TIME: TimeWindow = { since: -Infinity, until: Infinity };
 
@@ -136,33 +135,15 @@ export async function readRecentTimeline(
 }
 
 async function historyOf(lane: ReadLane & Partial<ListedLane>, options: LaneHistoryOptions): Promise<History> {
-  const { nodes, view, probes } = lane;
+  const { view, probes } = lane;
   const { limit, window = ALL_TIME, recordsOnly = false, isOneOfMany = false } = options;
   const range = heldRange(probes);
   const records = options.clean(
     readTermRecords(await readLog(answeringNodes(lane), READ_TERM_LOG, options), view.cluster),
   );
-  const timeline = new TermTimeline(
-    recordedTerms(records),
-    view.cluster,
-    range?.to ?? Infinity,
-    producerEpochBound(records),
-  );
-  const owners = new TermOwners(probes, view.configured);
-  if (range !== null && !recordsOnly) {
-    for await (const chunk of readChunks({ ...options, nodes, probes, ...range, newestFirst: false })) {
-      owners.take(chunk.entries);
-      const held = byHash(chunk.entries);
-      for (const { class: kind, height, hash, timestamp } of rowsOf(chunk, nodes, view.configured))
-        if (kind === 'committed' && timestamp !== null)
-          timeline.add({ height, timestamp, ...epochOfBlock(held.get(hash ?? '') ?? [], view.quorum) });
-      options.progress(chunk.to - range.from + 1, range.to - range.from + 1);
-    }
-    options.signal?.throwIfAborted();
-  }
+  const spans = await readSpans(lane, records, options);
   const audit = await readChanges(answeringNodes(lane), { ...options, window });
   const changes = options.clean(audit.records);
-  const spans = timeline.spans((epoch) => owners.leader(epoch));
   const lacksOlder = !recordsOnly && !(await fillFromStores(spans, view, options));
   const terms = spans.map((span, at) => termOf(span, spans[at + 1], view, changes));
   const events = options.clean(await readEvents(lane, lane.name, options));
@@ -242,10 +223,6 @@ function termOf({ record, ...span }: Span, next: Span | undefined, view: Cluster
       ? null
       : Math.max(span.lastAt, Math.min(record?.end?.at ?? next?.firstAt ?? 0, next?.firstAt ?? Infinity)),
   };
-}
-
-function byHash(entries: ReadonlyMap<string, readonly Entry[]>): Map<Hash, Entry[]> {
-  return groupBy([...entries.values()].flat(), ({ hash }) => hash);
 }
 
 /** An operator's command or a fatal error says more than the code with which the term ended. */
