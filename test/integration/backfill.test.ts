@@ -66,6 +66,9 @@ test(
     const pending = { exit: 75, error: { code: 'BLOCK_PENDING' } };
     expect(await failureOf('backup', 'create', backup, '--store', cluster.storeOf('b'))).toMatchObject(pending);
     expect(await failureOf('stream', 'tail', '--from', '5', '--to', '6')).toMatchObject(pending);
+    const child = ['--', process.execPath, 'examples/tally.mjs'];
+    const replay = cluster.command(['replay', '--store', cluster.storeOf('b'), '--to', '5', ...child]);
+    await expect(replay).rejects.toMatchObject({ code: pending.exit });
     await eventually(async () => {
       const { sequencers } = JSON.parse(await cluster.command(['status', '-o', 'json'])).data;
       expect(sequencers[1]).toMatchObject({ backfillHeight: '1', heightFrom: `${HELD_AT}`, canTakeOver: true });
@@ -75,6 +78,8 @@ test(
     await b.waitFor('/leader');
     await b.waitFor('/readyz');
     await eventually(async () => expect(await reuseKey(b, KEYED)).toBe(409));
+    const trace = await failureOf('trace', '--height', '5', '--index', '0', '--http', b.url);
+    expect(trace).toMatchObject({ exit: 1, data: { item: null, mayBeForgotten: true } });
 
     await b.stop('SIGKILL');
     b = await cluster.startSequencer('b', [], releasedBin(EIGHTH));

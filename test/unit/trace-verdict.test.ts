@@ -47,3 +47,12 @@ test.each([
     expect(stepFields(next).next).toEqual(mayBeForgotten ? ['seq trace --search -- -k'] : []);
   },
 );
+
+test.each([
+  [9, true],
+  [10, false],
+])('no item in block %i, and the stores begin at 10 → it may exist: %s', (height, mayBeForgotten) => {
+  const { data, next = [] } = traceResult({ ...none, key: null, firstHeight: 10 }, { height, index: 0 });
+  expect(data).toMatchObject({ mayBeForgotten });
+  expect(stepFields(next).next[0]).toBe(mayBeForgotten ? 'seq stream tail --items --from 9 --to 9' : 'seq status');
+});

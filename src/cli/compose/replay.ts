@@ -54,6 +54,8 @@ async function storeSource(dir: string, lane: string, onClose: Place['onClose'])
   return {
     name: `the store ${dir}`,
     chain: reader,
+    // In this order, because the backfill may end between the two reads.
+    backfillTo: reader.backfillTo?.(),
     first: reader.first(),
     head: reader.head().height,
     trustedFrom: reader.history.mark().trustedFrom,

@@ -286,7 +286,7 @@ export const DIAGNOSIS_OUTPUTS = {
           'queued: a sequencer holds the item, and may still commit it',
         ),
         mayBeForgotten: boolean.describe(
-          'The key was not found, but may be in a block that is older than the de-duplication window.',
+          'The item was not found, but may be in a block that is older than the de-duplication window or the stores.',
         ),
         dedupWindowMs: count.describe('How far back keys are remembered. Absent if none is known to be forgotten.'),
       },

@@ -107,17 +107,21 @@ function judge(trace: ItemTrace, wanted: WantedItem): Judged {
     verdict: 'WARN',
     reasonCode: 'ITEM_NOT_SEEN',
     reason: mayBeForgotten(trace, wanted)
-      ? `${name} ${describeUnchecked(trace)}`
+      ? `${name} ${describeUnchecked(trace, wanted)}`
       : `${name} is not in the chain of any sequencer that was queried (${asked})${came}`,
     exit: EXIT.no,
   };
 }
 
-function mayBeForgotten({ item, uncheckedTo }: ItemTrace, wanted: WantedItem): boolean {
-  return item === null && 'key' in wanted && uncheckedTo !== 0;
+function mayBeForgotten({ item, uncheckedTo, firstHeight = 1 }: ItemTrace, wanted: WantedItem): boolean {
+  return item === null && ('key' in wanted ? uncheckedTo !== 0 : wanted.height < firstHeight);
 }
 
-function describeUnchecked({ dedupWindow, uncheckedTo, wasSearched }: ItemTrace): string {
+function describeUnchecked(
+  { dedupWindow, uncheckedTo, wasSearched, firstHeight }: ItemTrace,
+  wanted: WantedItem,
+): string {
+  if ('height' in wanted) return `may exist, but the stores of the running sequencers begin at block ${firstHeight}`;
   if (wasSearched)
     return `is in no block after ${uncheckedTo}, but may be in an older one, which no running sequencer supplied`;
   if (!dedupWindow) return 'is not in the de-duplication window, but may be in an older block';
@@ -127,8 +131,11 @@ function describeUnchecked({ dedupWindow, uncheckedTo, wasSearched }: ItemTrace)
   );
 }
 
-function resendSteps({ uncheckedTo, wasSearched }: ItemTrace, key: string): NextStep[] {
-  if (uncheckedTo === 0) return [advice('submit the item again with the same key; the key prevents a duplicate')];
+function resendSteps({ uncheckedTo, wasSearched, leads }: ItemTrace, key: string): NextStep[] {
+  // A follower that has not caught up knows of no forgotten key.
+  const limit = leads ? '' : ' within the de-duplication window';
+  if (uncheckedTo === 0)
+    return [advice(`submit the item again with the same key; the key prevents a duplicate${limit}`)];
   const readBackup = seq('stream tail', {
     items: true,
     backup: blank('TARGET'),
@@ -146,6 +153,8 @@ function nextOf(trace: ItemTrace, code: string, wanted: WantedItem): NextStep[] 
   const { item } = trace;
   const keyed = 'key' in wanted;
   if (item !== null) return [seq('stream inspect', { height: item.height, data: true })];
+  if (!keyed && mayBeForgotten(trace, wanted))
+    return [seq('stream tail', { items: true, from: wanted.height, to: wanted.height }), seq('status')];
   const again = keyed ? resendSteps(trace, wanted.key) : [];
   return code === 'ITEM_NOT_SEEN' && keyed ? again : [seq('status'), ...(code === 'ITEM_UNKNOWN' ? again : [])];
 }

@@ -9,7 +9,14 @@ import { replayOne, replayStep, type ReplayRequest } from './replay-source.js';
 export type { ReplayRequest, Source } from './replay-source.js';
 
 /** These concern one lane. Any other error would stop the next lane too. */
-const ERRORS_OF_ONE_LANE = ['BLOCK_TRIMMED', 'BACKUP_DAMAGED', 'STORE_DAMAGED', 'SNAPSHOT_DAMAGED', 'FORMAT_NEWER'];
+const ERRORS_OF_ONE_LANE = [
+  'BLOCK_PENDING',
+  'BLOCK_TRIMMED',
+  'BACKUP_DAMAGED',
+  'STORE_DAMAGED',
+  'SNAPSHOT_DAMAGED',
+  'FORMAT_NEWER',
+];
 
 /** Without a lane and without anything to compare, the application may well run in the other lanes. */
 export async function replayLane(request: ReplayRequest): Promise<ReplayOutcome> {

@@ -7,6 +7,7 @@ import { SeqError } from '../base/errors.js';
 import type { ReplayOutcome } from '../base/replayed.js';
 import type { ScratchFolder, SnapshotSource } from '../base/snapshots.js';
 import { advice, seq, type SeqStep } from '../base/steps.js';
+import { BlockPending } from '../base/store-backfill.js';
 import type { Lanes } from '../fleet/entries.js';
 import { decodeBlockData } from '../format/items.js';
 import { bytesOf, decodeManifest, heightOfSnapshot, snapshotDamaged } from '../format/snapshot.js';
@@ -36,6 +37,8 @@ export interface Source {
   name: string;
   chain: { cluster: string; lane: string; generation: number };
   first: Height;
+  /** The blocks from here up to `first` are on their way. */
+  backfillTo?: Height | undefined;
   head: Height;
   /** See `HistoryMark`. In a backup or a restored store, only the snapshots say it. */
   trustedFrom?: Height | undefined;
@@ -69,8 +72,9 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
       to,
       trialFolder: trial?.path,
       read(from) {
-        if (from < source.first) throw trimmed(source, from, damages);
-        return source.read(from, to);
+        if (from >= source.first) return source.read(from, to);
+        const isPending = from >= (source.backfillTo ?? Infinity);
+        throw isPending ? new BlockPending(from, source.name) : trimmed(source, from, damages);
       },
       nextSnapshot: async () => (await snapshots.next()).value ?? undefined,
       async recordAt(height) {

@@ -24,12 +24,13 @@ interface TraceRouteOptions {
 export function traceRoute(app: FastifyInstance, { apiOf, prefix, recent, readable }: TraceRouteOptions): void {
   app.get(`${prefix}/trace`, async (request) => {
     const api = apiOf(request);
-    const { id, lane, role } = api.status();
+    const { id, lane, role, firstHeight } = api.status();
     const mayBeTenant = readable(request) !== undefined || RELAY_HEADER in request.headers;
     return presentBody('Trace', {
       id,
       lane,
       role,
+      firstHeight,
       nowMs: Date.now(),
       rememberedSinceMs: mayBeTenant ? recent.sinceMsOf(lane) : recent.sinceMs,
       ...trace(api, wantedOf(new RequestParameters(request, 'trace')), recent),
@@ -51,7 +52,7 @@ function trace(
   api: SequencerApi,
   wanted: WantedItem,
   recent: RecentSubmissions,
-): Omit<Body<'Trace'>, 'id' | 'lane' | 'role' | 'nowMs' | 'rememberedSinceMs'> {
+): Omit<Body<'Trace'>, 'id' | 'lane' | 'role' | 'firstHeight' | 'nowMs' | 'rememberedSinceMs'> {
   const receipt = 'key' in wanted ? api.receipt(wanted.key) : undefined;
   const position = 'key' in wanted ? (receipt === 'unproven' ? undefined : receipt) : wanted;
   const block = position && api.block(position.height);

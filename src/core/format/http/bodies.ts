@@ -141,6 +141,7 @@ const trace = fields(
   {
     queued: boolean.describe('The item waits for its commit on this sequencer, even if its caller has timed out.'),
     dedupWindow,
+    firstHeight: long.describe('The lowest block in the store. An item of an older block is not found.'),
   },
 );
 

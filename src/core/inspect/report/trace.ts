@@ -54,6 +54,8 @@ export interface ItemTrace {
   /** A key that was not found may be in a block up to this height. Undefined: that height is unknown. */
   uncheckedTo?: number | undefined;
   wasSearched?: boolean;
+  /** The lowest block that any of the sources has. */
+  firstHeight?: number;
   steps: TraceStep[];
   sources: TraceSource[];
   silent: { url: string; why: string }[];
@@ -93,6 +95,7 @@ async function askSequencers(options: TraceOptions): Promise<ItemTrace> {
   const steps = all.flatMap(stepsOf);
   return {
     dedupWindow,
+    ...(all.length > 0 && { firstHeight: Math.min(...all.map(({ told }) => told.firstHeight ?? 1)) }),
     uncheckedTo: dedupWindow === null ? 0 : dedupWindow?.evictedHeight,
     key: 'key' in options.wanted ? options.wanted.key : (all.find(({ told }) => told.key !== null)?.told.key ?? null),
     item: found ? { ...found.block!, ...found.item! } : null,
