@@ -1,6 +1,7 @@
 // What the backup commands share: a target as their argument, no cluster, and no time limit unless one is given.
 import { setFlagsFromString } from 'node:v8';
 import { Args } from '@oclif/core';
+import { BackupVanished } from '../../core/backup/errors.js';
 import type { BackupTarget, Watcher } from '../../core/backup/target.js';
 import { openTarget } from '../compose/backups.js';
 import { SeqCommand } from './base-command.js';
@@ -20,6 +21,12 @@ export const TARGET_ARG = {
  * much, so most of their memory would be garbage, often beside a sequencer.
  */
 const HEAP_GROWTH = '--heap-growing-percent=100';
+
+/** Tells the sequencer that started this command if its target was emptied, and throws the error again. */
+export function reportFailedRound(error: unknown): never {
+  if (error instanceof BackupVanished && isSupervised()) sendToSupervisor('vanished');
+  throw error;
+}
 
 export abstract class BackupCommand<K extends Kind> extends SeqCommand<K> {
   static override deadline = false;

@@ -1,5 +1,4 @@
 // The channel between `seq run` and the backup commands that it starts. This is the side of the command.
-import { BackupVanished } from '../../core/backup/errors.js';
 import type { ClusterIdentity } from '../../core/base/ports.js';
 import type { ReportProgress } from '../../core/base/progress.js';
 
@@ -54,12 +53,6 @@ export function reportToSupervisor(what: string, unit: string): ReportProgress {
     sentAt = performance.now();
     sendToSupervisor({ what, unit, done, total });
   };
-}
-
-/** Passes the error of a round on. */
-export function reportFailedRound(error: unknown): never {
-  if (error instanceof BackupVanished && isSupervised()) sendToSupervisor('vanished');
-  throw error;
 }
 
 export function sendToSupervisor(message: SupervisedMessage): void {

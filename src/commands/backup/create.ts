@@ -1,5 +1,5 @@
 import { Flags } from '@oclif/core';
-import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
+import { BackupCommand, reportFailedRound, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { storeSource } from '../../cli/compose/backups.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 import { warnOfAcceptedLoss } from '../../cli/compose/stores.js';
@@ -7,7 +7,7 @@ import { presentSaved } from '../../cli/present/backup.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { EarlyRounds } from '../../cli/support/early-round.js';
 import { WATCH_FLAGS } from '../../cli/support/flags.js';
-import { readAbandonedChains, reportFailedRound } from '../../cli/support/supervisor.js';
+import { readAbandonedChains } from '../../cli/support/supervisor.js';
 import { peerSource } from '../../core/adapters/backup/peer-source.js';
 import { nothingToSave, outerTarget } from '../../core/backup/errors.js';
 import { BackupWriter } from '../../core/backup/save.js';
