@@ -144,7 +144,8 @@ test('backup: the target cannot be written → commits go on, status says why, a
 
 test('backup: its directory is deleted → status offers a new backup, and that command ends the finding', async () => {
   const home = newHome();
-  const [target, store] = [join(home, 'backup'), join(home, 'store')];
+  const target = join(home, 'backup');
+  const store = join(home, 'store');
   const nodes = await threeServers();
   await initialise(nodes);
   const a = await start('a', nodes, ['--backup', target, '--backup-every', '1s', '--rest'], store);

@@ -140,7 +140,6 @@ test(
     await second.submit('late', 'k1');
     await second.kill();
     await restartFromDumps(nodes);
-    const servers = Object.values(nodes).map(client);
 
     const holders = async (...args: string[]): Promise<string[]> => {
       const { data } = await done(nodes, 'cluster', 'recover', ...args, '--store', second.store, ...GONE, '-n');

@@ -117,7 +117,7 @@ const HEALTHY = { retentionWhy: '', storeDamaged: '', configDigest: '', lag: 0, 
 function stepsOf(topic: Topic, code: string, faulty: SequencerRow, other: SequencerRow, more: object) {
   const sequencers = [
     { ...HEALTHY, ...faulty },
-    { ...HEALTHY, url: 'http://b', ...other },
+    { ...HEALTHY, ...other, url: other.url ?? 'http://b' },
   ];
   const quiet = { lane: '', nodes: [], heldOn: [], hold: null, pending: null, clocks: [], absent: [], quorum: 1 };
   const facts = { ...quiet, leader: { id: 'a' }, sequencers, ...more } as unknown as Facts;

@@ -184,7 +184,8 @@ test.each([
   roster.roster.stores.set('other', { ...seat, dir: '/other' });
   const [finding] = ROSTER.rule!({ facts, options: { roster } } as never);
   const steps = plannedSteps(finding!.next);
-  const [forget, start] = [{ command: 'store forget' }, { command: 'run', flags: { again: true, store: '/s' } }];
+  const forget = { command: 'store forget' };
+  const start = { command: 'run', flags: { again: true, store: '/s' } };
   expect(steps.map(seqIn)).toMatchObject(hasChanged ? [forget, start] : [start, forget]);
   expect(steps.some(restartedBy)).toBe(hasChanged);
   expect(reasonText(finding!.statements).includes('/other')).toBe(hasChanged);
