@@ -174,7 +174,7 @@ function droppedBackup(facts: Facts): Observation[] {
   );
   const reason = [
     fact`no backup is made, because ${nameOf(latest.summary)} ${latest.what}`,
-    others.length > 0 && `${list(others)} also ${verb(others, 'runs', 'run')} without an earlier --backup`,
+    others.length > 0 && `${list(others)} ${verb(others, 'was', 'were')} also restarted without --backup`,
     isTrimming && 'every running sequencer has --keep, and deletes old blocks that were not backed up',
   ];
   return [
