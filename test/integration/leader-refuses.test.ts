@@ -23,11 +23,11 @@ test('node admit --damaged: the leader does not re-admit → its words, and noth
   await initialise(nodes);
   const a = await start('a', nodes, ['--no-readmit']);
   await until('a to lead', a.leads);
-  await until('all nodes to be claimed', async () =>
-    (await Promise.all(Object.values(nodes).map((node) => view(node)))).every(({ lock }) => lock !== null)
-      ? true
-      : undefined,
-  );
+  // The first leader renews its term to record the lane's settings, and the nodes reject a request for an ended term.
+  await until('its second term on all nodes', async () => {
+    const views = await Promise.all(Object.values(nodes).map((node) => view(node)));
+    return views.every(({ lock, epoch }) => lock !== null && epoch >= 2) ? true : undefined;
+  });
   const before = (await view(nodes.r2)).incarnation;
   const ran = await runSeq(newHome(), ['node', 'admit', '--damaged', '--on', 'r2', ...flagsOf(nodes), ...LONG]);
   expect((JSON.parse(ran.stdout) as Document).error, ran.stdout).toMatchObject({

@@ -113,14 +113,25 @@ export class LeaderAsker {
       const seen = await look();
       if ('done' in seen) return seen.done;
       if (seen.ask === null || clock.now() >= pace.endAt) return undefined;
-      const { id, replies } = await leaveRequest(this.options, seen.ask, wish, pace.ttlMs);
+      const isFirst = this.askedAt === -Infinity;
+      const replies = await this.ask(seen.ask, wish, pace.ttlMs);
       // An earlier request may still take effect.
-      if (this.askedAt === -Infinity) rejectIfDenied(replies.map(({ reply }) => reply));
-      this.request = id;
-      this.asked = seen.ask;
-      this.askedAt = clock.now();
+      if (isFirst) rejectIfDenied(replies.map(({ reply }) => reply));
       return undefined;
     });
+  }
+
+  async ask(leader: Leader, wish: Wish, ttlMs: number): Promise<Replies> {
+    const { id, replies } = await leaveRequest(this.options, leader, wish, ttlMs);
+    this.request = id;
+    this.asked = leader;
+    this.askedAt = this.options.clock.now();
+    return replies;
+  }
+
+  /** Removes the last request, unless the leader has answered it. */
+  async withdraw(): Promise<void> {
+    if (this.request !== undefined) await withdrawRequest(this.options, this.request);
   }
 
   get sinceAskedMs(): number {
@@ -151,14 +162,11 @@ export class LeaderAsker {
   }
 }
 
-/**
- * Waits for the effect of a request that is made once. Fails as soon as the leader refuses it. `effect` must end when
- * its signal aborts. `done`: the nodes for which the same command was carried out before.
- */
+/** Waits for the effect of a request that is made once. Fails as soon as the leader refuses it. */
 export async function unlessRefused<Result>(
   readers: Readers,
-  { id, leader, done = [] }: { id: string; leader: string; done?: string[] },
-  effect: (over: AbortSignal) => Promise<Result>,
+  { id, leader }: { id: string; leader: string },
+  effect: () => Promise<Result>,
 ): Promise<Result> {
   const over = new AbortController();
   const refusal = async (): Promise<string> => {
@@ -169,12 +177,17 @@ export async function unlessRefused<Result>(
     }
     return '';
   };
-  const waited = effect(over.signal).then((result) => ({ result }));
+  const waited = effect().then((result) => ({ result }));
   const first = await Promise.race([waited, refusal()]).finally(() => over.abort());
   if (typeof first !== 'string') return first.result;
-  throw new SeqError({
+  throw refusedByLeader(`${leader} ${first}`, []);
+}
+
+/** `done` lists the nodes that the same command has changed before. */
+export function refusedByLeader(message: string, done: string[]): SeqError {
+  return new SeqError({
     code: 'REQUEST_REFUSED',
-    message: `${leader} ${first}`,
+    message,
     why: 'only the leader can make this change',
     changed: done.length === 0 ? 'nothing' : 'some',
     changedNodes: done,

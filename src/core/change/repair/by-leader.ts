@@ -7,7 +7,7 @@ import { askAll } from '../../nodes/ask-all.js';
 import { poll } from '../../nodes/pause.js';
 import { answerTo } from '../../nodes/requests.js';
 import { quorumOf } from '../../protocol/quorum.js';
-import type { LeaderRequest } from '../../protocol/types.js';
+import type { NodeView } from '../../protocol/types.js';
 import { writeOrder, type RepairOrder } from '../../lane/lead/repair-order.js';
 import { leaveRequest, notTaken, withdrawRequest } from '../operate/ask-leader.js';
 import type { AwaitedChange } from '../operate/operator-change.js';
@@ -20,7 +20,7 @@ export interface LeaderRepairOptions extends AwaitedChange {
 }
 
 const POLL_MS = 50;
-/** A request that vanished without a record is given up after this long. Its record is written before its removal. */
+/** How long the record of a request is awaited after the request has vanished or its term has ended. */
 const GONE_MS = 2000;
 
 /** The leader that is asked, its term, and what identifies this repair. */
@@ -53,7 +53,7 @@ export async function repairByLeader(plan: RepairPlan, options: LeaderRepairOpti
   const asked: Asked = { leader, id };
   options.step(`waiting for ${asked.leader.id} to finish the repair`);
   const askedAt = options.clock.now();
-  const answer = await answerOf(asked.id, options);
+  const answer = await answerOf(asked, options);
   if (answer === null) throw await withdraw(asked, Math.round(options.clock.now() - askedAt), options);
   if (isRefusal(answer)) throw refusedBy(asked, answer, options);
   return resultOf(plan, asked, answer);
@@ -61,7 +61,7 @@ export async function repairByLeader(plan: RepairPlan, options: LeaderRepairOpti
 
 /** The leader carries out one repair at a time. */
 async function refuseSecond(leader: Asked['leader'], options: LeaderRepairOptions): Promise<void> {
-  const { requests } = await requestsOn(options);
+  const requests = (await readViews(options)).flatMap((view) => view.request ?? []);
   const other = requests.find((one) => one.kind === 'repair' && one.epoch === leader.epoch);
   if (other === undefined) return;
   throw new SeqError({
@@ -138,29 +138,26 @@ function resultOf(plan: RepairPlan, { leader }: Asked, answer: LeaderAnswer): Te
   };
 }
 
-/** The requests that are on the nodes now, and how many nodes answered. */
-async function requestsOn({
-  nodes,
-  limitMs,
-  clock,
-}: LeaderRepairOptions): Promise<{ requests: LeaderRequest[]; answered: number }> {
+/** The views of the nodes that answer. */
+async function readViews({ nodes, limitMs, clock }: LeaderRepairOptions): Promise<NodeView[]> {
   const replies = await askAll(nodes, (node) => node.call({ script: 'inspect' }, limitMs), { limitMs, clock });
-  const views = replies.flatMap((reply) => (reply.outcome === 'accepted' ? [reply.value] : []));
-  return { requests: views.flatMap((view) => view.request ?? []), answered: views.length };
+  return replies.flatMap((reply) => (reply.outcome === 'accepted' ? [reply.value] : []));
 }
 
 /** The record that the leader writes at the end of the request. Null when none came in time. */
-async function answerOf(id: string, options: LeaderRepairOptions): Promise<LeaderAnswer | null> {
+async function answerOf({ id, leader }: Asked, options: LeaderRepairOptions): Promise<LeaderAnswer | null> {
   const { nodes, clock, timeoutMs } = options;
+  const quorum = quorumOf(nodes.length);
   let goneAt: number | null = null;
   const answer = await poll(options, { everyMs: POLL_MS, endAt: clock.now() + timeoutMs + 500 }, async () => {
     const recorded = await answerTo(id, options);
     if (recorded !== undefined) return recorded;
     // A request stays until its outcome is recorded. If it is gone without a record, another operator's request
-    // replaced it, or it has expired. A node that does not answer proves nothing.
-    const { requests, answered } = await requestsOn(options);
-    if (requests.some((one) => one.id === id) || answered < quorumOf(nodes.length)) goneAt = null;
-    else goneAt ??= clock.now();
+    // replaced it, or it has expired. A later term ignores it. A node that does not answer proves nothing.
+    const views = await readViews(options);
+    const isGone = views.length >= quorum && views.every(({ request }) => request?.id !== id);
+    const hasTermEnded = views.filter(({ epoch }) => epoch > leader.epoch).length >= quorum;
+    goneAt = isGone || hasTermEnded ? (goneAt ?? clock.now()) : null;
     return goneAt !== null && clock.now() - goneAt > GONE_MS ? null : undefined;
   });
   return answer ?? null;
