@@ -152,9 +152,9 @@ test(
       const nodes = lab.nodeFlags.flatMap((node) => ['--node', node]);
       const own = ['--id', 'seq-b', '--store', store, '--node-timeout', '1s', '--http', host];
       followers.push(startSequencer(home, [...own, ...nodes]).child);
-      const { reason, advice } = await statusWith(lab, /STORE_ABSENT/);
+      const { reason, next } = await statusWith(lab, /STORE_ABSENT/);
       expect(reason).toContain(store);
-      const [, id] = /seq store forget (\w+) --dry-run/.exec(advice[0])!;
+      const [, id] = /^seq store forget (\w+) .*--dry-run/.exec(next[0])!;
       expect((await seq(lab, 'store', 'forget', id!, '--yes')).error).toBeNull();
       await eventually(async () =>
         expect((await seq(lab, 'status')).data).toMatchObject({ verdict: 'OK', powerCut: { recovers: true } }),

@@ -186,7 +186,8 @@ test.each([
   const steps = plannedSteps(finding!.next);
   const forget = { command: 'store forget' };
   const start = { command: 'run', flags: { again: true, store: '/s' } };
-  expect(steps.map(seqIn)).toMatchObject(hasChanged ? [forget, start] : [start, forget]);
+  expect(steps.map(seqIn)).toMatchObject([start, forget]);
+  expect(steps.at(-1)!.kind).toBe('seq');
   expect(steps.some(restartedBy)).toBe(hasChanged);
   expect(reasonText(finding!.statements).includes('/other')).toBe(hasChanged);
 });

@@ -274,10 +274,12 @@ function findSuccessor(seat: Seat & { id: string }, seen: Posts): Seat | undefin
 
 /** Both stores are on the roster, so one of them must be forgotten whichever the sequencer keeps. */
 function chooseStore(seat: Seat & { id: string }): Intent[] {
-  const text = `otherwise stop ${seat.name}, start it on ${seat.host} with the offline store, and forget the other one`;
+  const text =
+    `if ${seat.name} was given its current store by mistake, stop it, start it on ${seat.host} with the offline ` +
+    'store, and forget the other one';
   return [
-    { kind: 'forget-stores', stores: [seat], condition: `if ${seat.name} is to keep the store that it has now` },
     essential(restartRunning(seat.name, text, seq('run', { again: true, store: seat.dir }))),
+    { kind: 'forget-stores', stores: [seat] },
   ];
 }
 
