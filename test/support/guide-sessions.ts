@@ -50,6 +50,8 @@ const heightOfLastItem = (more = '') => `height=$(seq stream tail --items -o pla
 const STOP_JOBS = 'kill $(jobs -p) && wait';
 const recipe = (block: string): BlockStep => ({ page: 'docs/SCRIPTING.md', block, checksOutput: true });
 const recipeLine = (block: string): string => commandsOf(recipe(block))[0]!.text;
+const repairExitsWith = (code: number): string =>
+  `(set -o pipefail; ${commandsOf(recipe('plan.json')).at(-1)!.text}; test $? -eq ${code})`;
 const failingRecipe = (block: string): string => `! ${recipeLine(block)}`;
 
 export const SESSIONS: Session[] = [
@@ -112,7 +114,9 @@ export const SESSIONS: Session[] = [
       failingRecipe('-er .data.leader.id'),
       recipe('.data.report.findings[]'),
       recipe('.data.firstDivergence'),
+      `digest=00000000; ${repairExitsWith(76)}`,
       recipe('plan.json'),
+      repairExitsWith(0),
       // The page says that this succeeds without a leader.
       'seq repair verify',
       recipe('result.json'),
