@@ -7,6 +7,9 @@ import { keysOf } from '../../src/core/adapters/redis/keys.js';
 import type { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { LinePool } from '../../src/core/adapters/redis/shared/lines.js';
 import { genesisHash, makeBlock } from '../../src/core/format/block.js';
+import { RosterPosts } from '../../src/core/nodes/roster-posts.js';
+import { systemClock } from '../../src/core/nodes/system-clock.js';
+import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { A, IDENTITY, LIMIT, must, nodeOf, plainClient } from './fixture.js';
 
@@ -68,6 +71,40 @@ test.each(READS.flatMap((read) => CASES.map((one) => ({ ...read, ...one }))))('$
   const node = nodeOf({ url: await linkThatFlips([...row.flips]), ...(row.isShared && { pool }) });
   onTestFinished(() => node.close().then(() => pool.close()));
   expect([await row.read(node), await row.read(node)]).toMatchObject(row.replies);
+});
+
+const STORE = '0123456789ab';
+const SEAT = { name: 'seq-a', host: 'vm', dir: '/srv/größe' };
+const HEARTBEAT = { id: STORE, joined: true, round: 1, roster: { ...EMPTY_ROSTER, stores: new Map([[STORE, SEAT]]) } };
+/** `flips` are offsets in this part of the heartbeat, one for each answer. */
+const IN_ROSTER = `["${STORE}"`;
+const LISTED = { stores: [[STORE, SEAT]], isRead: true };
+const UNREAD = { stores: [], isRead: false };
+const IGNORED = { stores: [], isRead: true };
+
+test.each([
+  { what: 'no flip → read', flips: [], results: [LISTED, LISTED] },
+  { what: 'a flip in an identity → no other store joins the roster', flips: [2], results: [LISTED, LISTED] },
+  { what: 'a flip that breaks its JSON → the store is not absent', flips: [0], results: [LISTED, LISTED] },
+  { what: 'two different flips → the node does not count', flips: [2, 3], results: [UNREAD, LISTED] },
+  { what: 'damage that repeats → ignored until it is intact', flips: [2, 2], results: [IGNORED, LISTED] },
+])('a store heartbeat with $what', async ({ flips, results }) => {
+  await store(PAYLOAD);
+  const asking = { limitMs: LIMIT, clock: systemClock };
+  const pending = [...flips];
+  const url = await linkThat((chunk) => {
+    const at = chunk.indexOf(IN_ROSTER);
+    if (at >= 0 && pending.length > 0) chunk[at + pending.shift()!]! ^= 1;
+    return chunk;
+  });
+  const [direct, flipping] = [nodeOf({ url: server.url }), nodeOf({ url })];
+  onTestFinished(async () => void (await Promise.all([direct.close(), flipping.close()])));
+  await new RosterPosts('c', asking).exchange([direct], HEARTBEAT);
+  const reader = new RosterPosts('c', asking);
+  for (const result of results) {
+    const { roster, trouble } = await reader.exchange([flipping]);
+    expect({ stores: [...roster.stores], isRead: trouble === '' }).toEqual(result);
+  }
 });
 
 test('the answers of a shared connection are shifted → a lane gets unknown, never the record of another', async () => {

@@ -1,5 +1,5 @@
 // A second site beside production, made from copies of its stores, whose sequencers get the wrong nodes. Condition 8.
-import { parseMembership } from '../../src/core/format/roster-text.js';
+import { parseMembership, postDigest } from '../../src/core/format/roster-text.js';
 import { Ledger } from './ledger.js';
 import { Failure, lineOf, NODE_LIMIT_MS, Site, type Service } from './site.js';
 import type { Running } from './stage.js';
@@ -161,7 +161,8 @@ export class Drill {
         const text = this.rosterIn(dir);
         const id = parseMembership(text)?.post.id;
         if (id === undefined) continue;
-        const call = { script: 'post_roster', id, digest: id, text, drop: [], known: [], founds: '' } as const;
+        const digest = postDigest(text);
+        const call = { script: 'post_roster', id, digest, text, drop: [], known: [], founds: '' } as const;
         for (const node of production.members().map((name) => site.stage.openNode(name, ''))) {
           await node.call(call, NODE_LIMIT_MS);
           await node.close();

@@ -11,8 +11,10 @@ import {
   type Roster,
 } from '../protocol/roster.js';
 import type { GenerationProof, Provenance } from '../protocol/provenance.js';
+import { sha256 } from './sha256.js';
 
 const ROSTER_FORMAT = 1;
+const DIGEST_DIGITS = 24;
 /** The identity under which commands post what operators have decided. It is on no roster. */
 export const OPERATOR = 'operator';
 
@@ -21,6 +23,11 @@ export function postText(cluster: string, post: Membership | Post, inherited?: R
   const listed = (_: string, value: unknown): unknown =>
     value instanceof Map || value instanceof Set ? [...value] : value;
   return JSON.stringify({ format: ROSTER_FORMAT, cluster, ...post, inherited }, listed);
+}
+
+/** Every release stores this digest beside a post, so readers can also use it as a checksum. */
+export function postDigest(text: string): string {
+  return sha256(text, 'hex').slice(0, DIGEST_DIGITS);
 }
 
 /** 'newer': a later release wrote it. Null: it is damaged. */

@@ -1,9 +1,8 @@
 // Writes and reads the posts through which the stores of a cluster tell each other their rosters (lua/post_roster.lua).
 // The nodes only carry them: a post says what its store has synced, whichever node shows it. A text travels only when
 // it has changed.
-import { createHash } from 'node:crypto';
 import type { Clock, NodePort } from '../base/ports.js';
-import { OPERATOR, parsePost, postText } from '../format/roster-text.js';
+import { OPERATOR, parsePost, postDigest, postText } from '../format/roster-text.js';
 import { describeReply } from '../protocol/describe.js';
 import { quorumOf } from '../protocol/quorum.js';
 import {
@@ -20,6 +19,7 @@ import {
 import { askAll } from './ask-all.js';
 import { rejectIfDenied } from './denied-write.js';
 import { ForeignHeartbeats } from './foreign-heartbeats.js';
+import { verifyPosts } from './intact-posts.js';
 
 /** A store runs when it has renewed its post within this time. */
 export const LIVE_MS = 3000;
@@ -74,7 +74,7 @@ export class RosterPosts {
   ): Promise<Posts> {
     const { cluster, known, shown, asking } = this;
     const text = own === undefined ? '' : postText(cluster, own);
-    const digest = createHash('sha256').update(text).digest('hex').slice(0, 24);
+    const digest = postDigest(text);
     const call = { script: 'post_roster', id: own?.id ?? '', digest, drop, known: [...known.keys()] } as const;
     this.sent = { id: call.id, digest };
     const send = (node: NodePort) =>
@@ -82,7 +82,8 @@ export class RosterPosts {
         { ...call, text: shown.get(node.id) === digest ? '' : text, founds: founds ? cluster : '' },
         asking.limitMs,
       );
-    const replies = await askAll(nodes, send, asking);
+    const received = await askAll(nodes, send, asking);
+    const replies = await Promise.all(nodes.map((node, at) => verifyPosts(node, received[at]!, call.known, asking)));
     // A sequencer keeps trying, because an operator can grant the right while it runs.
     if (own?.id === OPERATOR) rejectIfDenied(replies);
     const heartbeats: { post: Post; ageMs: number }[] = [];

@@ -2,7 +2,7 @@
 // checkers it is a cluster of its own. A fault of a server or of a connection strikes these parts of all lanes at once.
 import { genesisHash } from '../../../src/core/format/block.js';
 import { quorumOf } from '../../../src/core/base/config.js';
-import { OPERATOR, operatorPost, postText } from '../../../src/core/format/roster-text.js';
+import { OPERATOR, operatorPost, postDigest, postText } from '../../../src/core/format/roster-text.js';
 import { EMPTY_ROSTER } from '../../../src/core/protocol/roster.js';
 import { firstConfig, memoryIdentity, MemoryServer, newNodeState } from '../../support/memory-node.js';
 import { CLUSTER, IDENTITY } from '../../support/virtual-cluster.js';
@@ -36,7 +36,7 @@ export function makeLane(name: string, plan: FleetPlan, clock: SimClock, shared:
     if (state && name === '') state.lanesMark = state.record!.incarnation;
     if (state && name === '' && plan.autoRecover) {
       const text = postText(CLUSTER, operatorPost({ ...EMPTY_ROSTER, switched: 1 }));
-      state.posts = new Map([[OPERATOR, { digest: '0f', text, atMs: WALL_START }]]);
+      state.posts = new Map([[OPERATOR, { digest: postDigest(text), text, atMs: WALL_START }]]);
       state.founding = { cluster: CLUSTER, runId: state.runId };
     }
     return new SimNode(id, new MemoryServer(id, () => WALL_START + clock.now(), state));
