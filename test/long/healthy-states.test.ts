@@ -51,7 +51,11 @@ async function halfOfPeakLoad(lab: Lab, leader: string): Promise<OpenLoad> {
 const STATES: Record<string, HealthyState> = {
   idle: {},
   'default block time': { start: lightLoad },
-  'half of peak load': { options: { eager: true, runArgs: ['--keep', '1GiB'] }, start: halfOfPeakLoad },
+  'half of peak load': {
+    // This load can fill the default window in under five minutes, and DEDUP_WINDOW_SHORT would then be true.
+    options: { eager: true, runArgs: ['--keep', '1GiB', '--dedup-items', '20000000'] },
+    start: halfOfPeakLoad,
+  },
   '100 ms links': {
     options: { eager: true, proxies: true, ttlMs: 5000, env: { SEQ_NODE_TIMEOUT: '800ms' } },
     start(lab) {
