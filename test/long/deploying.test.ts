@@ -151,6 +151,9 @@ describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and SECURITY.md', () => {
     ).toMatch(/NOPERM/);
     expect(await hosts.run('old', 'ps -o user= -C node | sort -u')).toBe('seq\n');
     await eventually(async () => expect(await hosts.run('old', 'cat /var/log/seq/*')).toMatch(/started as old in/));
+    // runit looks for new services only every five seconds, and the page waits for just one sequencer.
+    for (const name of SEQUENCERS)
+      await eventually(async () => expect(await hosts.run(name, 'cat /var/log/seq/*')).toContain('listening on'));
     targets = [urlOf(11), urlOf(12)];
     client.token = secret('token');
     agents = new Agents({ ca: readFileSync(nodeCa) });
