@@ -97,7 +97,8 @@ test.each([
     if (at >= 0 && pending.length > 0) chunk[at + pending.shift()!]! ^= 1;
     return chunk;
   });
-  const [direct, flipping] = [nodeOf({ url: server.url }), nodeOf({ url })];
+  const direct = nodeOf({ url: server.url });
+const flipping = nodeOf({ url });
   onTestFinished(async () => void (await Promise.all([direct.close(), flipping.close()])));
   await new RosterPosts('c', asking).exchange([direct], HEARTBEAT);
   const reader = new RosterPosts('c', asking);
