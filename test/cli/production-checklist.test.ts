@@ -2,6 +2,7 @@
 // The commands under "Test the cluster" in docs/OPERATING.md, run in their order against a healthy lab.
 import { afterAll, expect, test } from 'vitest';
 import { blockWith } from '../support/guide-blocks.js';
+import { until } from '../support/patience.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();
@@ -15,10 +16,14 @@ test('production checklist: every command succeeds, and the leader changes', asy
     expect(ran.code, `seq ${words}\n${ran.stdout}${ran.stderr}`).toBe(0);
     return ran.stdout;
   };
-  const leader = async () => JSON.parse(await seq('status -o json')).data.leader.id;
+  const leader = async () => JSON.parse(await seq('status -o json')).data.leader;
   await seq('lab up');
   await seq('context use lab');
-  const before = await leader();
+  // The first leader renews its term to record the lane's settings, and a request to step down is valid in one term.
+  const before = await until('the second term', async () => {
+    const current = await leader();
+    return Number(current?.epoch) >= 2 ? current.id : undefined;
+  });
   for (const words of commands) await seq(words);
-  expect(await leader()).not.toBe(before);
+  expect((await leader()).id).not.toBe(before);
 }, 300_000);

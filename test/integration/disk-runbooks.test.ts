@@ -257,6 +257,8 @@ test.each(['automatic', 'manual'])('runbook: a forked chain, after a recovery th
   await until('a receipt on the old chain', () => returned.submit('other'));
   const refused = await seq('run', '--id', 'seq-new', '--store', join(home, 'stores/new'));
   expect([refused.code, refused.stderr]).toEqual([76, expect.stringContaining('CHAIN_MISMATCH')]);
+  // The runbook begins with a stopped lane, and the leader learns of the fork only with its next heartbeat.
+  await until('the lane to stop', async () => ((await returned.leads()) ? undefined : true));
 
   expect(await placeOf(await follow('A forked chain', home, nodes))).toMatchObject({ height: receipt.height });
 });
