@@ -98,7 +98,7 @@ test.each([
     return chunk;
   });
   const direct = nodeOf({ url: server.url });
-const flipping = nodeOf({ url });
+  const flipping = nodeOf({ url });
   onTestFinished(async () => void (await Promise.all([direct.close(), flipping.close()])));
   await new RosterPosts('c', asking).exchange([direct], HEARTBEAT);
   const reader = new RosterPosts('c', asking);
