@@ -364,7 +364,7 @@ test('every node has restarted → a terminal states it once, and programs get a
   const made: Made = { ...MADE, nodes: MADE.nodes.map((one) => ({ ...one, memory: 'restarted' })) };
   const nodes = made.nodes.map((one, at) => portOf(one, at, made));
   const view = await inspectCluster({ nodes, limitMs: 100, clock: stillClock });
-  expect(headOf(view).match(/restarted|not admitted/g)).toEqual(['restarted']);
+  expect(headOf(view).match(/restarted|not admitted/g)).toEqual(['not admitted', 'restarted']);
   expect(view.findings.filter(({ code }) => code === 'NODE_NOT_ADMITTED')).toHaveLength(3);
 });
 
@@ -393,7 +393,7 @@ test('one cause has two effects → a terminal states it once', () => {
     { unreached: ['seq-a'], tokenDeniedBy: ['seq-a'] },
   );
   const head = headOf(viewOf({}, {}, { sequencers: [...sequencers, { ...sequencers[1]!, id: 'seq-c' }] }));
-  expect([head.match(/descriptors/g)!.length, head.match(/FORWARD_DENIED/g)!.length]).toEqual([1, 2]);
+  expect(head.match(/descriptors|token of seq-./g)).toEqual(['descriptors', 'token of seq-b', 'token of seq-c']);
 });
 
 test('a standby has another obstacle, whose words resemble the error of its child → a terminal shows it', () => {
@@ -454,11 +454,17 @@ test.each<[string, a: Row, b: Row, onTerminal: string[], forPrograms: number]>([
   expect(data.report!.findings).toHaveLength(forPrograms);
 });
 
-test.each<[Row, boolean]>([
-  [{}, false],
-  [{ lanes: 'many' }, true],
-])('a child fails with %j → corrected code needs a restart of the sequencer: %s', (row, needsRestart) => {
-  const found = viewOf(row, { ...row, ...FAILED }).findings.find(({ code }) => code === 'PRODUCER_FAILED')!;
+const AT_BLOCK: Row = {
+  child: { failure: { why: 'BOOM', isOver: false, replay: { store: '/s', fromSnapshot: false } } },
+};
+
+test.each<[string, Row, boolean]>([
+  ['at a block', AT_BLOCK, false],
+  ['at a block, in a fleet', { ...AT_BLOCK, ...FLEET }, true],
+  ['at its start, so its command may be wrong', {}, true],
+])('a child fails %s → the steps mention a restart of the sequencer', (_, row, needsRestart) => {
+  const view = viewOf({ lanes: row.lanes }, { ...FAILED, ...row });
+  const found = view.findings.find(({ code }) => code === 'PRODUCER_FAILED')!;
   expect(stepTexts(found.next).join().includes('restart seq-b')).toBe(needsRestart);
 });
 
@@ -471,6 +477,58 @@ test.each([
   const { reason } = viewOf({ singleCopy, heightFrom }, {}).notices[0]!;
   const stated = [...reason.matchAll(/\b(no|only) [^;]* blocks (\d+ to \d+)/g)];
   expect(stated.map(([, copies, range]) => `${copies} ${range}`)).toEqual(expected);
+});
+
+const reportOf = (id: string, code: string, more = {}) => ({
+  id,
+  host: 'h',
+  lane: '',
+  pattern: '',
+  store: `/${id}`,
+  state: 'exited' as const,
+  code,
+  message: 'BOOM',
+  ageMs: 10,
+  ...more,
+});
+const withoutSequencers = (...reports: ReturnType<typeof reportOf>[]): ClusterView =>
+  viewOf(
+    {},
+    {},
+    {
+      ...NO_LEADER,
+      sequencers: [],
+      absent: reports.map(({ id }) => ({ id, seenMs: 9000 })),
+      start: { lane: '', cluster: HEALTHY.cluster, usage: 'used', reports },
+    },
+  );
+
+test('two starts were refused alike → the headline of a terminal states the error once, in place of the silence', () => {
+  const view = withoutSequencers(reportOf('seq-a', 'BAD_LANE'), reportOf('seq-b', 'BAD_LANE'));
+  const { reasonClauses, findings } = statusResultOf(view, true);
+  expect([reasonClauses!.join().match(/BOOM|heartbeat/g), findings]).toEqual([['BOOM'], []]);
+  expect(headOf(view)).toContain('seq explain BAD_LANE');
+});
+
+test.each([
+  ['exited', 'seq run'],
+  ['waiting', 'starts by itself'],
+])('a start has met a busy port, and is %s → %s', (state, step) => {
+  const { next } = withoutSequencers(reportOf('seq-a', 'PORT_IN_USE', { state }));
+  expect(stepTexts(next)[0]).toContain(step);
+});
+
+test.each<[string, Made['nodes'][number]['memory'][], RegExp, number]>([
+  ['two are silent', ['admitted', 'silent', 'silent'], /unreachable/g, 1],
+  ['two deny access', ['admitted', 'denied', 'denied'], /NOAUTH/g, 1],
+  ['two are loading', ['admitted', 'loading', 'loading'], /\(LOADING/g, 1],
+  ['one is silent, and one has restarted', ['admitted', 'silent', 'restarted'], /unreachable|restarted/g, 2],
+])('no quorum: %s → a terminal states each cause once, and programs get each node', async (_, memories, cause, n) => {
+  const made: Made = { ...MADE, nodes: memories.map((memory) => ({ ...NODE, memory })) };
+  const nodes = made.nodes.map((one, at) => portOf(one, at, made));
+  const view = await inspectCluster({ nodes, limitMs: 100, clock: stillClock });
+  expect(headOf(view).match(cause)).toHaveLength(n);
+  expect(view.findings.filter(({ code }) => code.startsWith('NODE_') && code !== 'NODE_DENIED')).toHaveLength(2);
 });
 
 test('one backup is behind, and the other has just met the same error → a terminal states it once', () => {

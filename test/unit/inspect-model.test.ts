@@ -434,13 +434,13 @@ test.each([
   [
     '! ? ?',
     'CRIT NO_QUORUM',
-    'there is no quorum (0 of 3 nodes can vote, 2 needed); r2 and r3 are unreachable; r1 rejects requests (NOAUTH)',
+    'there is no quorum (0 of 3 nodes can vote, 2 needed); r2 and r3 are unreachable (request failed: no reply); r1 rejects requests (NOAUTH: Authentication required.)',
   ],
   // A server that loads its data refuses everybody.
   [
     'L L x9@3',
     'CRIT NO_QUORUM',
-    'there is no quorum (1 of 3 nodes can vote, 2 needed); r1 and r2 reject requests (LOADING)',
+    'there is no quorum (1 of 3 nodes can vote, 2 needed); r1 and r2 reject requests (LOADING: data)',
   ],
 ])('inspect: %s, nodes that refuse → %s', (words, expected, reason) => {
   const { view } = show(words);

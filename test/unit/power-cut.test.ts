@@ -60,7 +60,7 @@ test.each([
   ['the posts were not read', undefined, null, /not read/],
 ])('power cut: %s', (_, seen, recovers, why) => {
   const answer = powerCutOf({ lane: '', isAgreed: true, isAnswered: true, isKnown: true, seen, nowMs: 5000 });
-  expect(answer).toEqual({ recovers, why: expect.stringMatching(why) });
+  expect([answer.recovers, answer.why]).toEqual([recovers, expect.stringMatching(why)]);
 });
 
 test.each([

@@ -19,7 +19,7 @@ export function asSummary<Shown extends Display>(result: Shown): Shown {
  * lanes or sequencers, and with its essential advice.
  */
 export function bestStep(steps: readonly NextStep[], aim: Aim = {}): { lines: StepLine[]; omitted: number } {
-  const own = steps.filter((step) => !(isSeq(step) && step.fallback));
+  const own = withoutFallback(steps);
   // An explanation ends nothing, so the step after it is shown too.
   const start = own.findIndex((step) => !isSeq(step, 'explain'));
   const [first, ...later] = own.slice(Math.max(0, start));
@@ -36,6 +36,20 @@ export function bestStep(steps: readonly NextStep[], aim: Aim = {}): { lines: St
     return { lines: stepLines(steps, aim), omitted };
   const main = loop ? [loop] : stepLines(shown, aim);
   return { lines: [...stepLines(explanation, aim), ...main, ...stepLines(essential, aim)], omitted };
+}
+
+/** The best step of a finding, followed by that of each of its causes. */
+export function bestSteps(
+  { next = [], nextOfCauses = [] }: Pick<Display, 'next' | 'nextOfCauses'>,
+  aim?: Aim,
+): { lines: StepLine[]; omitted: number } {
+  const { lines, omitted } = bestStep(next, aim);
+  const all = [...lines, ...nextOfCauses.flatMap((steps) => bestStep(withoutFallback(steps), aim).lines)];
+  return { lines: [...new Map(all.map((line) => [line.text, line])).values()], omitted };
+}
+
+export function withoutFallback(steps: readonly NextStep[]): NextStep[] {
+  return steps.filter((step) => !(isSeq(step) && step.fallback));
 }
 
 /** Advice belongs to the steps before it, so that of a later stage is left out. */

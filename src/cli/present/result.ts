@@ -49,6 +49,8 @@ export interface ListedFinding {
   /** The entry of `warnings` that says the same to programs. A terminal leaves it out. */
   warning?: string;
   next: readonly NextStep[];
+  /** The steps of each finding that a summary has merged into this one. */
+  nextOfCauses?: readonly (readonly NextStep[])[];
   /** It is shown even if the screen overflows. */
   isPinned?: boolean;
   /** Unfinished work, which is listed with all its steps. */
@@ -83,6 +85,7 @@ export interface Display {
   asIs?: boolean;
   /** Steps, shown last: commands as `next`, sentences as `advice` (core/base/steps.ts). */
   next?: readonly NextStep[];
+  nextOfCauses?: ListedFinding['nextOfCauses'];
   /** A summary for one screen: only the best step is shown, directly below the verdict. `-o wide` has the rest. */
   isSummary?: boolean;
   /** They go to stderr for people and into the envelope for machines. */

@@ -1,7 +1,7 @@
 // Result → text for people (table, wide) and for pipes (plain, csv). Order: verdict, facts, rows, text, next. Pure. A
 // table fits the terminal; plain is tab-separated, untruncated and without colour.
 import { stripVTControlCharacters } from 'node:util';
-import { bestStep } from './best-step.js';
+import { bestSteps } from './best-step.js';
 import { stepsOfFindings } from './finding-steps.js';
 import type { drawTable as DrawTable } from './draw-table.js';
 import { csvCell, printable, printableLines } from '../../core/base/printable.js';
@@ -295,8 +295,8 @@ function findingLabel({ verdict, isWork }: ListedFinding, colour: boolean): stri
   return isWork ? 'unfinished: ' : 'notice: ';
 }
 
-function bestStepLines({ next = [] }: AnyResult, { wrap = whole, aim }: TextStyle): string[] {
-  const { lines, omitted } = bestStep(next, aim);
+function bestStepLines(result: AnyResult, { wrap = whole, aim }: TextStyle): string[] {
+  const { lines, omitted } = bestSteps(result, aim);
   return [
     ...lines.flatMap(({ label, text }) => wrap(`${label}: `, text)),
     ...(omitted === 0 ? [] : [`      (-o wide shows ${omitted} more ${omitted === 1 ? 'step' : 'steps'})`]),

@@ -171,7 +171,8 @@ function processReports({ facts, hostFacts, identity }: SequencerOptions): Seque
     callers: own?.callers,
     consumers: own?.consumers,
     unreachedGroups: own?.unreachedGroups,
-    backupFailure: own?.backupFailure,
+    // It shows that the late backups of several processes have one cause.
+    backupFailure: (hostFacts?.backupBehind === undefined ? own : hostFacts)?.backupFailure,
     backupProgress: own?.backupProgress,
   };
 }

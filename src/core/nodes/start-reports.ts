@@ -1,5 +1,7 @@
 // Start reports in messages, and the steps that they lead to. Errors, findings and the log use the same words.
 import { DEFAULT_LANE } from '../base/default-lane.js';
+import { groupBy } from '../base/group-by.js';
+import { namesText } from '../base/names-text.js';
 import type { NodePort } from '../base/ports.js';
 import { advice, seq, type NextStep } from '../base/steps.js';
 import { BY_PROCESS } from '../format/process-lane.js';
@@ -7,34 +9,41 @@ import { isStillWaiting, type SeenReport, type StartReport } from '../format/sta
 
 const MAX_DESCRIBED = 3;
 
-/**
- * What each sequencer waits for, or was refused for. The first clause names them all, for a narrow screen. `isRunning`
- * says whether another process with the report's id is running.
- */
-export function describeReports(reports: readonly SeenReport[], isRunning: (report: SeenReport) => boolean): string {
+/** Names all the sequencers, for a narrow screen. `isSecondStart`: each of them has a running process already. */
+export function summarizeReports(reports: readonly SeenReport[], isSecondStart: boolean): string {
   const names = [...new Set(reports.map(sequencerName))].join(', ');
-  const details = describeFirst(reports, (report) => {
+  return isSecondStart ? `a second start of ${names} was refused` : `${names} cannot start`;
+}
+
+/** What each sequencer waits for, or was refused for. */
+export function describeReports(reports: readonly SeenReport[]): string {
+  const obstacleOf = ({ code, message }: SeenReport): string => `${code}: ${message}`;
+  const groups = groupBy(reports, (report) => `${isStillWaiting(report)} ${obstacleOf(report)}`);
+  return describeFirst([...groups.values()], (alike) => {
+    const ids = namesText([...new Set(alike.map(({ id }) => id))]);
     // An earlier process with this id may still be running.
-    const state = isStillWaiting(report) ? `${report.id} is waiting` : `an attempt to start ${report.id} failed`;
-    return `${state} (${report.code}: ${report.message})`;
+    const state = isStillWaiting(alike[0]!)
+      ? `${ids} ${alike.length > 1 ? 'are' : 'is'} waiting`
+      : `an attempt to start ${ids} failed`;
+    return `${state} (${obstacleOf(alike[0]!)})`;
   });
-  // The store's lock shows that the sequencer is running.
-  const isSecondStart = reports.every((report) => report.code === 'STORE_LOCKED' || isRunning(report));
-  return `${isSecondStart ? `a second start of ${names} was refused` : `${names} cannot start`}; ${details}`;
 }
 
 /** What the store of each sequencer holds. */
 export function describeStores(reports: readonly SeenReport[]): string {
-  return describeFirst(reports, (report) => {
-    const { host, store, chain } = report;
-    const contents = chain ? `holds a chain of cluster ${chain.cluster}` : 'cannot be read, and may hold a chain';
-    return `the store of ${sequencerName(report)} (${host}:${store}) ${contents}`;
+  return describeFirst([...groupBy(reports, ({ chain }) => chain?.cluster ?? '')], ([cluster, alike]) => {
+    const stores = namesText(alike.map((report) => `${sequencerName(report)} (${report.host}:${report.store})`));
+    const [noun, holds] = alike.length > 1 ? ['stores', 'hold'] : ['store', 'holds'];
+    const contents = alike[0]!.chain
+      ? `${holds} a chain of cluster ${cluster}`
+      : 'cannot be read, and may hold a chain';
+    return `the ${noun} of ${stores} ${contents}`;
   });
 }
 
-function describeFirst(reports: readonly SeenReport[], describe: (report: SeenReport) => string): string {
-  const rest = reports.length - MAX_DESCRIBED;
-  return [...reports.slice(0, MAX_DESCRIBED).map(describe), ...(rest > 0 ? [`and ${rest} more`] : [])].join('; ');
+function describeFirst<Group>(groups: readonly Group[], describe: (group: Group) => string): string {
+  const rest = groups.length - MAX_DESCRIBED;
+  return [...groups.slice(0, MAX_DESCRIBED).map(describe), ...(rest > 0 ? [`and ${rest} more`] : [])].join('; ');
 }
 
 function sequencerName({ id, lane }: StartReport): string {

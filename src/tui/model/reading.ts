@@ -62,7 +62,7 @@ export function nextLaneReading(
   const report = { verdict: headline.verdict, findings, notices, unfinished };
   const rate = heights.at(-1)?.at === at ? slope(heights, Math.max(RATE_WINDOW_MS, 1.5 * intervalMs)) : null;
   const ofFleet = reportForFleet(view, others?.survey);
-  const fleetHeadline = ofFleet && { verdict: ofFleet.headline.verdict, reason: ofFleet.briefClauses[0]! };
+  const fleetHeadline = ofFleet && { verdict: ofFleet.headline.verdict, reason: ofFleet.clauses[0]! };
   const lane = { fleetHeadline, aim: options.aim ?? {}, cluster: view, lane: data, leaderChanges: data.elections };
   return withHistory(
     before,

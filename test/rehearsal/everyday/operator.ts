@@ -5,7 +5,7 @@ import type { StepLine } from '../../../src/core/base/step-lines.js';
 import { wordsOf } from '../answer.js';
 import { nameOf } from '../ledger.js';
 import { Failure, lineOf, type Service } from '../site.js';
-import { readScreen, type Screen } from './screen.js';
+import { findRepeatedCause, readScreen, type Screen } from './screen.js';
 import type { EverydaySite } from './site.js';
 
 const MAX_ROUNDS = 16;
@@ -88,6 +88,8 @@ export class EverydayOperator {
       for (const line of [lineOf(this.status), ...screen.text.split('\n').map((one) => `| ${one}`)])
         this.site.note(line);
     this.lastScreen = screen.text.replace(/\d+/g, '');
+    const repeated = findRepeatedCause(screen);
+    if (repeated !== undefined) throw new Failure(2, `the screen repeats ${repeated}`);
     return screen;
   }
 

@@ -22,6 +22,32 @@ export async function readScreen(site: Site, words: readonly string[]): Promise<
   return { text: lines.join('\n'), verdict: /^(OK|WARN|CRIT|UNKNOWN) /.exec(lines[0]!)?.[1], remedies: stepsIn(lines) };
 }
 
+/** Each match is one cause. A story has at most one full disk and one full backup target. */
+const CAUSES: Record<string, RegExp> = {
+  'a full disk': /\(MISCONF/g,
+  'a full backup target': /ENOSPC/g,
+  'a lost node': /\b(r\d)(?: and r\d)? (?:(?:is|are) unreachable|did not return|.? ?connection failed)/g,
+  'a replacement': /server of (r\d) is retired/g,
+  'a cordon': /\b(\w) is down\b/g,
+};
+/** In a fleet, these may differ from lane to lane. */
+const CAUSES_OF_LANE: Record<string, RegExp> = {
+  'a hold': /seq hold|hold: |failover is paused for another \d+ s \(by/g,
+  'an absence':
+    /\b([a-e]) (?:was last seen|was shut down|is offline|has sent no heartbeat|runs with --group)|(?<=has lost )([a-e]) /g,
+  "a child's failure":
+    /child process of ([a-e])(?: and \w)? (?:failed|is unavailable)|of ([a-e]): |\b([a-e])(?: is not ready|: its child process)/g,
+};
+
+export function findRepeatedCause({ text }: Screen): string | undefined {
+  const words = text.replace(/\s+/g, ' ');
+  const causes = Object.entries({ ...CAUSES, ...(/\bl\d\b|\d lanes/.test(words) ? {} : CAUSES_OF_LANE) });
+  return causes.find(([, pattern]) => {
+    const subjects = [...words.matchAll(pattern)].map(([, ...groups]) => groups.join(''));
+    return new Set(subjects).size < subjects.length;
+  })?.[0];
+}
+
 function stepsIn(lines: readonly string[]): StepLine[][] {
   const remedies: StepLine[][] = [[]];
   let step: StepLine | undefined;

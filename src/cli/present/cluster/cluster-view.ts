@@ -2,9 +2,9 @@
 import { remarksOn } from '../../../core/format/child-report.js';
 import { groupBy } from '../../../core/base/group-by.js';
 import { serverName } from '../../../core/base/server-name.js';
-import type { Finding } from '../../../core/base/verdicts.js';
 import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
 import { laneLoad } from '../../../core/inspect/view/lane-load.js';
+import type { Summary } from '../../../core/inspect/view/planner/consequences.js';
 import { type PowerCut } from '../../../core/inspect/view/power-cut.js';
 import { type RestartSafety } from '../../../core/inspect/view/restart-safety.js';
 import type { SequencerRow } from '../../../core/inspect/view/presence.js';
@@ -24,13 +24,14 @@ export type ClusterData = Pick<
   'callers' | 'consumers' | 'groups' | 'report' | 'locks' | 'locksPausedMs'
 >;
 
-/** `only`: the nodes that are shown (`--on`). */
+/** `only`: the nodes that are shown (`--on`). `summary`: the findings, if the reader is at a terminal. */
 export function laneDetails(
   view: ClusterView,
   { restart, powerCut }: { restart: RestartSafety; powerCut: PowerCut },
   only: readonly string[] | null,
-  isBrief: boolean,
+  summary: Summary | undefined,
 ): Result<LaneData> {
+  const isBrief = summary !== undefined;
   const nodes = view.nodes.filter((n) => only === null || only.includes(n.id));
   const { leader, committed, pending, hold, format } = view;
   const load = laneLoad(view);
@@ -70,7 +71,7 @@ export function laneDetails(
     warnings: [
       // While another sequencer stands by, one that failed is no finding. Somebody should still hear of it.
       ...view.untoldFailures.map((one) => statementText(lastSeen(one))),
-      ...aboutChildren(view, isBrief),
+      ...aboutChildren(view, summary),
     ],
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
@@ -95,28 +96,12 @@ function briefNodeTable(nodes: readonly NodeRow[], view: ClusterView): Table {
   };
 }
 
-/** Whether another line of the terminal says the same as this finding. */
-export function isShownInDetails({ code, nodes }: Finding, view: ClusterView): boolean {
-  if (code === 'STORE_ABSENT')
-    return view.findings.some((one) => one.code === 'NO_LEADER' || one.code === 'NO_STANDBY');
-  if (view.reasonCode !== 'NO_QUORUM') return false;
-  // Nobody can settle a block without a quorum, and the line `committed` names it.
-  if (code === 'PENDING_BLOCK') return view.committed !== null && view.pending?.mayBeCommitted === true;
-  if (code !== 'NODE_NOT_ADMITTED') return false;
-  // If restarts are the only cause, the headline says so.
-  const voteless = view.nodes.filter(({ admitted, admission }) => !admitted && admission !== null);
-  return (
-    voteless.every(({ hasRestarted }) => hasRestarted) ||
-    voteless.some(({ id, state, admission }) => id === nodes[0] && (state === 'EMPTY' || admission === 'admitting'))
-  );
-}
-
-/** A terminal gets the same remarks of several replicas once, and leaves a failure to the finding about snapshots. */
-function aboutChildren({ sequencers }: ClusterView, isBrief: boolean): string[] {
-  if (!isBrief) return sequencers.flatMap(({ id, child }) => remarksOn(id, child));
+/** A terminal gets the same remarks of several replicas once, and no failure that a finding describes. */
+function aboutChildren({ sequencers }: ClusterView, summary: Summary | undefined): string[] {
+  if (summary === undefined) return sequencers.flatMap(({ id, child }) => remarksOn(id, child));
   const rows = sequencers.map(({ id, child }) => ({
     id,
-    child: child?.snapshots ? { warnings: child.warnings } : child,
+    child: summary.describes(`child ${id}`) ? { warnings: child?.warnings } : child,
   }));
   const groups = groupBy(rows, ({ child }) => remarksOn('', child).join());
   return [...groups.values()].flatMap((alike) => remarksOn(alike.map(({ id }) => id).join(', '), alike[0]!.child));

@@ -4,6 +4,7 @@ import { blank, seq } from '../../../core/base/steps.js';
 import type { GroupSummary } from '../../../core/fleet/groups.js';
 import { LANE_ORDERS, type Overview, type LaneOrder, type LaneRow } from '../../../core/inspect/survey/overview.js';
 import { worstFirst } from '../../../core/inspect/survey/whole.js';
+import type { Summary } from '../../../core/inspect/view/planner/consequences.js';
 import type { PowerCut } from '../../../core/inspect/view/power-cut.js';
 import type { Data, Line } from '../../output/outputs.js';
 import { allKeys } from '../all-keys.js';
@@ -41,12 +42,15 @@ export function listResult(
 export function fleetDetails(
   survey: Overview,
   powerCut: PowerCut,
-  brief: boolean,
+  summary: Summary | undefined,
 ): Result<Omit<Data<'lane.ls'>, keyof ClusterData>, Line<'lane.ls'>> {
   const { whole, report, sequencers } = survey;
+  const brief = summary !== undefined;
   const lanes = [...survey.lanes].sort(worstFirst);
   const { columns, rows } = laneTable(lanes, brief);
   const table = { columns: columns.filter(({ key }) => key !== 'rate'), rows };
+  const runsOtherLanes = (id: string): boolean =>
+    survey.processes.some((one) => one.id === id && !lanes.some(({ name }) => one.runs(name)));
   const stateOf = (id: string, isAlive: boolean): string => {
     const isCordoned = brief && report.unfinished.some(({ kind, subject }) => kind === 'cordon' && subject.id === id);
     if (isCordoned) return isAlive ? 'cordoned' : 'gone, cordoned';
@@ -62,12 +66,13 @@ export function fleetDetails(
     ],
     rows: sequencers.map(({ id, alive, ...lanes }) => ({
       sequencer: id,
-      state: stateOf(id, alive),
+      state: stateOf(id, alive || (brief && runsOtherLanes(id))),
       url: survey.processes.find((one) => one.id === id)?.record.url,
       ...lanes,
     })),
   };
-  const result = surveyResult(survey, lanes);
+  const silent = survey.silent.filter(({ node }) => !summary?.describes(`node ${node}`));
+  const result = surveyResult({ ...survey, silent }, lanes);
   return {
     ...result,
     data: {

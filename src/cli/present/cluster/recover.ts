@@ -143,7 +143,7 @@ function planLines(plan: RecoveryPlan): string[] {
 
 function planResult(
   plan: RecoveryPlan,
-  { digest, doubts, warnings }: Recovery,
+  { digest, doubts, warnings, lanes }: Recovery,
   { dryRun, isBrief, next }: Showing,
 ): Result<HomeData> {
   const { chain, top, cluster, epoch, stores } = plan;
@@ -188,7 +188,7 @@ function planResult(
     },
     facts: [
       [dryRun ? 'would become' : 'recovered', `cluster ${cluster}, with epochs continuing above ${epoch}`],
-      ['chain', chainText(plan)],
+      ['chain', chainText(plan), [lanes.length > 1 ? 'default lane' : 'chain', chainText(plan)]],
       ['plan', digest],
       ...(isBrief ? [] : evidence),
     ],

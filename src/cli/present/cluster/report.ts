@@ -3,8 +3,8 @@ import { duration } from '../../../core/base/duration.js';
 import { advice, isSeq, type NextStep } from '../../../core/base/steps.js';
 import { overallVerdict, type ScopedReport } from '../../../core/inspect/survey/scoped-report.js';
 import { isCauseOf, type ClusterFinding, type ClusterNotice } from '../../../core/inspect/view/cluster-report.js';
-import { foldConsequences } from '../../../core/inspect/view/planner/consequences.js';
-import { findingText, withoutRepetitions } from '../../../core/inspect/view/report-text.js';
+import type { Entry } from '../../../core/inspect/view/planner/consequences.js';
+import { addedClauses, findingClauses, findingText } from '../../../core/inspect/view/report-text.js';
 import {
   describeWork,
   isNoticeOfWork,
@@ -25,44 +25,39 @@ const PINNED_CODES = ['STORE_FOREIGN', 'START_BLOCKED'];
 /** A younger finding is simply "now". */
 const MIN_SHOWN_AGE_MS = 60_000;
 
-/** A root cause is left out where the text of its effect begins with it. Each finding comes with its added clauses. */
-function selectFindings({ findings, notices, counted: [first] }: ScopedReport, isBrief: boolean): Map<Found, string[]> {
+/** The findings that are listed, with that of the headline first. */
+export function selectFindings({ findings, notices, counted: [first] }: ScopedReport): Found[] {
+  // A root cause is left out where the text of its effect begins with it.
   const others = [...findings, ...notices].filter(
     (one) => one !== first && !findings.some((effect) => isCauseOf(one, effect)),
   );
-  const all = first ? [first, ...others] : others;
-  return isBrief ? foldConsequences(all, first) : new Map(all.map((one) => [one, []]));
+  return first ? [first, ...others] : others;
 }
 
-/** The clauses of a terminal's first line. */
-export function briefHeadline(report: ScopedReport): string[] {
-  const {
-    briefClauses,
-    counted: [first],
-  } = report;
-  const folded = first ? selectFindings(report, true).get(first)! : [];
-  return [...briefClauses.with(-1, withAge(briefClauses.at(-1)!, first)), ...folded];
+export function entryClauses(entry: Entry, ownLane: string): string[] {
+  const { found } = entry;
+  const own = findingClauses(found, ownLane);
+  const dated = found.verdict ? own.with(-1, withAge(own.at(-1)!, found)) : own;
+  return [...dated, ...addedClauses(entry, ownLane)];
 }
 
-/** What follows the headline. */
-export function listFindings(report: ScopedReport, ownLane: string, isBrief = false): ListedFinding[] {
-  const { counted, headline } = report;
-  const selected = selectFindings(report, isBrief);
-  return [...selected.keys()].flatMap((one, at, all): ListedFinding | [] => {
-    if (one === counted[0]) return [];
-    const { verdict = 'NOTICE', code, lane } = one;
-    const own = findingText(isBrief ? withoutRepetitions(one, all.slice(0, at)) : one, ownLane);
-    const text = [own, ...selected.get(one)!].join('; ');
-    const warning = lane === null || lane === ownLane ? text : `${code} in ${text}`;
+/** What follows the headline. Without the `entries` of a terminal, every finding has its own. */
+export function listFindings(report: ScopedReport, ownLane: string, entries?: readonly Entry[]): ListedFinding[] {
+  const all = entries ?? selectFindings(report).map((found) => ({ found, causes: [], alike: [], results: [] }));
+  return all.slice(report.counted.length > 0 ? 1 : 0).map((entry): ListedFinding => {
+    const { found, causes } = entry;
+    const { verdict = 'NOTICE', code, lane, next } = found;
+    const text = findingText(found, ownLane);
     return {
       verdict,
       code,
-      text: verdict === 'NOTICE' ? text : withAge(text, one),
-      ...(verdict !== 'NOTICE' && { warning }),
+      text: entryClauses(entry, ownLane).join('; '),
+      ...(verdict !== 'NOTICE' && { warning: lane === null || lane === ownLane ? text : `${code} in ${text}` }),
       // Until the operator has chosen a chain, any other step could extend the wrong one.
-      next: headline.reasonCode === 'FORKED' ? [] : verdict === 'NOTICE' ? one.next.map(withCondition) : one.next,
-      isPinned: PINNED_CODES.includes(code),
-      ...(verdict === 'NOTICE' && isNoticeOfWork(one) && { audience: 'programs' as const }),
+      next: report.headline.reasonCode === 'FORKED' ? [] : verdict === 'NOTICE' ? next.map(withCondition) : next,
+      nextOfCauses: causes.map((one) => one.next),
+      isPinned: [found, ...causes].some((one) => PINNED_CODES.includes(one.code)),
+      ...(verdict === 'NOTICE' && isNoticeOfWork(found) && { audience: 'programs' as const }),
     };
   });
 }
@@ -84,9 +79,9 @@ function withCondition(step: NextStep): NextStep {
   return isSeq(step) && step.flags['undo'] ? advice('when it is no longer needed', step) : step;
 }
 
-function withAge(text: string, found: ClusterNotice | undefined): string {
-  const ageMs = found?.ageMs ?? 0;
-  return ageMs < MIN_SHOWN_AGE_MS ? text : `${text} (${beganText(ageMs, found?.isMinAge)})`;
+function withAge(text: string, found: ClusterNotice): string {
+  const ageMs = found.ageMs ?? 0;
+  return ageMs < MIN_SHOWN_AGE_MS ? text : `${text} (${beganText(ageMs, found.isMinAge)})`;
 }
 
 function beganText(ageMs: number, isMin = false): string {

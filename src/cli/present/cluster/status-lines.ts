@@ -11,6 +11,7 @@ import { copiesText, laneCopies } from '../../../core/inspect/view/copies.js';
 import { delaysText, findDelays } from '../../../core/inspect/view/delays.js';
 import { fleetLoadText, laneLoad, loadText } from '../../../core/inspect/view/lane-load.js';
 import { isUsedByLeaderOnly } from '../../../core/inspect/view/leader-view.js';
+import type { Summary } from '../../../core/inspect/view/planner/consequences.js';
 import { powerCutOfAll, powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
 import {
   marginText,
@@ -25,7 +26,9 @@ import { seconds } from './cluster-view.js';
 
 export const UNREAD_LANES = { verdict: 'UNKNOWN', reason: 'reading the lanes timed out', counts: null } as const;
 
-export function statusLines(status: Status, isBrief: boolean): Fact[] {
+/** `summary`: the findings above these lines, if the reader is at a terminal. */
+export function statusLines(status: Status, summary: Summary | undefined): Fact[] {
+  const isBrief = summary !== undefined;
   const { own, others, isPattern, fleet, report } = status;
   const { view } = own;
   const survey = others?.survey;
@@ -33,7 +36,7 @@ export function statusLines(status: Status, isBrief: boolean): Fact[] {
   // During an outage the outage comes first.
   const copies = isBrief && ['OK', 'WARN'].includes(report.headline.verdict) ? copiesLines(status) : [];
   if (survey && isPattern)
-    return [...fleetLines(survey, isBrief), ...copies, ...loadLines(status, true), ...powerCutLines(status, isBrief)];
+    return [...fleetLines(survey, isBrief), ...copies, ...loadLines(status, true), ...powerCutLines(status, summary)];
   if (survey && fleet && isBrief) {
     const hasLeader = survey.lanes.some(({ leader }) => leader !== null);
     const lanes = report.findings.length > 0 ? otherLaneLines(status) : [];
@@ -43,15 +46,20 @@ export function statusLines(status: Status, isBrief: boolean): Fact[] {
       ...fleetLines(survey, true),
       ...copies,
       ...loadLines(status, hasLeader),
-      ...riskLines(status, true),
+      ...riskLines(status, summary),
     ];
   }
   const { pending, hold, configured } = view;
-  const lines: Fact[] = [cluster, ['leader', leaderText(view)], committedLine(view), ['margin', laneMarginText(view)]];
-  lines.push(...copies, ...riskLines(status, isBrief));
-  // The finding about the block says the same.
+  const lines: Fact[] = [
+    cluster,
+    ['leader', leaderText(view)],
+    committedLine(view, isBrief),
+    ['margin', laneMarginText(view)],
+  ];
+  lines.push(...copies, ...riskLines(status, summary));
+  // A terminal has both as a finding or as unfinished work.
   if (pending && !isBrief) lines.push(['pending', `${pending.height} on ${pending.nodes.length}/${configured}`]);
-  if (hold) lines.push(['hold', `by ${hold.by} for ${seconds(hold.ttlMs)} (${hold.reason})`]);
+  if (hold && !isBrief) lines.push(['hold', `by ${hold.by} for ${seconds(hold.ttlMs)} (${hold.reason})`]);
   return [...lines, ...loadLines(status, !isBrief || view.leader !== null), ...otherLaneLines(status)];
 }
 
@@ -86,12 +94,12 @@ function leaderText(view: ClusterView): string {
   return `${id}, epoch ${epoch}, lease on ${bound}${nodes.length}/${view.configured} nodes, ${seconds(ttlMs)} left`;
 }
 
-function committedLine(view: ClusterView): Fact {
+function committedLine(view: ClusterView, isBrief: boolean): Fact {
   const { committed, pending } = view;
   if (committed === null) return ['committed', 'unknown'];
   const exact = `${committed.height}${committed.hash === null ? '' : ` ${committed.hash.slice(0, 16)}`}`;
   const doubt = pending?.mayBeCommitted ? ` (block ${pending.height} may be committed too)` : '';
-  const shown = doubt || isMinCommitted(view) ? `at least ${committed.height}${doubt}` : exact;
+  const shown = doubt || isMinCommitted(view) ? `at least ${committed.height}${isBrief ? '' : doubt}` : exact;
   return ['committed', exact, ['committed', shown]];
 }
 
@@ -124,12 +132,10 @@ function fleetMarginText({ margin, whole }: Overview): string | null {
   return whole.verdict === 'UNKNOWN' ? 'unknown' : `${weakest} is ${count(-margin, 'node')} short of a quorum`;
 }
 
-function riskLines(status: Status, isBrief: boolean): Fact[] {
-  const { verdict, margin, format } = status.own.view;
-  const { safe, why } = restartOf(status);
-  // A critical verdict and a margin of zero already say that no node may be stopped.
-  const lines: Fact[] = isBrief && (safe || verdict === 'CRIT' || margin < 1) ? [] : [['restart', why]];
-  lines.push(...powerCutLines(status, isBrief));
+function riskLines(status: Status, summary: Summary | undefined): Fact[] {
+  const isBrief = summary !== undefined;
+  const { format } = status.own.view;
+  const lines = [...restartLines(status, isBrief), ...powerCutLines(status, summary)];
   const isCurrent =
     format?.level === FORMAT_LEVEL &&
     format.sequencers.every(({ level, version }, _, [first]) => level === FORMAT_LEVEL && version === first!.version);
@@ -137,16 +143,29 @@ function riskLines(status: Status, isBrief: boolean): Fact[] {
   return lines;
 }
 
-function powerCutLines(status: Status, isBrief: boolean): Fact[] {
-  const { autoRecover, verdict, findings } = status.own.view;
+function restartLines(status: Status, isBrief: boolean): Fact[] {
+  const { own, others, report } = status;
+  const { safe, why } = restartOf(status);
+  if (!isBrief) return [['restart', why]];
+  const margin = Math.min(own.view.margin, others?.survey?.margin ?? Infinity);
+  // A critical verdict and a margin of zero already say that no node may be stopped.
+  if (safe || report.headline.verdict === 'CRIT' || margin < 1) return [];
+  return [['restart', report.findings.length > 0 ? 'do not restart a Redis server now' : why]];
+}
+
+function powerCutLines(status: Status, summary: Summary | undefined): Fact[] {
+  const { headline, findings } = status.report;
   const powerCut = powerCutOf(status);
-  const codes = findings.map(({ code }) => code);
+  const { recovers, why, faults } = powerCut;
   // During an outage the outage comes first. The finding about an absent store says the same.
-  const isCovered = verdict === 'CRIT' || (codes.includes('STORE_ABSENT') && !codes.includes('NO_STANDBY'));
-  if (isBrief && (!autoRecover || powerCut.recovers || (isCovered && !status.isPattern))) return [];
-  const state = powerCut.recovers === null ? 'unknown' : powerCut.recovers ? 'ready' : 'unavailable';
+  const isCovered = headline.verdict === 'CRIT' || findings.some(({ code }) => code === 'STORE_ABSENT');
+  if (summary && (!status.own.view.autoRecover || recovers || isCovered)) return [];
+  const state = recovers === null ? 'unknown' : recovers ? 'ready' : 'unavailable';
+  const isResult = faults?.every((fault) => summary?.describes(fault));
   // On a terminal, a line named `power cut` would read as if one had happened.
-  return [['power cut', powerCutText(powerCut), ['automatic recovery', `${state} (${powerCut.why})`]]];
+  return [
+    ['power cut', powerCutText(powerCut), ['automatic recovery', `${state} ${isResult ? 'as a result' : `(${why})`}`]],
+  ];
 }
 
 function loadLines({ own: { name, view }, others, isPattern }: Status, showsLoad: boolean): Fact[] {

@@ -1,18 +1,17 @@
 // The Result of `seq status`: the cluster report, followed by the details of one lane or the table of many. Pure.
-import { isSeq } from '../../../core/base/steps.js';
 import type { Status } from '../../../core/inspect/report/status.js';
 import { overallVerdict } from '../../../core/inspect/survey/scoped-report.js';
-import { stageOf } from '../../../core/inspect/view/planner/stages.js';
+import { Summary } from '../../../core/inspect/view/planner/consequences.js';
 import { summarizeCallers, withCallersOf } from '../../../core/inspect/view/callers.js';
 import { asSummary } from '../best-step.js';
 import { allKeys } from '../all-keys.js';
 import type { Fact, Result, ResultOf } from '../result.js';
 import { callerFacts } from './callers.js';
-import { isShownInDetails, laneDetails, type ClusterData } from './cluster-view.js';
+import { laneDetails, type ClusterData } from './cluster-view.js';
 import { windowFact } from './dedup-window.js';
 import { locksData, withLocks } from './locks.js';
 import { fleetDetails, groupTable } from './overview.js';
-import { briefHeadline, findingFacts, listFindings, listUnfinished, reportData } from './report.js';
+import { entryClauses, findingFacts, listFindings, listUnfinished, reportData, selectFindings } from './report.js';
 import { copiesLines, powerCutOf, restartOf, statusLines, UNREAD_LANES } from './status-lines.js';
 
 interface StatusDisplay {
@@ -26,30 +25,32 @@ export function statusResult(read: Status, { isBrief = false, on = null }: Statu
   const { fleet, own } = read;
   const status = fleet ? { ...read, others: { survey: fleet.survey, sources: [] }, report: fleet.report } : read;
   const powerCut = powerCutOf(status);
-  const details = laneDetails(own.view, { restart: restartOf(status), powerCut }, on, isBrief);
+  const summary = isBrief ? summarize(status) : undefined;
+  const details = laneDetails(own.view, { restart: restartOf(status), powerCut }, on, summary);
   const { verdict, reason, counts } = status.others?.survey?.whole ?? UNREAD_LANES;
   const lanes = status.others ? { verdict, reason, counts } : undefined;
   const data = { findings: allKeys(status.report.counted), ...details.data, lanes };
-  const ofFleet = fleet ? fleetDetails(fleet.survey, powerCut, isBrief).tables! : [];
+  const ofFleet = fleet ? fleetDetails(fleet.survey, powerCut, summary).tables! : [];
   const tables = fleet && isBrief ? ofFleet : [...ofFleet, ...details.tables!];
   const wideFacts = [...details.wideFacts!, windowFact([own.view, ...(status.others?.survey?.lanes ?? [])])];
-  return withReport({ ...details, data, tables, wideFacts }, status, isBrief);
+  return withReport({ ...details, data, tables, wideFacts }, status, summary);
 }
 
 /** For `--lanes`. */
 export function fleetStatusResult(status: Status, { isBrief = false }: StatusDisplay = {}): ResultOf<'lane.ls'> {
-  return withReport(fleetDetails(status.others!.survey!, powerCutOf(status), isBrief), status, isBrief);
+  const summary = isBrief ? summarize(status) : undefined;
+  return withReport(fleetDetails(status.others!.survey!, powerCutOf(status), summary), status, summary);
 }
 
 function withReport<Details, Row>(
   details: Result<Details, Row>,
   status: Status,
-  isBrief: boolean,
+  summary: Summary | undefined,
 ): Result<Details & ClusterData, Row> {
-  const { own, others, isPattern, report } = status;
-  const findings = report.findings.filter((one) => !isBrief || isPattern || !isShownInDetails(one, own.view));
-  const notices = isBrief ? briefNotices(report) : report.notices;
-  const listed = listFindings({ ...report, findings, notices }, own.name, isBrief);
+  const { own, others, report } = status;
+  const isBrief = summary !== undefined;
+  const listed = listFindings(report, own.name, summary?.entries);
+  const unfinished = report.unfinished.filter(({ fault, lanes }) => !(fault && summary?.describes(fault, lanes)));
   const processes = status.processes?.map((one) => withCallersOf(own.name, one)) ?? [];
   const callers = summarizeCallers([...own.view.sequencers, ...processes]);
   const groups = others?.survey?.groups ?? [];
@@ -60,7 +61,8 @@ function withReport<Details, Row>(
   if (groups.length > 0 && !(isBrief && areLanesUnknown))
     tables.splice(isBrief ? 1 : tables.length, 0, groupTable(groups, isBrief));
   const { next, ...headline } = report.headline;
-  const clauses = isBrief ? briefHeadline({ ...report, findings, notices }) : report.clauses;
+  const first = report.counted.length > 0 ? summary?.entries[0] : undefined;
+  const clauses = first ? [report.summary ?? [], entryClauses(first, own.name)].flat() : report.clauses;
   const clusterData: ClusterData = {
     ...callers,
     groups: groups.length > 0 ? groups : undefined,
@@ -74,14 +76,15 @@ function withReport<Details, Row>(
     reasonClauses: clauses,
     terminalVerdict: overallVerdict(report),
     next: details.next ?? next,
+    nextOfCauses: first?.causes.map((one) => one.next),
     findings: [
       ...listed.filter(({ verdict }) => verdict !== 'NOTICE'),
-      ...listUnfinished(isBrief ? withoutReportedHolds(report) : report.unfinished, isBrief),
+      ...listUnfinished(unfinished, isBrief),
       ...listed.filter(({ verdict }) => verdict === 'NOTICE'),
     ],
     warnings: [...listed.flatMap(({ warning }) => warning ?? []), ...(details.warnings ?? [])],
     facts: [
-      ...statusLines(status, isBrief),
+      ...statusLines(status, summary),
       ...listed.filter(({ verdict }) => verdict === 'NOTICE').map(({ text }): Fact => ['notice', text, null]),
     ],
     wideFacts: [...(details.wideFacts ?? []), ...copiesLines(status), ...findingFacts(report), ...callerFacts(callers)],
@@ -90,22 +93,13 @@ function withReport<Details, Row>(
   return withLocks(isBrief ? asSummary(result) : result, status.locks);
 }
 
-/** HELD, or the NO_LEADER that a hold causes, has the same facts and the same step. */
-function withoutReportedHolds({ unfinished, findings }: Status['report']): Status['report']['unfinished'] {
-  const held = findings.flatMap(({ code, lanes, next }) =>
-    code === 'HELD' || (code === 'NO_LEADER' && isSeq(next[0], 'resume')) ? lanes : [],
-  );
-  return unfinished.filter(({ kind, lanes }) => kind !== 'hold' || !lanes.every((lane) => held.includes(lane)));
+function summarize({ report }: Status): Summary {
+  return new Summary(selectFindings({ ...report, notices: briefNotices(report) }));
 }
 
-/**
- * Past failovers get no step beside a present fault, and say nothing about a missing quorum. A sequencer that waits for
- * an automatic recovery gets no step either, because a manual recovery would compete with the start that is missing.
- */
+/** Past failovers get no step beside a present fault, and say nothing about a missing quorum. */
 function briefNotices({ notices, headline }: Status['report']): Status['report']['notices'] {
-  const isAwaitingStart = headline.reasonCode === 'NO_QUORUM' && stageOf(headline.next[0]) === 'start';
   return notices.flatMap((one) => {
-    if (one.code === 'START_BLOCKED' && isAwaitingStart) return { ...one, next: [] };
     if (one.code !== 'LEADER_FLAPPING' || headline.verdict === 'OK') return one;
     return headline.reasonCode === 'NO_QUORUM' ? [] : { ...one, next: [] };
   });

@@ -5,11 +5,11 @@ import { findingsOf, judgementOf, ok, type Judgement, type Verdict } from '../..
 import type { FleetMember } from '../../fleet/processes.js';
 import type { StartFacts } from '../../format/start-report.js';
 import { buildReport, laneFindings } from '../view/cluster-report.js';
-import type { ClusterFinding, ClusterNotice, ClusterReport, LaneFindings } from '../view/cluster-report.js';
+import type { ClusterFinding, ClusterReport, LaneFindings } from '../view/cluster-report.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { declarationOf } from '../view/findings/registry.js';
 import { observeReports } from '../view/findings/start-reports.js';
-import { findingClauses, withoutRepetitions } from '../view/report-text.js';
+import { findingClauses } from '../view/report-text.js';
 import { laneList, mergeWork, type UnfinishedWork } from '../view/unfinished.js';
 import { healthyClauses } from '../view/verdict.js';
 import { verb } from '../view/words.js';
@@ -22,8 +22,8 @@ export interface ScopedReport extends Omit<ClusterReport, 'verdict'> {
   headline: Judgement;
   /** What the reason of the headline is joined from. */
   clauses: string[];
-  /** The same, for a screen that lists the other findings too. */
-  briefClauses: string[];
+  /** What precedes the worst finding in the headline. */
+  summary?: string | undefined;
 }
 
 /** The only ways in which the reports on one lane, on a pattern and on a fleet differ. */
@@ -42,16 +42,13 @@ export function scopeReport(report: Omit<ClusterReport, 'verdict'>, scope: Repor
   const { ownLane, healthy, summary } = scope;
   const counted = findings.filter(scope.counts);
   const [first] = counted;
-  const clausesOf = (worst: ClusterNotice | undefined): string[] =>
-    worst
-      ? [...(summary ? [summary] : []), ...findingClauses(worst, ownLane ?? '')]
-      : [describeFrozen(unfinished), healthy].flat();
+  const clauses = first
+    ? [...(summary ? [summary] : []), ...findingClauses(first, ownLane ?? '')]
+    : [describeFrozen(unfinished), healthy].flat();
   const isElsewhere = ownLane !== undefined && findings.length > 0 && first?.lane !== ownLane;
   const next = distinct([...(first?.next ?? []), ...(isElsewhere ? [seq('status', { lanes: '*' })] : [])]);
-  const clauses = clausesOf(first);
-  const briefClauses = clausesOf(first && withoutRepetitions(first));
   const headline = { ...(first ? judgementOf(first) : ok('')), reason: clauses.join('; '), next };
-  return { findings, notices, unfinished, counted, headline, clauses, briefClauses };
+  return { findings, notices, unfinished, counted, headline, clauses, summary };
 }
 
 /** For a command without `--lanes`. `others` are the other lanes, which only the default lane reports on. */

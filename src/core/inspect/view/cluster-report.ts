@@ -4,15 +4,26 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { isSeq, type NextStep } from '../../base/steps.js';
 import type { Finding as BareFinding, Impact, Subject, Verdict } from '../../base/verdicts.js';
 import type { ClusterView, Finding, FindingDetails, Notice } from './cluster-view.js';
+import type { FaultId } from './fault-id.js';
 import { laneLoad } from './lane-load.js';
 import { stepsForAllLanes } from './planner/lane-steps.js';
 import { stageOf, withPreconditions } from './planner/stages.js';
 import { byUrgency, impactOf, withServiceFindings } from './service.js';
 import { mergeWork, workInLane, workSteps, type UnfinishedWork } from './unfinished.js';
-import { isSameFact, statementText } from './statements.js';
+import { isSameFact, mentionedFaults, statementText, withoutMention } from './statements.js';
+
+interface StatementText {
+  text: string;
+  /** It holds in all the lanes, which the name of a leader may not. */
+  isShared: boolean;
+  /** The faults that it mentions, and the text without them. */
+  mention?: { faults: readonly FaultId[]; remainder: string };
+}
 
 export interface ClusterNotice
-  extends Omit<BareFinding, 'verdict'>, Pick<Finding, 'cause' | 'statements' | 'sharedError' | 'resultOf'> {
+  extends
+    Omit<BareFinding, 'verdict'>,
+    Pick<Finding, 'cause' | 'statements' | 'sharedError' | 'describes' | 'resultOf'> {
   /** The same in every report for as long as the cause lasts. */
   key: string;
   subject: Subject;
@@ -24,8 +35,7 @@ export interface ClusterNotice
   ageMs: number | null;
   /** It was already there when a sequencer first looked, so it may be older than `ageMs`. */
   isMinAge?: boolean;
-  /** The text of each statement. It is shared if it holds in all the lanes, which the name of a leader may not. */
-  texts: { text: string; brief?: string; isShared: boolean }[];
+  texts: StatementText[];
 }
 
 export interface ClusterFinding extends ClusterNotice, Pick<BareFinding, 'verdict'> {
@@ -196,7 +206,9 @@ function merge(group: readonly Occurrence[], { key, found, source: { lane } }: O
     const same = peers.map((peer) => (peer.statements ?? [peer.reason]).find((other) => isSameFact(own, other)));
     const isShared = same.every((other) => other !== undefined);
     const others = isShared ? same : [];
-    return { text: statementText(own, others), brief: statementText(own, others, true), isShared };
+    const faults = mentionedFaults(own);
+    const mention = { faults, remainder: statementText(withoutMention(own), others) };
+    return { text: statementText(own, others), isShared, ...(faults.length > 0 && { mention }) };
   });
   const ages = group.flatMap((one) => one.found.ageMs ?? []);
   return {
@@ -208,6 +220,7 @@ function merge(group: readonly Occurrence[], { key, found, source: { lane } }: O
     ...(cause && { cause }),
     ...(sharedError && { sharedError }),
     ...(resultOf && { resultOf }),
+    describes: [...new Set(group.flatMap((one) => one.found.describes ?? []))],
     subject: subjectOf(found, lane ?? ''),
     lanes: namesOf(group),
     lane,

@@ -11,6 +11,7 @@ import type { ReportedSettings } from './lane-settings.js';
 import type { CordonMarks, ReportedCordon } from './cordons.js';
 import type { ReportedWindow } from './dedup-window.js';
 import type { ReportedFreeze } from './freeze.js';
+import type { FaultId } from './fault-id.js';
 import type { PowerCut } from './power-cut.js';
 import type { MissingService } from '../../fleet/move-needs.js';
 import type { SettingsSummary } from '../../format/settings-summary.js';
@@ -32,14 +33,13 @@ export interface StatedTime {
   kind: 'exact' | 'rounded' | 'seconds' | 'peak';
 }
 
-/** Another finding states `full` too, so a screen that lists both shows `brief`. */
-interface Repetition {
-  full: string;
-  brief: string;
+/** It has no text. The rest of its statement describes these faults. */
+export interface Mention {
+  faults: readonly FaultId[];
 }
 
 /** One fact of a finding. The planner compares it as a whole with those of other lanes (statements.ts). */
-export type Statement = string | readonly (string | StatedTime | Repetition)[];
+export type Statement = string | readonly (string | StatedTime | Mention)[];
 
 /** What a rule may add to a finding for the cluster report. */
 export interface FindingDetails {
@@ -49,8 +49,10 @@ export interface FindingDetails {
   subject?: Subject;
   /** The subject's own error. A terminal states it for only one of the subjects that report it under this code. */
   sharedError?: string | undefined;
-  /** A terminal replaces it by `text`, below a finding about the sequencer `id` that has one of these codes. */
-  resultOf?: { codes: readonly ReasonCode[]; id: string; text: string } | undefined;
+  /** The faults of which it is the complete account. It takes the place of any mention of them. */
+  describes?: readonly FaultId[] | undefined;
+  /** Below the line that describes this fault, a terminal replaces the finding by `text`, or by nothing. */
+  resultOf?: { fault: FaultId; text?: string } | undefined;
   /** The default is that of the declaration, or else `callers` for CRIT and `margin` for the rest. */
   impact?: Impact;
   /** How long ago it began, by a fact on the nodes. Never the time for which the observer has seen it. */

@@ -6,11 +6,14 @@ import { HOST_TIMES } from '../../base/times.js';
 import { replaces } from '../../format/generation.js';
 import { absentStores, type Posts } from '../../nodes/roster-posts.js';
 import { isMember, isOn, openForks } from '../../protocol/roster.js';
+import type { FaultId } from './fault-id.js';
 import { verb } from './words.js';
 
 export interface PowerCut {
   recovers: boolean | null;
   why: string;
+  /** What `why` describes, if findings may describe it too. */
+  faults?: FaultId[];
 }
 
 export interface PowerCutFacts {
@@ -33,7 +36,7 @@ export interface PowerCutFacts {
 /** A store that runs posts twice in this time. */
 export const LATE_MS = 2 * HOST_TIMES.recovery.turnMs + 100;
 
-const no = (why: string): PowerCut => ({ recovers: false, why });
+const no = (why: string, faults?: FaultId[]): PowerCut => ({ recovers: false, why, ...(faults && { faults }) });
 const unknown = (why: string): PowerCut => ({ recovers: null, why });
 
 export function powerCutOf(facts: PowerCutFacts): PowerCut {
@@ -52,7 +55,8 @@ export function powerCutOf(facts: PowerCutFacts): PowerCut {
   const absent = absentStores({ roster, posts: running.filter(({ hasStopped }) => !hasStopped) });
   // STORE_ABSENT has the paths, which would push the tables off a small screen here.
   const offline = absent.map(({ id, name }) => `store ${id} of ${name}`);
-  if (absent.length > 0) return no(`${namesText(offline)} ${verb(absent, 'is', 'are')} offline`);
+  const absences = absent.map(({ name }) => `absence ${name}` as const);
+  if (absent.length > 0) return no(`${namesText(offline)} ${verb(absent, 'is', 'are')} offline`, absences);
   if (running.length === 0) return no('no sequencer is running');
   if (!running.every((post) => isOn(post.roster))) return no('automatic recovery is not on in every store');
   if (!running.some((post) => isMember(post, roster))) return no('no running sequencer has a registered store');
@@ -67,7 +71,7 @@ export function powerCutOf(facts: PowerCutFacts): PowerCut {
   }
   const held = [...roster.holds].flatMap(([lane, { untilMs }]) => (untilMs > nowMs ? lane || 'the default lane' : []));
   if (held.length > 0)
-    return no(`a failover pause (seq hold) would keep every sequencer from leading ${namesText(held)}`);
+    return no(`a failover pause (seq hold) would keep every sequencer from leading ${namesText(held)}`, ['hold']);
   const late = running.flatMap(({ id, ageMs }) => (ageMs > LATE_MS ? roster.stores.get(id)!.name : []));
   if (late.length > 0) return unknown(`no recent heartbeat from ${namesText(late)}`);
   const stores =

@@ -1,6 +1,7 @@
 // The words for a finding of the cluster report, with the lanes that it affects. Pure.
-import { countText } from '../../base/names-text.js';
-import { isCauseOf, type ClusterNotice } from './cluster-report.js';
+import { countText, namesText } from '../../base/names-text.js';
+import type { ClusterNotice } from './cluster-report.js';
+import type { Entry } from './planner/consequences.js';
 
 const MAX_NAMES_LENGTH = 40;
 
@@ -25,11 +26,16 @@ export function findingClauses(found: Found, ownLane: string | null): string[] {
   return [...prefixed(`${laneNames([lane, ...others])}: `, shared), ...prefixed(`in ${laneNames([lane])}, `, own)];
 }
 
-/** For a screen that lists all findings. `above` are those that it has shown before this one. */
-export function withoutRepetitions(found: Found, above: readonly ClusterNotice[] = []): Found {
-  const isCauseShown = above.some((one) => isCauseOf(one.cause ?? one, found));
-  const texts = found.texts.slice(isCauseShown ? found.cause!.statements.length : 0);
-  return { ...found, texts: texts.map((one) => ({ ...one, text: one.brief ?? one.text })) };
+/** The clauses that follow those of the entry's own finding. */
+export function addedClauses({ found, causes, alike, results }: Entry, ownLane: string | null): string[] {
+  const isOfSameLanes = ({ lanes, texts }: Found): boolean =>
+    lanes.join() === found.lanes.join() && texts.every(({ isShared }) => isShared);
+  const others = [...new Set(alike)].filter((id) => ![found, ...causes].some(({ subject }) => subject.id === id));
+  return [
+    ...causes.flatMap((one) => findingClauses(isOfSameLanes(one) ? { ...one, lane: null } : one, ownLane)),
+    ...(others.length > 0 ? [`the same fault is also on ${namesText(others)}`] : []),
+    ...(results.length > 0 ? [`as a result, ${[...new Set(results)].join(', and ')}`] : []),
+  ];
 }
 
 export function prefixed(prefix: string, clauses: readonly string[]): string[] {

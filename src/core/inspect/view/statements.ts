@@ -1,6 +1,7 @@
 // The facts that a finding states. Their times stay numbers until the planner has merged the lanes. Pure.
 import { duration } from '../../base/duration.js';
-import type { Statement, StatedTime } from './cluster-view.js';
+import type { Mention, Statement, StatedTime } from './cluster-view.js';
+import type { FaultId } from './fault-id.js';
 import { latencyText } from './lane-load.js';
 import { inWords } from './lease.js';
 
@@ -23,6 +24,20 @@ export function fact(words: TemplateStringsArray, ...values: Statement[]): State
   return words.flatMap((word, at) => [word, values[at] ?? []].flat());
 }
 
+/** A terminal leaves `text` out where another line describes these faults. It must be the end of its statement. */
+export function mention(faults: readonly FaultId[], text: Statement): Statement {
+  return faults.length === 0 ? text : [{ faults }, ...[text].flat()];
+}
+
+export function mentionedFaults(statement: Statement): FaultId[] {
+  return [statement].flat().flatMap((part) => (isMention(part) ? part.faults : []));
+}
+
+export function withoutMention(statement: Statement): Statement {
+  const end = [statement].flat().findIndex(isMention);
+  return end < 0 ? statement : statement.slice(0, end);
+}
+
 export function joinStatements(statements: readonly Statement[]): Statement {
   return statements.flatMap((one, at) => (at === 0 ? one : fact`; ${one}`));
 }
@@ -34,10 +49,10 @@ export function isSameFact(a: Statement, b: Statement): boolean {
 }
 
 /** `inOtherLanes` must be the same fact. The text then holds for all of them, so a time may become a range. */
-export function statementText(statement: Statement, inOtherLanes: readonly Statement[] = [], isBrief = false): string {
+export function statementText(statement: Statement, inOtherLanes: readonly Statement[] = []): string {
   if (typeof statement === 'string') return statement;
   const texts = statement.map((part, at) => {
-    if (!isTime(part)) return wordsOf(part, isBrief);
+    if (!isTime(part)) return wordsOf(part);
     const format = FORMATS[part.kind];
     const times = [part, ...inOtherLanes.map((other) => other[at]).filter(isTime)].map(({ ms }) => ms);
     const min = Math.min(...times);
@@ -56,7 +71,11 @@ function isTime(part: Statement[number] | undefined): part is StatedTime {
   return typeof part === 'object' && 'ms' in part;
 }
 
-function wordsOf(part: Statement[number], isBrief = false): string | undefined {
+function isMention(part: Statement[number]): part is Mention {
+  return typeof part === 'object' && 'faults' in part;
+}
+
+function wordsOf(part: Statement[number]): string | undefined {
   if (typeof part === 'string') return part;
-  return isTime(part) ? undefined : part[isBrief ? 'brief' : 'full'];
+  return isTime(part) ? undefined : '';
 }

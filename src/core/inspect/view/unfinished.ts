@@ -6,6 +6,8 @@ import { advice, blank, seq, type NextStep, type SeqStep, type StepFlags } from 
 import type { Subject } from '../../base/verdicts.js';
 import { formatFreezeEnd } from '../../format/describe-freeze.js';
 import type { ClusterView } from './cluster-view.js';
+import type { FaultId } from './fault-id.js';
+import { canLead } from './why-unable.js';
 
 export interface UnfinishedWork {
   kind: 'cordon' | 'freeze' | 'hold' | 'drain' | 'move' | 'replace' | 'resize' | 'upgrade';
@@ -25,6 +27,8 @@ export interface UnfinishedWork {
   sinceMs: number | null;
   /** When a freeze expires. */
   untilMs?: number;
+  /** A terminal leaves the work out if a finding describes this. */
+  fault?: FaultId | undefined;
   /** Absent where no command continues or undoes it. */
   continueWith?: SeqStep | undefined;
   undoWith?: SeqStep | undefined;
@@ -61,6 +65,7 @@ function replaceWork(lane: string, { replacements = [] }: ClusterView): Unfinish
   return replacements.map(({ id, to }) => ({
     kind: 'replace',
     key: `retire ${id}`,
+    fault: `replacement ${id}`,
     subject: { kind: 'node', id },
     lanes: [lane],
     text: `the old server of ${id} is retired, but ${to} has not taken its place yet; a replacement cannot be undone`,
@@ -69,19 +74,21 @@ function replaceWork(lane: string, { replacements = [] }: ClusterView): Unfinish
   }));
 }
 
-function cordonWork(lane: string, { cordons = [], leader }: ClusterView): UnfinishedWork[] {
+function cordonWork(lane: string, { cordons = [], leader, sequencers }: ClusterView): UnfinishedWork[] {
+  const hasSuccessor = sequencers.some((one) => canLead(one) && !one.cordoned);
   return cordons.map(({ id, by, reason, atMs, isDown, isOfFleet }) => {
     const aim = { lane: isOfFleet ? DEFAULT_LANE : lane };
     return {
       kind: 'cordon',
       key: `cordon ${id}`,
+      fault: isDown ? `absence ${id}` : undefined,
       subject: { kind: 'sequencer', id },
       lanes: [],
       text: `${id} is ${isDown ? 'down and ' : ''}cordoned`,
       by,
       reason,
       sinceMs: atMs,
-      continueWith: leader?.id === id && !isDown ? { ...seq('cordon', id), ...aim } : undefined,
+      continueWith: leader?.id === id && !isDown && hasSuccessor ? { ...seq('cordon', id), ...aim } : undefined,
       undoWith: { ...seq('cordon', id, { undo: true }), ...aim },
     };
   });
@@ -121,6 +128,7 @@ function holdWork(lane: string, { hold, heldOn }: ClusterView): UnfinishedWork[]
     {
       kind: 'hold',
       key: `hold ${lane}`,
+      fault: 'hold',
       subject: { kind: 'lane', id: lane },
       lanes: [lane],
       text: `failover${lane === DEFAULT_LANE ? '' : ` of ${lane}`} is paused ${extent}`,

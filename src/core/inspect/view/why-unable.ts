@@ -4,7 +4,9 @@ import { lastingFailure, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '..
 import { codeOfLastWord } from '../../format/final-record.js';
 import { saysLockedOut } from '../../format/unready-words.js';
 import type { Statement } from './cluster-view.js';
-import { fact, time } from './statements.js';
+import type { FaultId } from './fault-id.js';
+import { idsOf, list } from './findings/facts.js';
+import { fact, mention, time } from './statements.js';
 import type { Rewrite } from '../../base/state-history.js';
 import type { AbsentSequencer, SequencerRow } from './presence.js';
 
@@ -14,22 +16,25 @@ export function canLead({ alive, ready, role }: SequencerRow): boolean {
 
 export function whyUnable(sequencer: SequencerRow): Statement {
   const { id, role, alive, seenMs, why, child } = sequencer;
-  if (role === 'stopping') return `${id} is stopping`;
-  if (!alive) return fact`${id} has sent no heartbeat${seenMs === null ? '' : fact` for ${time(seenMs)}`}`;
+  if (role === 'stopping') return mention([`absence ${id}`], `${id} is stopping`);
+  const silence = seenMs === null ? '' : fact` for ${time(seenMs)}`;
+  if (!alive) return mention([`absence ${id}`], fact`${id} has sent no heartbeat${silence}`);
   const message = withLastWords(why || 'no reason given', lastingFailure(child));
-  return fact`${id} is not ready (${describeObstacle(message, sequencer)})`;
+  return mention(findObstacles(sequencer), `${id} is not ready (${message})`);
 }
 
-/** A child's error has a finding of its own (findings/children.ts), so a terminal does not repeat it here. */
-export function describeObstacle(full: string, { blockedByChild, child = {} }: SequencerRow): Statement {
-  const state =
-    (child.rewrite?.replayed.version !== undefined && 'differs from the recorded state') ||
-    (child.unavailable !== undefined && 'is unavailable') ||
-    (lastingFailure(child) && 'failed');
-  return blockedByChild && state ? [{ full, brief: `the child process ${state}` }] : full;
+/** The faults that keep a running sequencer from being ready, and have findings of their own. */
+export function findObstacles({ id, blockedByChild, margin, child = {} }: SequencerRow): FaultId[] {
+  if (margin === 'outside') return [`lag ${id}`];
+  const fault = child.rewrite?.replayed.version ?? child.unavailable ?? lastingFailure(child);
+  return blockedByChild && fault !== undefined ? [`child ${id}`] : [];
 }
 
-export function lastSeen({ id, seenMs, lastWord, lanes, runsWith, summary }: AbsentSequencer): Statement {
+export function lastSeen(sequencer: AbsentSequencer): Statement {
+  return mention([`absence ${sequencer.id}`], describeAbsence(sequencer));
+}
+
+function describeAbsence({ id, seenMs, lastWord, lanes, runsWith, summary }: AbsentSequencer): Statement {
   if (runsWith !== undefined) return `${id} runs with ${runsWith}`;
   const ago = fact`${time(seenMs)} ago`;
   if (summary?.hasStopped && lastWord === undefined) return fact`${id} was shut down ${ago}`;
@@ -42,7 +47,7 @@ export function lastSeen({ id, seenMs, lastWord, lanes, runsWith, summary }: Abs
 export const IF_IT_RUNS: NextStep = essential(
   advice(
     'if the silent sequencer still runs, do not start another; it is paused, partitioned or denied access, ' +
-      'so resume it or end it first',
+      'so resume it, or look for the cause in its log',
   ),
 );
 
@@ -55,8 +60,10 @@ export function isLockedOut({ ready, why }: SequencerRow): boolean {
 export function helpUnready(unready: readonly SequencerRow[], lane: string): NextStep {
   const [toCause] = unready.flatMap(({ child }) => stepsAfter(lane, lastingFailure(child)));
   if (toCause !== undefined) return toCause;
+  const failed = unready.filter(({ child }) => lastingFailure(child));
+  if (failed.length > 0) return fixChild(failed);
   const unavailable = unready.filter(({ child }) => child?.unavailable !== undefined);
-  if (unavailable.length > 0) return restoreDependency(unavailable.map(({ id }) => id).join(', '));
+  if (unavailable.length > 0) return restoreDependency(list(idsOf(unavailable)));
   const rewriters = unready.filter(({ child }) => child?.rewrite?.replayed.version !== undefined);
   if (rewriters[0]?.child?.rewrite !== undefined)
     return helpRewriters(rewriters.map(({ id }) => id).join(', '), rewriters[0].child.rewrite);
@@ -67,6 +74,19 @@ export function helpUnready(unready: readonly SequencerRow[], lane: string): Nex
     : advice(
         `fix the reason why ${ids} ${unready.length === 1 ? 'is' : 'are'} not ready; the sequencer's log has details`,
       );
+}
+
+/** A fleet opens a failed lane again in the child that it has, so corrected code takes effect only after a restart. */
+export function fixChild(failed: readonly SequencerRow[]): NextStep {
+  const { child, lanes } = failed[0]!;
+  const ids = list(idsOf(failed));
+  const then = lanes
+    ? `if that changes its code or command, restart ${ids} (one at a time), because a shared child keeps running`
+    : 'the sequencer restarts it automatically';
+  // A child that has failed at a block or a snapshot was started correctly.
+  const mayBeMistyped = !lanes && (child?.failure?.replay ?? child?.failure?.isOfSnapshot) === undefined;
+  const command = mayBeMistyped ? `; if its command is wrong, restart ${ids} with the right one after --` : '';
+  return essential(advice(`fix the child process; ${then}${command}`));
 }
 
 export function restoreDependency(ids: string): NextStep {

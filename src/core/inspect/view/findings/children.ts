@@ -1,13 +1,14 @@
 // What the sequencers say about their children (docs/EXEC.md): one that fails, is behind, has no snapshots that serve,
 // or replays blocks to something else than was recorded. Pure.
 import { groupBy } from '../../../base/group-by.js';
-import { advice, essential, seq, type NextStep } from '../../../base/steps.js';
+import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { describeRewrite, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../../format/child-report.js';
 import type { ChildReport } from '../../../base/child-report.js';
 import type { Rewrite } from '../../../base/state-history.js';
+import type { FaultId } from '../fault-id.js';
 import type { SequencerRow } from '../presence.js';
-import { fact, time } from '../statements.js';
-import { afterWrongSnapshot, restoreDependency, withoutSnapshot } from '../why-unable.js';
+import { fact, mention, time } from '../statements.js';
+import { afterWrongSnapshot, fixChild, restoreDependency, withoutSnapshot } from '../why-unable.js';
 import { idsOf, list, type Facts } from './facts.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Reason, type Topic } from './topic.js';
 
@@ -69,6 +70,10 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
     [...groupBy(running, ({ child = {} }) => textOf(child))].map(([text, alike]) => {
       const [reason, ...next] = describe(list(idsOf(alike)), text, alike);
       const found = observed(code, reason, [], next);
+      if (code !== 'PRODUCER_BEHIND')
+        found.describes = childFaults(code === 'SNAPSHOT_FAILED' ? alike.filter(failsOnlyAtSnapshots) : alike);
+      if (code === 'PRODUCER_FAILED' && alike.every((one) => one.child?.snapshots && failsOnlyAtSnapshots(one)))
+        found.resultOf = { fault: `child ${alike[0]!.id}` };
       if (code !== 'SNAPSHOT_FAILED' && alike.some(({ id }) => id === leader?.id)) found.impact = 'callers';
       if (code === 'SNAPSHOT_FAILED' && alike.some(({ child }) => child?.failure?.isOfSnapshot))
         found.explains = ['PRODUCER_FLAPPING'];
@@ -79,7 +84,7 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
     ...each(
       'PRODUCER_FAILED',
       ({ failure }) => (failure?.isOver === false ? withLastWords(failure.why, failure) : undefined),
-      (ids, why, alike) => [describeFailure(ids, why, alike), ...fixChild(ids, lane, alike[0]!)],
+      (ids, why, alike) => [describeFailure(ids, why, alike), ...failureSteps(lane, alike)],
     ),
     ...each(
       'PRODUCER_UNAVAILABLE',
@@ -89,8 +94,8 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
     ...each(
       'SNAPSHOT_FAILED',
       ({ snapshots }) => snapshots,
-      (ids, why) => [
-        `${ids} cannot use snapshots: ${why}`,
+      (ids, why, alike) => [
+        [fact`${ids} cannot use snapshots${mention(childFaults(alike.filter(failsOnlyAtSnapshots)), `: ${why}`)}`],
         advice(`fix that error on ${ids} (new code needs a restart), and then take a snapshot`, seq('snapshot')),
       ],
     ),
@@ -105,6 +110,15 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
   ];
 }
 
+export function childFaults(sequencers: readonly SequencerRow[]): FaultId[] {
+  return sequencers.map(({ id }) => `child ${id}` as const);
+}
+
+function failsOnlyAtSnapshots({ child = {} }: SequencerRow): boolean {
+  const { failure, unavailable, rewrite } = child;
+  return (unavailable ?? rewrite) === undefined && (failure?.isOver !== false || failure.isOfSnapshot === true);
+}
+
 function describeFailure(ids: string, why: string, alike: readonly SequencerRow[]): Reason {
   const failed = `the child process of ${ids} failed: ${why}`;
   const delayMs = Math.max(...alike.map(({ child }) => child?.failure?.restartDelayMs ?? 0));
@@ -112,14 +126,9 @@ function describeFailure(ids: string, why: string, alike: readonly SequencerRow[
   return delayMs > 0 ? [fact`${failed}; ${what} is restarted within ${time(delayMs, 'seconds')}`] : failed;
 }
 
-/** A fleet opens a failed lane again in the child that it has, so corrected code takes effect only after a restart. */
-function fixChild(ids: string, lane: string, { child, lanes }: SequencerRow): NextStep[] {
-  const toCause = stepsAfter(lane, child?.failure);
-  if (child?.failure?.otherLane !== undefined) return toCause;
-  const then = lanes
-    ? `if that changes its code, restart ${ids} (one at a time), because a shared child keeps running`
-    : 'the sequencer restarts it automatically';
-  return [...toCause, essential(advice(`fix the child process; ${then}`))];
+function failureSteps(lane: string, alike: readonly SequencerRow[]): NextStep[] {
+  const { failure } = alike[0]!.child!;
+  return [...stepsAfter(lane, failure), ...(failure?.otherLane === undefined ? [fixChild(alike)] : [])];
 }
 
 /** The most likely one first. */

@@ -152,7 +152,11 @@ export function clusterFindings(facts: Facts, options: SummarizeOptions): Observ
   const symptoms = unfit ? [unfit] : [...setBackFindings(facts, options), ...leaderFindings(facts, options)];
   // These are about the lane, even where they name a single node.
   const subject = { kind: 'lane', id: facts.lane } as const;
-  return [...broken, ...symptoms].map((one) => ({ subject, ...(recoveryFinding(one, facts, options) ?? one) }));
+  return [...broken, ...symptoms].map((symptom) => {
+    const found = { subject, ...(recoveryFinding(symptom, facts, options) ?? symptom) };
+    const hasNoQuorum = found.code === 'NO_QUORUM' || found.code === 'NOT_INITIALISED';
+    return hasNoQuorum ? { ...found, describes: [...(found.describes ?? []), 'quorum'] } : found;
+  });
 }
 
 /** When the cluster itself is missing, a finding for each node would only repeat that. */

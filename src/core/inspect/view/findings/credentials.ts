@@ -58,5 +58,5 @@ export function deniedForwarding(
   const fix = isToken
     ? `give ${id} and ${leader} the same first token in --http-token-file; it is reloaded automatically`
     : `give ${id} a client certificate that is signed by the --http-client-ca of ${leader}`;
-  return aboutSequencer(id, observed(code, reason, [], [advice(fix)]));
+  return aboutSequencer(id, { ...observed(code, reason, [], [advice(fix)]), describes: [`forwarding ${id}`] });
 }

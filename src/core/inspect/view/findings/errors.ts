@@ -59,7 +59,6 @@ function rejectedRequests(sequencers: readonly SequencerRow[]): Observation[] {
 function failedBackup({ id, backupFailure, backupBehind }: SequencerRow): Observation[] {
   if (backupFailure === undefined || backupBehind !== undefined) return [];
   const reason = `the latest backup run of ${id} failed (${backupFailure})`;
-  return [
-    { subject: { kind: 'backup', id }, sharedError: backupFailure, ...observed('BACKUP_RUN_FAILED', reason, [], []) },
-  ];
+  const found = observed('BACKUP_RUN_FAILED', reason, [], []);
+  return [{ ...found, subject: { kind: 'backup', id }, sharedError: backupFailure, describes: [`backup ${id}`] }];
 }

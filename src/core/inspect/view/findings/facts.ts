@@ -8,6 +8,10 @@ import type { CopiedNode } from '../copied-node.js';
 import type { OffClock } from '../off-clocks.js';
 import type { OtherLeader } from '../other-leader.js';
 import type { ClusterView, Diagnosis, NodeRow, SummarizeOptions } from '../cluster-view.js';
+import type { FaultId } from '../fault-id.js';
+import { verb } from '../words.js';
+import { whyNoWrites } from '../write-refusal.js';
+import { groupBy } from '../../../base/group-by.js';
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import type { StartFacts } from '../../../format/start-report.js';
 
@@ -39,6 +43,23 @@ export const isSilent = ({ state }: NodeRow): boolean => state === 'DOWN' || sta
 export const isAtClientLimit = ({ error }: NodeRow): boolean => error?.atClientLimit === true;
 
 export const idsOf = (rows: readonly { id: string }[]): string[] => rows.map(({ id }) => id);
+
+export function nodeFaults(nodes: readonly NodeRow[]): FaultId[] {
+  return nodes.map(({ id }) => `node ${id}` as const);
+}
+
+/** A restart or a loss of data is all that keeps it from voting. */
+export function hasLostWrites(node: NodeRow): boolean {
+  const { hasRestarted, state, admission, info } = node;
+  const isRefillable = info['role'] !== 'slave' && whyNoWrites(node) === '';
+  return isRefillable && (hasRestarted === true || state === 'EMPTY' || admission === 'admitting');
+}
+
+/** One statement for each distinct note, such as `r1 and r2 are unreachable (NOTE)`. */
+export function describeByNote(nodes: readonly NodeRow[], state: [singular: string, plural: string]): string[] {
+  const groups = [...groupBy(nodes, ({ note }) => note)];
+  return groups.map(([note, alike]) => `${list(idsOf(alike))} ${verb(alike, ...state)} (${note})`);
+}
 
 /** The step for a node that shows no state. If it refuses, the step depends on its reason. */
 export function letIn(node: NodeRow, options: SummarizeOptions): NextStep {

@@ -3,9 +3,10 @@ import { duration } from '../../../base/duration.js';
 import { FLAPPING } from '../../../base/flapping.js';
 import { seq } from '../../../base/steps.js';
 import { formatDuration } from '../../../base/units.js';
+import { childFaults } from './children.js';
 import type { Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
-import { fact, time } from '../statements.js';
+import { fact, mention, time } from '../statements.js';
 import { lastingFailure } from '../../../format/child-report.js';
 
 const WINDOW = duration(FLAPPING.windowMs);
@@ -57,11 +58,11 @@ function repeatedFailovers({ sequencers }: Facts): Observation[] {
   if (best === undefined || best.ages.length < FLAPPING.minFailovers) return [];
   const { ages, lastFailover } = best;
   const count = `${ages.length}${ages.length < FLAPPING.maxFailovers ? '' : ' or more'}`;
-  const { code, cause: full } = lastFailover ?? {};
-  const isReported =
-    code === 'PRODUCER_FAILED' && sequencers.some(({ alive, child }) => alive && lastingFailure(child));
-  const cause = full ? fact` (${isReported ? [{ full, brief: 'the child process failed' }] : full})` : '';
-  const latest = fact`${time(ages[0]!, 'rounded')} ago${cause}`;
+  const { code, cause } = lastFailover ?? {};
+  const failed = sequencers.filter(({ alive, child }) => code === 'PRODUCER_FAILED' && alive && child?.failure);
+  const failing = failed.filter(({ child }) => lastingFailure(child));
+  const why = cause ? mention(childFaults(failing.length > 0 ? failing : failed), ` (${cause})`) : '';
+  const latest = fact`${time(ages[0]!, 'rounded')} ago${why}`;
   const reason = [fact`${count} unplanned failovers in the last ${WINDOW}, the latest ${latest}`];
   const isHarmful = code?.startsWith('PRODUCER_') && isOngoing(ages);
   return [

@@ -77,5 +77,5 @@ export function findGroupFault(
   const moveWithGap = essential(advice(`${withLoss} by moving its lanes`, empty));
   const moves = [...(mayHaveBackup || !isTrimmed ? [move] : []), ...(isTrimmed ? [moveWithGap] : [])];
   const next = hasOthers ? moves : [];
-  return { subject, statements: [`no process of group ${name} is sending heartbeats`], next };
+  return { subject, statements: [`group ${name} is unavailable`], next };
 }

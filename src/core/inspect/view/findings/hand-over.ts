@@ -34,7 +34,8 @@ function failingNodes({ links = [] }: SequencerRow): string[] {
 export function withHostReports(facts: Facts, { hosts = [] }: SummarizeOptions): Facts {
   const sequencers = facts.sequencers.map((one) => {
     const host = one.lanes && hosts.find(({ id }) => id === one.id);
-    return host ? { ...one, links: host.links ?? one.links, backupFailure: host.backupFailure } : one;
+    if (!host) return one;
+    return { ...one, links: host.links ?? one.links, backupFailure: host.backupFailure ?? one.backupFailure };
   });
   return { ...facts, sequencers };
 }

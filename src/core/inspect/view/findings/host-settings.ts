@@ -312,7 +312,13 @@ function lostMembers(serving: readonly SequencerRow[], facts: Facts, options: Su
     // A process that has stopped since is reported as absent.
     const absent = facts.absent.find(({ id }) => id === summary.id);
     if (absent !== undefined && absent.seenMs <= summary.ageMs) return [];
-    return [aboutSequencer(summary.id, { ...found, explains: ['NO_STANDBY', 'GROUP_NO_STANDBY', 'NO_LEADER'] })];
+    return [
+      aboutSequencer(summary.id, {
+        ...found,
+        describes: [`absence ${summary.id}`],
+        explains: ['NO_STANDBY', 'GROUP_NO_STANDBY', 'NO_LEADER'],
+      }),
+    ];
   });
 }
 

@@ -8,7 +8,7 @@ import type { AbsentSequencer, SequencerRow } from '../presence.js';
 import {
   beforeStart,
   canLead,
-  describeObstacle,
+  findObstacles,
   helpUnready,
   holdsOtherChain,
   isLockedOut,
@@ -24,7 +24,7 @@ import { describeUnmatched } from './unmatched-lane.js';
 import { describeRetired, retiredIds, unregisteredIds, withoutRetired } from './known-stores.js';
 import { addSequencer, NEW_SEQUENCER, restart, type Intent, type Restart } from './intents.js';
 import { forgetLostStores, joinRoster } from './roster.js';
-import { fact, joinStatements, time } from '../statements.js';
+import { fact, joinStatements, mention, mentionedFaults, time } from '../statements.js';
 import { verb } from '../words.js';
 
 const NONE_READY = 'no sequencer is ready to lead';
@@ -164,7 +164,7 @@ function stalledLeader(facts: Facts, leader: LeaderRow, options: SummarizeOption
   if (own === undefined || own.ready) return [];
   const reason = [
     `the leader ${own.id} cannot produce blocks`,
-    describeObstacle(own.why || 'it reports that it is not ready', own),
+    mention(findObstacles(own), own.why || 'it reports that it is not ready'),
   ];
   const next = sequencers.some(canLead)
     ? [seq('stepdown')]
@@ -201,12 +201,15 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
     toldAbsent,
   });
   const unable = [...sequencers.filter((one) => !canLead(one)).map(whyUnable), ...facts.absent.map(lastSeen)];
-  const details = unable.length === 0 ? '' : fact` (${joinStatements(unable)})`;
-  if (hold !== null)
-    return found([`elections are paused (seq hold by ${hold.by}: ${hold.reason})`, ...unable], [seq('resume')]);
+  const details =
+    unable.length === 0 ? '' : mention(unable.flatMap(mentionedFaults), fact` (${joinStatements(unable)})`);
+  if (hold !== null) {
+    const paused = mention(['hold'], `elections are paused (seq hold by ${hold.by}: ${hold.reason})`);
+    return found([paused, ...unable], [seq('resume')]);
+  }
   if (isHeld(facts)) {
     const paused = `a failover pause (seq hold) is still set on ${list(facts.heldOn)}`;
-    return found([`${paused}, and the other nodes are too few for a quorum`], [seq('resume')], []);
+    return found([mention(['hold'], `${paused}, and the other nodes are too few for a quorum`)], [seq('resume')], []);
   }
   const isAnyRunning = sequencers.some(({ alive, role }) => alive && role !== 'stopping');
   const holders = [...new Set(members(facts).flatMap((n) => (!n.admitted || n.holder === null ? [] : [n.holder])))];
@@ -257,7 +260,8 @@ function whyNoSequencer({ sequencers, absent }: Facts, details: Statement): Stat
   if (absent.length === 0 || sequencers.length > 0 || isExplained)
     return fact`no sequencer is sending heartbeats${details}`;
   const silentMs = Math.min(...absent.map(({ seenMs }) => seenMs));
-  return fact`no heartbeat from ${idsOf(absent).sort().join(' or ')} for ${time(silentMs)}`;
+  const silence = fact`no heartbeat from ${idsOf(absent).sort().join(' or ')} for ${time(silentMs)}`;
+  return mention(mentionedFaults(details), silence);
 }
 
 /** The nodes know of no sequencer. If the lane has blocks, there was one, and its store has the chain. */
@@ -377,16 +381,7 @@ function standbyFindings(all: Facts, options: SummarizeOptions): Observation[] {
   }
   const reasons = [...others.map(whyUnable), ...describeRetired(retiredIds(all, options)), ...gone.map(lastSeen)];
   const reason = [`no sequencer can take over if ${leader.id} fails`, ...reasons];
-  const found = observed('NO_STANDBY', reason, [], restoreStandby(facts, leader.id, options));
-  const only = reasons.length === 1 ? others[0] : undefined;
-  const resultOf = only && { codes: findObstacleCodes(only), id: only.id, text: 'there is no standby' };
-  return [{ ...found, toldAbsent: gone, resultOf }];
-}
-
-/** The findings that may say why this sequencer is not ready. */
-function findObstacleCodes({ blockedByChild, margin }: SequencerRow): Observation['code'][] {
-  if (margin === 'outside') return ['RETENTION_LOST'];
-  return blockedByChild ? ['PRODUCER_FAILED', 'PRODUCER_UNAVAILABLE', 'STATE_DIVERGED'] : [];
+  return [{ ...observed('NO_STANDBY', reason, [], restoreStandby(facts, leader.id, options)), toldAbsent: gone }];
 }
 
 function restoreStandby(facts: Facts, except: string, options: SummarizeOptions): Intent[] {

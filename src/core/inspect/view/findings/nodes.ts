@@ -216,7 +216,13 @@ export const NODES: Topic<typeof FINDINGS> = {
 
 /** `blocker`: the worst finding about the cluster as a whole. */
 function nodeFindings(facts: Facts, blocker: Observation | undefined, options: SummarizeOptions): Observation[] {
-  return facts.nodes.flatMap((n) => nodeFinding(facts, n, blocker, options) ?? []);
+  return facts.nodes.flatMap((node) => {
+    const found = nodeFinding(facts, node, blocker, options);
+    const fault = `node ${node.id}` as const;
+    if (found === null) return [];
+    if (blocker?.describes?.includes(fault)) return { ...found, resultOf: { fault } };
+    return { ...found, describes: [fault, ...(found.describes ?? [])] };
+  });
 }
 
 function nodeFinding(
@@ -381,7 +387,8 @@ function foreignFinding(facts: Facts, n: NodeRow): Observation {
   const to = facts.replacements?.find((one) => one.id === id)?.to;
   if (to !== undefined) {
     const reason = `the server of ${id} is retired, but the node's move to ${to} is unfinished`;
-    return observed('NODE_FOREIGN', reason, [id], [seq('node replace', { on: id, to, 'dry-run': true })]);
+    const found = observed('NODE_FOREIGN', reason, [id], [seq('node replace', { on: id, to, 'dry-run': true })]);
+    return { ...found, describes: [`replacement ${id}`] };
   }
   const copy = facts.copied.find((one) => one.id === id);
   const others = members(facts).filter((one) => one.admitted).length;

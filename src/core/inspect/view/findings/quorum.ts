@@ -1,4 +1,5 @@
 // Findings about a quorum that is missing, or that this command cannot see. cluster.ts declares their codes. Pure.
+import { groupBy } from '../../../base/group-by.js';
 import { IF_MEMBERS_CHANGED } from '../../../base/remedies.js';
 import { advice, type NextStep } from '../../../base/steps.js';
 import { isNearEnd } from '../../../protocol/types.js';
@@ -6,10 +7,22 @@ import type { NodeRow, Statement, SummarizeOptions } from '../cluster-view.js';
 import { findDistantLeader } from '../distant-leader.js';
 import { deleteEpoch } from '../epochs.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
+import { mention } from '../statements.js';
 import { isLockedOut, whyUnable } from '../why-unable.js';
 import { verb } from '../words.js';
 import { canVote, letWrite, voterCount } from '../write-refusal.js';
-import { idsOf, isAtClientLimit, isSilent, list, members, restoreNodes, type Facts } from './facts.js';
+import {
+  describeByNote,
+  hasLostWrites,
+  idsOf,
+  isAtClientLimit,
+  isSilent,
+  list,
+  members,
+  nodeFaults,
+  restoreNodes,
+  type Facts,
+} from './facts.js';
 import { nodesUnreached } from './reach.js';
 import { reviveNodes, undoByHand } from './revive.js';
 import { observed, type Observation } from './topic.js';
@@ -34,17 +47,17 @@ export function noQuorum(facts: Facts, options: SummarizeOptions): Observation |
   const out = nodes.filter((n) => !n.admitted && !isSilent(n));
   const reason = [
     noQuorumText(facts),
-    ...(['DOWN', 'REFUSED'] as const).flatMap((state) => {
-      const some = silent.filter((n) => n.state === state);
-      const words = [...new Set(some.map((n) => n.error?.code))].join(', ');
-      const did =
-        state === 'DOWN'
-          ? `${verb(some, 'is', 'are')} unreachable`
-          : `${verb(some, 'rejects', 'reject')} requests (${words})`;
-      return some.length === 0 ? [] : [`${list(idsOf(some))} ${did}`];
-    }),
-    ...(out.length > 0 ? [describeNotAdmitted(out)] : []),
+    ...describeByNote(
+      silent.filter(({ state }) => state === 'DOWN'),
+      ['is unreachable', 'are unreachable'],
+    ),
+    ...describeByNote(
+      silent.filter(({ state }) => state !== 'DOWN'),
+      ['rejects requests', 'reject requests'],
+    ),
+    ...describeNotAdmitted(out),
   ];
+  const describes = nodeFaults([...silent, ...out.filter(hasLostWrites)]);
   const enoughWithSilent = admitted.length + silent.length >= quorum;
   // Before anything is recovered: what somebody wrote by hand is undone, and these nodes are as they were.
   const undone = out.flatMap((n) => undoByHand(facts, n));
@@ -57,24 +70,26 @@ export function noQuorum(facts: Facts, options: SummarizeOptions): Observation |
   ];
   if (!enoughWithSilent && admitted.length + undone.length >= quorum) {
     const edited = 'their admission records were edited by hand, and the commands below undo the edit';
-    return observed('NO_QUORUM', [...reason, edited], idsOf(out), undone);
+    return { ...observed('NO_QUORUM', [...reason, edited], idsOf(out), undone), describes };
   }
   const recovery = enoughWithSilent ? byLaterMembers(facts) : [...sources, RECOVER];
-  return observed('NO_QUORUM', reason, idsOf([...silent, ...out]), [
+  const next = [
     ...(recovery.length > 0 ? reviveNodes(facts, options) : []),
     ...(enoughWithSilent ? [...bringBack, ...recovery, ...lastResort(facts, silent)] : recovery),
     ...waitForRecovery(facts, options),
-  ]);
+  ];
+  return { ...observed('NO_QUORUM', reason, idsOf([...silent, ...out]), next), describes };
 }
 
-/** A terminal names the cause here, in place of a finding for each node. */
-function describeNotAdmitted(nodes: readonly NodeRow[]): Statement {
-  const full = `${list(idsOf(nodes))} ${verb(nodes, 'is', 'are')} not admitted`;
-  if (nodes.every(({ state, admission }) => state === 'EMPTY' || admission === 'admitting'))
-    return [{ full, brief: `${full}, because ${verb(nodes, 'it is', 'they are')} empty or not completely refilled` }];
-  if (!nodes.every(({ hasRestarted }) => hasRestarted)) return full;
-  const brief = `${list(idsOf(nodes))} ${verb(nodes, 'has', 'have')} restarted and may have lost recent writes`;
-  return [{ full, brief }];
+function describeNotAdmitted(nodes: readonly NodeRow[]): Statement[] {
+  const groups = groupBy(nodes, (node) => (!hasLostWrites(node) ? 'other' : node.hasRestarted ? 'restart' : 'loss'));
+  return [...groups].map(([cause, alike]) => {
+    const state = `${list(idsOf(alike))} ${verb(alike, 'is', 'are')} not admitted`;
+    if (cause === 'other') return mention(nodeFaults(alike), state);
+    return cause === 'restart'
+      ? `${state}, because ${verb(alike, 'it has', 'they have')} restarted and may have lost recent writes`
+      : `${state}, because ${verb(alike, 'it is', 'they are')} empty or not completely refilled`;
+  });
 }
 
 /** A recovery is mentioned only if a node has shown that no leader works, and the other servers may really be gone. */
@@ -111,7 +126,7 @@ function tooFewWrite(facts: Facts, options: SummarizeOptions): Observation | nul
   const unreached = nodesUnreached(facts, options);
   if (unreached !== null) return unreached;
   const others = nodes.filter((n) => !canVote(n));
-  const notes = others.map(({ id, note }) => `${id}: ${note}`);
+  const notes = others.map((node) => mention(nodeFaults([node]), `${node.id}: ${node.note}`));
   return observed('NO_QUORUM', [noQuorumText(facts), ...notes], idsOf(others), [
     ...others.filter((n) => n.admitted).flatMap((n) => (isNearEnd(n) ? deleteEpoch(n.url, facts.lane) : letWrite(n))),
     ...restoreNodes(others.filter(isSilent), facts, options),
@@ -122,17 +137,18 @@ function quorumDenied(denied: readonly NodeRow[], facts: Facts, options: Summari
   const leader = findDistantLeader(facts);
   const alive = facts.sequencers.filter((one) => one.alive);
   const ids = idsOf(denied);
+  const describes = nodeFaults(denied);
   const { observer = 'this command' } = options;
   // A node that lets us in shows what the sequencers say, and that settles it.
   if (alive.length > 0 && alive.every(isLockedOut)) {
     const cause = `there is no quorum, because access to ${list(ids)} is denied to ${observer} and to every sequencer`;
     const next = [...deniedNext(denied), ...waitForRecovery(facts, options)];
-    return observed('NO_QUORUM', [cause, ...alive.map(whyUnable)], ids, next);
+    return { ...observed('NO_QUORUM', [cause, ...alive.map(whyUnable)], ids, next), describes };
   }
   const reason = [
     `the quorum is unknown, because ${observer} cannot log in to ${list(ids)}`,
     ...new Set(denied.map((n) => n.note)),
     leader && `the leader ${leader.id} reports a quorum`,
   ];
-  return observed('NODE_DENIED', reason, ids, deniedNext(denied));
+  return { ...observed('NODE_DENIED', reason, ids, deniedNext(denied)), describes };
 }

@@ -6,7 +6,7 @@ import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { findDistantLeader } from '../distant-leader.js';
 import { locksUsOut } from '../no-answer.js';
 import { canVote } from '../write-refusal.js';
-import { idsOf, isAtClientLimit, letIn, list, members, type Facts } from './facts.js';
+import { idsOf, isAtClientLimit, letIn, list, members, nodeFaults, type Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
@@ -63,7 +63,8 @@ export function nodesUnreached(facts: Facts, options: SummarizeOptions): Observa
   // The servers are running, so the commands that start them are not offered.
   const steps = unreached.map((node) => letIn(node, {}));
   const elsewhere = leader?.host ? [advice(`or run this command on ${leader.host}, where ${leader.id} runs`)] : [];
-  return observed('NODES_UNREACHED', reason, idsOf(unreached), [...steps, ...elsewhere]);
+  const found = observed('NODES_UNREACHED', reason, idsOf(unreached), [...steps, ...elsewhere]);
+  return { ...found, describes: nodeFaults(unreached) };
 }
 
 function describeErrors(nodes: readonly NodeRow[]): string {

@@ -9,7 +9,7 @@ import { quorumOf } from '../../../protocol/quorum.js';
 import { isMember, isOn, openForks, type Seat } from '../../../protocol/roster.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { LATE_MS } from '../power-cut.js';
-import { idsOf, isSilent, list, members, startStopped, type Facts } from './facts.js';
+import { hasLostWrites, idsOf, isSilent, list, members, nodeFaults, startStopped, type Facts } from './facts.js';
 import { verb } from '../words.js';
 import { observed, type Declarations, type Observation, type Reason, type Topic } from './topic.js';
 import { addSequencer, RECOVER_ALL, restart, type Intent } from './intents.js';
@@ -106,7 +106,10 @@ export function recoveryFinding(
   const lost = isGivenUp
     ? 'the sequencers have stopped writing so that the cluster can be recovered'
     : `${lossText(forgetful, facts.configured)}${isMinority ? ', and too few others respond for a quorum' : ''}`;
-  const found = (reason: Reason, next: Intent[]): Observation => observed('NO_QUORUM', reason, symptom.nodes, next);
+  const found = (reason: Reason, next: Intent[]): Observation => ({
+    ...observed('NO_QUORUM', reason, symptom.nodes, next),
+    describes: isGivenUp ? [] : nodeFaults(forgetful.filter(hasLostWrites)),
+  });
   const revivals = reviveNodes(facts, options);
   const wait = seq('wait', { for: 'leader', timeout: '1m' });
   const { later, silent } = membersMissed(seen, facts);
@@ -253,7 +256,10 @@ function rosterFindings(facts: Facts, options: SummarizeOptions): Observation[] 
     if (replaced.includes(seat)) return found('was replaced', 'forgotten', [forget]);
     const successor = findSuccessor(seat, seen);
     if (successor === undefined)
-      return found('is offline', 'back', options.areGroupsComplete ? [retire, start] : [start, forget]);
+      return {
+        ...found('is offline', 'back', options.areGroupsComplete ? [retire, start] : [start, forget]),
+        resultOf: { fault: `absence ${seat.name}`, text: 'automatic recovery is unavailable' },
+      };
     const state = `is offline, because ${seat.name} now runs with ${successor.host}:${successor.dir}`;
     return found(state, 'forgotten', chooseStore(seat));
   });

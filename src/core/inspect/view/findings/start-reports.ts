@@ -4,7 +4,14 @@ import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { formerChains, holdsForeignChain, mayHoldChain } from '../../../format/start-report.js';
 import type { ChainReport, SeenReport, StartFacts } from '../../../format/start-report.js';
-import { describeReports, describeStores, giveUpChainStep, recoverySteps } from '../../../nodes/start-reports.js';
+import {
+  describeReports,
+  describeStores,
+  giveUpChainStep,
+  recoverySteps,
+  summarizeReports,
+} from '../../../nodes/start-reports.js';
+import { mention } from '../statements.js';
 import { list, type Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
@@ -54,17 +61,36 @@ export function observeReports(context: StartFacts, sequencers: Facts['sequencer
     .filter((report) => holdsForeignChain(report, cluster))
     .filter((report) => cluster !== '' && (usage !== 'used' || [lane, DEFAULT_LANE].includes(report.lane)));
   const others = reports.filter((report) => !foreign.some((one) => one === report));
-  const steps = cluster === '' ? recoverySteps(others) : [];
-  const explanations = [...new Set(others.map(({ code }) => code))].map((code) => seq('explain', code));
-  // The heartbeat of a killed process outlives it, so only one that is younger than the report counts.
-  const isRunning = (report: SeenReport): boolean =>
-    (report.pattern !== '' || report.lane === lane) &&
-    sequencers.some(({ id, alive, seenMs }) => id === report.id && alive && (seenMs ?? Infinity) < report.ageMs);
-  const reason = describeReports(others, isRunning);
   return [
     ...(foreign.length > 0 ? [foreignStores(foreign, context)] : []),
-    ...(others.length > 0 ? [observed('START_BLOCKED', reason, [], [...steps, ...explanations])] : []),
+    ...(others.length > 0 ? [blockedStarts(others, context, sequencers)] : []),
   ];
+}
+
+function blockedStarts(
+  reports: readonly SeenReport[],
+  { cluster, lane }: StartFacts,
+  sequencers: Facts['sequencers'],
+): Observation<NextStep> {
+  const isOfLane = (report: SeenReport): boolean => report.pattern !== '' || report.lane === lane;
+  // The heartbeat of a killed process outlives it, so only one that is younger than the report counts.
+  const isRunning = (report: SeenReport): boolean =>
+    isOfLane(report) &&
+    sequencers.some(({ id, alive, seenMs }) => id === report.id && alive && (seenMs ?? Infinity) < report.ageMs);
+  // The store's lock shows that the sequencer is running.
+  const stopped = reports.filter((report) => report.code !== 'STORE_LOCKED' && !isRunning(report));
+  const details = mention(reports.every(awaitsNodes) ? ['quorum'] : [], describeReports(reports));
+  const explanations = [...new Set(reports.map(({ code }) => code))].map((code) => seq('explain', code));
+  const next = [...(cluster === '' ? recoverySteps(reports) : []), ...explanations];
+  return {
+    ...observed('START_BLOCKED', [summarizeReports(reports, stopped.length === 0), details], [], next),
+    describes: stopped.filter((one) => isOfLane(one) && !awaitsNodes(one)).map(({ id }) => `absence ${id}` as const),
+  };
+}
+
+/** Its obstacle is the state of the nodes, which has findings of its own. */
+export function awaitsNodes({ code }: SeenReport): boolean {
+  return ['NO_QUORUM', 'NOT_INITIALISED', 'WRONG_CLUSTER'].includes(code);
 }
 
 function foreignStores(reports: readonly ChainReport[], { cluster, usage }: StartFacts): Observation<NextStep> {

@@ -20,12 +20,17 @@ export function describeUnmatched(
   const patterns = [...new Set(unmatching.map(({ pattern }) => pattern))];
   const widen = advice(
     `restart ${idsWith(first.pattern)} (one at a time) with --lanes ${shellWord(`${first.pattern},${lane}`)} and ` +
-      'otherwise the same flags',
+      'otherwise the same flags; add any other lane that no process matches',
   );
   // With a wider pattern, a new process would take over healthy lanes, at an address that their callers do not know.
   const others = start
     .filter((intent) => intent.kind !== 'restart' || !intent.ids.some(isRunning))
     .map((intent) => (intent.kind === 'add-sequencer' ? addSequencer({ ...NEW_SEQUENCER, lanes: lane }) : intent));
+  // Processes that ran this lane before get their earlier pattern back.
+  const isMistyped = absent.some(({ summary }) => summary?.lost.some(({ name }) => name === 'lanes'));
   const running = namesText(patterns.map((pattern) => `${shellWord(pattern)} on ${idsWith(pattern)}`));
-  return { why: `the lane matches the --lanes of no running process (${running})`, next: [widen, ...others] };
+  return {
+    why: `the lane matches the --lanes of no running process (${running})`,
+    next: isMistyped ? [...others, widen] : [widen, ...others],
+  };
 }

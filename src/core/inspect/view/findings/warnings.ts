@@ -208,7 +208,7 @@ export const WARNINGS: Topic<typeof FINDINGS> = {
 function softFindings(facts: Facts, blocker: Observation | undefined): Observation[] {
   return [
     ...pendingFindings(facts, blocker),
-    ...holdFindings(facts, blocker),
+    ...holdFindings(facts, blocker).map((one): Observation => ({ ...one, describes: ['hold'] })),
     ...facts.sequencers.flatMap((one) => (one.alive ? sequencerFindings(one, facts.leader) : [])),
     ...evictionFindings(facts),
     ...clockFindings(facts),
@@ -225,9 +225,12 @@ function pendingFindings(facts: Facts, blocker: Observation | undefined): Observ
   const { height, nodes } = pending;
   const needsRepair = nodes.length < quorum && needsManualRepair(facts, blocker);
   const next = needsRepair ? seq('repair') : seq('stream inspect', { from: height, to: height });
+  const statements = pendingStatements(pending, facts);
   return [
     {
-      ...observed('PENDING_BLOCK', pendingStatements(pending, facts), nodes, [next]),
+      ...observed('PENDING_BLOCK', statements, nodes, [next]),
+      // Nobody can settle the block without a quorum.
+      resultOf: { fault: 'quorum', text: statements[0]! },
       subject: { kind: 'lane', id: facts.lane },
     },
   ];
@@ -286,13 +289,15 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
     found.push(observed('RETENTION_LOST', stranded, [], [seq('explain', 'RETENTION_LOST')]));
   } else if (s.margin === 'outside') {
     const lost = 'the nodes have trimmed the blocks that it needs, so it must fetch them from another sequencer';
-    const resultOf = { codes: ['LEADER_UNREACHED'] as const, id: s.id, text: `${s.id} cannot catch up` };
+    const resultOf = { fault: `forwarding ${s.id}`, text: `${s.id} cannot catch up` } as const;
     found.push({
       ...observed('RETENTION_LOST', [behind, lost], [], [watch]),
       ...(s.tokenDeniedBy?.length && { resultOf }),
     });
   }
-  return found.map((one) => aboutSequencer(s.id, one));
+  return found.map((one) =>
+    aboutSequencer(s.id, one.code === 'RETENTION_LOST' ? { ...one, describes: [`lag ${s.id}`] } : one),
+  );
 }
 
 function lateBackup(row: SequencerRow): Observation {
@@ -302,6 +307,7 @@ function lateBackup(row: SequencerRow): Observation {
     ...observed('BACKUP_BEHIND', `${id} has written no backup ${backupBehind}`, [], next),
     subject: { kind: 'backup', id },
     sharedError: backupFailure,
+    describes: [`backup ${id}`],
   };
 }
 
@@ -330,23 +336,17 @@ function resumeBackup({
   return [advice(`check ${writer}the --backup target of ${id}; the sequencer retries by itself`)];
 }
 
-/** By what keeps the old blocks (host/needed-blocks.ts). */
-const OVER_BOUND_CAUSES = new Map<string | undefined, Observation['code'][]>([
-  ['backup', ['BACKUP_BEHIND']],
-  ['child', ['SNAPSHOT_FAILED', 'PRODUCER_FAILED', 'PRODUCER_UNAVAILABLE', 'STATE_DIVERGED']],
-]);
-
 function overBound({ id, overBound: why, overBoundBy: by }: SequencerRow): Observation {
   const raise = restartRunning(id, `restart ${id} with a larger --keep that covers the de-duplication window`);
   const wait = advice(
     `check that the disk of ${id} has space for that hour; the blocks are then deleted automatically`,
   );
   const next = [...(by === 'keys' ? [raise] : by === 'rollback' ? [wait] : []), seq('explain', 'STORE_OVER_BOUND')];
-  const codes = OVER_BOUND_CAUSES.get(by);
+  const isResult = by === 'backup' || by === 'child';
   return {
     ...observed('STORE_OVER_BOUND', `the store of ${id} holds ${why}`, [], next),
     sharedError: why,
-    resultOf: codes && { codes, id, text: `the store of ${id} exceeds --keep` },
+    resultOf: isResult ? { fault: `${by} ${id}`, text: `the store of ${id} exceeds --keep` } : undefined,
   };
 }
 

@@ -3,13 +3,14 @@
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, blank, distinct, essential, isSeq, orExplain, seq, type NextStep } from '../../../base/steps.js';
 import type { Notice } from '../cluster-view.js';
+import type { FaultId } from '../fault-id.js';
 import { uncordonStep, uncordonSteps } from '../findings/cordon.js';
 import { findGroupFault } from '../findings/groups.js';
 import type { Intent } from '../findings/intents.js';
 import { protectedReports, START_REPORTS } from '../findings/start-reports.js';
 import type { LaneContext, Observation } from '../findings/topic.js';
 import { isHeld } from '../standstill.js';
-import { reasonText } from '../statements.js';
+import { mention, reasonText } from '../statements.js';
 import { canLead } from '../why-unable.js';
 import { prepareRestart } from './safe-restarts.js';
 import { stageOf, withPreconditions } from './stages.js';
@@ -26,7 +27,9 @@ export function planFinding(found: Observation, all: readonly Observation[], lan
   // Until the operator has chosen a side of a fork, other steps could forget or empty one side.
   const fork = code in START_REPORTS.findings ? undefined : all.find((one) => one.code === 'FORKED');
   const steps = (cause ? [cause, found] : [found]).flatMap((one) => planIntents(fork ?? one, lane));
-  const statements = [cause, group, found].flatMap((one) => one?.statements ?? []);
+  const ofCause = cause?.statements.map((one) => mention(faultsOf(cause), one)) ?? [];
+  const statements = [...ofCause, ...(group?.statements ?? []), ...found.statements];
+  const describes = [...faultsOf(found), ...(cause?.describes ?? [])];
   return {
     code,
     statements,
@@ -38,9 +41,14 @@ export function planFinding(found: Observation, all: readonly Observation[], lan
     }),
     ...(subject && { subject }),
     ...(sharedError && { sharedError }),
+    ...(describes.length > 0 && { describes }),
     ...(resultOf && { resultOf }),
     ...(ageMs !== undefined && { ageMs }),
   };
+}
+
+function faultsOf({ code, subject, nodes, explains, describes = [] }: Observation): readonly FaultId[] {
+  return explains ? [`cause ${[code, subject?.id, ...nodes].join()}`, ...describes] : describes;
 }
 
 /** Somebody is working on a host that is down under a cordon, so no step starts its sequencer or forgets its store. */
@@ -50,7 +58,10 @@ function planIntents(found: Observation, lane: LaneContext): NextStep[] {
   const steps = found.next.flatMap((intent) => stepsFor(intent, inMaintenance, lane));
   const postponed = down
     .filter(({ id }) => found.next.flatMap(sequencersOf).includes(id))
-    .map((one) => advice(`${one.id} is down for maintenance by ${one.by}; when that is over`, uncordonStep(one)));
+    .map((one) => {
+      const by = one.reason ? `${one.by} (${one.reason})` : one.by;
+      return essential(advice(`${one.id} is down for maintenance by ${by}; when that is over`, uncordonStep(one)));
+    });
   // The outage lasts until that host is back.
   const isNeeded =
     found.code === 'NO_LEADER' && found.next[0]?.kind === 'restart' && !steps.some((one) => stageOf(one) === 'start');

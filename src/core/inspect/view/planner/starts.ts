@@ -4,11 +4,12 @@ import { shellWord } from '../../../base/step-lines.js';
 import { advice, blank, essential, manual, seq } from '../../../base/steps.js';
 import type { AdviceStep, NextStep, SeqStep, StepFlags } from '../../../base/steps.js';
 import { GUARDS } from '../../../format/settings-summary.js';
-import type { SeenReport } from '../../../format/start-report.js';
+import { isStillWaiting, type SeenReport } from '../../../format/start-report.js';
 import { retypedStart } from '../../../nodes/retyped-start.js';
 import { list, runStep, type Facts } from '../findings/facts.js';
 import type { Restart } from '../findings/intents.js';
 import { rosterOf } from '../findings/known-stores.js';
+import { awaitsNodes } from '../findings/start-reports.js';
 import type { LaneContext } from '../findings/topic.js';
 import type { AbsentSequencer, SequencerRow } from '../presence.js';
 import { IF_IT_RUNS } from '../why-unable.js';
@@ -18,7 +19,8 @@ type KnownSequencers = Pick<Facts, 'sequencers' | 'absent'>;
 const WITH_ALL_FLAGS = essential(
   manual(
     { type: 'start-sequencers' },
-    'start a sequencer again with the store and all flags that it had, such as --lanes, --http and --apply',
+    'start a sequencer again with the store and all flags that it had, such as --lanes, --http and --apply, or with ' +
+      '--again, which repeats them',
   ),
 );
 
@@ -37,18 +39,21 @@ export function restartSteps(intent: Restart, lane: LaneContext): NextStep[] {
   const ofLab = orAny || ids.length === 0 ? startSequencers?.() : ids.flatMap((id) => startSequencers?.(id) ?? []);
   if (ofLab?.length) return ofLab;
   if (ids.length === 0) return [runInGroup({ id: blank('ID'), store: blank('DIR') }, lane), WITH_ALL_FLAGS];
+  const isAccountedFor = (id: string): boolean =>
+    findSequencer(id, lane.facts)?.summary?.hasStopped === true || isWaiting(id, lane);
   const ordered = ids.toSorted((a, b) => Number(lastResorts.includes(a)) - Number(lastResorts.includes(b)));
   return [
     ...ordered.map((id) => restartStep(id, intent, lane)),
     ...(seat || ids.every((id) => launchOf(id, lane.facts, hosts)) ? [] : [WITH_ALL_FLAGS]),
-    ...(mayStillRun && !ids.every((id) => findSequencer(id, lane.facts)?.summary?.hasStopped) ? [IF_IT_RUNS] : []),
+    ...(mayStillRun && !ids.every(isAccountedFor) ? [IF_IT_RUNS] : []),
   ];
 }
 
 function restartStep(id: string, intent: Restart, lane: LaneContext): NextStep {
   const action = { type: 'start-sequencers', ids: [id] } as const;
+  if (isWaiting(id, lane)) return manual(action, `remove the obstacle for which ${id} waits; it then starts by itself`);
   // A start that has met the store's lock shows that the silent process exists, so another start would fail too.
-  const lock = findRefusal(id, 'STORE_LOCKED', lane);
+  const lock = findRefusal(id, ({ code }) => code === 'STORE_LOCKED', lane);
   // The start stays at the end of the step, because the report outlives the process that holds the lock.
   const first = lock && `resume (kill -CONT) or end the process of ${id}, because ${lock.message}; once it has ended`;
   const start = knownStart(id, intent, lane);
@@ -78,7 +83,7 @@ function knownStart(
   }
   const launch = launchOf(id, facts, options.hosts);
   const summary = findSequencer(id, facts)?.summary;
-  if (summary && launch?.by === 'command' && findRefusal(id, 'NO_LAST_START', lane))
+  if (summary && launch?.by === 'command' && findRefusal(id, ({ code }) => code === 'NO_LAST_START', lane))
     return retypedStart(summary, launch.store);
   if (seat === undefined || (launch?.host === seat.host && (launch.by !== 'command' || launch.store === seat.dir)))
     return launch && startStep(id, launch);
@@ -119,17 +124,23 @@ export function additionSteps(flags: StepFlags, lane: LaneContext): NextStep[] {
   return [start, essential(advice(`add the other flags of ${id}, above all ${list(needed)}`))];
 }
 
-/** The report of a start on the sequencer's own store that was refused with this code. */
+/** Its process runs, and waits for something that only the operator can change. */
+function isWaiting(id: string, lane: LaneContext): boolean {
+  const matches = (one: SeenReport): boolean => isStillWaiting(one) && one.code !== 'STORE_LOCKED' && !awaitsNodes(one);
+  return findRefusal(id, matches, lane) !== undefined;
+}
+
+/** The report of a start on the sequencer's own store that was refused, or that waits. */
 function findRefusal(
   id: string,
-  code: 'STORE_LOCKED' | 'NO_LAST_START',
+  matches: (report: SeenReport) => boolean,
   { facts, options }: LaneContext,
 ): SeenReport | undefined {
   const { launch, seenMs } = findSequencer(id, facts) ?? {};
   return [...facts.start.reports, ...(options.fleetLockedStarts ?? [])].find(
     (report) =>
       report.id === id &&
-      report.code === code &&
+      matches(report) &&
       (report.pattern !== '' || report.lane === facts.lane) &&
       // With a mistaken --store, the refusal concerns another sequencer.
       (launch?.by !== 'command' || [launch.store, ''].includes(report.store)) &&
