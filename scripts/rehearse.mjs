@@ -14,6 +14,7 @@ const MODES = {
   '--cordons': 'scenarios/cordons/stories',
   '--refusals': 'scenarios/refusals/stories',
   '--gaps': 'scenarios/gaps/stories',
+  '--transitions': 'scenarios/transitions/stories',
   '--copies': 'rehearsal/copies/stories',
   '--everyday': 'rehearsal/everyday/stories',
   '--settings': 'scenarios/settings/stories',

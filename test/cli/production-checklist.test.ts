@@ -2,7 +2,6 @@
 // The commands under "Test the cluster" in docs/OPERATING.md, run in their order against a healthy lab.
 import { afterAll, expect, test } from 'vitest';
 import { blockWith } from '../support/guide-blocks.js';
-import { until } from '../support/patience.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();
@@ -16,14 +15,10 @@ test('production checklist: every command succeeds, and the leader changes', asy
     expect(ran.code, `seq ${words}\n${ran.stdout}${ran.stderr}`).toBe(0);
     return ran.stdout;
   };
-  const leader = async () => JSON.parse(await seq('status -o json')).data.leader;
+  const leader = async () => JSON.parse(await seq('status -o json')).data.leader.id;
   await seq('lab up');
   await seq('context use lab');
-  // The first leader renews its term to record the lane's settings, and a request to step down is valid in one term.
-  const before = await until('the second term', async () => {
-    const current = await leader();
-    return Number(current?.epoch) >= 2 ? current.id : undefined;
-  });
+  const before = await leader();
   for (const words of commands) await seq(words);
-  expect((await leader()).id).not.toBe(before);
+  expect(await leader()).not.toBe(before);
 }, 300_000);

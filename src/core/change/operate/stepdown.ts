@@ -46,7 +46,7 @@ const HANDOVER_MS = 2000;
 const BUSY_POLL_MS = 100;
 
 export async function stepDown(options: StepdownOptions): Promise<StepdownDone> {
-  const { nodes, limitMs, clock } = options;
+  const { clock } = options;
   options.step('finding the leader');
   const plan = await settledPlan(options);
   if (options.revoke) await refuseAliveLeader(options, plan);
@@ -55,7 +55,34 @@ export async function stepDown(options: StepdownOptions): Promise<StepdownDone> 
   await options.confirm(plan);
   // The operator took time to confirm, and the leader may have come back meanwhile.
   if (options.revoke && clock.now() - askedAt > STALE_MS) await refuseAliveLeader(options, plan);
+  try {
+    return await handOver(options, plan);
+  } catch (error) {
+    const missedTerm = error instanceof SeqError && error.code === 'EXPECTATION' && error.changed === 'nothing';
+    const renewed = missedTerm && !options.revoke ? await planInNextTerm(options, plan) : null;
+    if (renewed === null) throw error;
+    return handOver(options, renewed);
+  }
+}
 
+/**
+ * A request is valid in one term, and a leader may renew its term at any time, as the first one of a lane soon does.
+ * The operator's confirmation still holds for the same leader and successor. Null if that handover is refused now.
+ */
+async function planInNextTerm(
+  options: StepdownOptions,
+  { leader, to, named }: StepdownPlan,
+): Promise<StepdownPlan | null> {
+  try {
+    return { ...(await settledPlan({ ...options, to, expect: { ...options.expect, leader: leader.id } })), named };
+  } catch (error) {
+    if (error instanceof SeqError && !options.signal?.aborted) return null;
+    throw error;
+  }
+}
+
+async function handOver(options: StepdownOptions, plan: StepdownPlan): Promise<StepdownDone> {
+  const { nodes, limitMs, clock } = options;
   const watch = watchChain(nodes, limitMs, clock, { height: plan.height, epochFrom: plan.leader.epoch });
   try {
     if (plan.rests) watch.measureFromNow();
