@@ -833,3 +833,15 @@ describe('two chains', () => {
     );
   });
 });
+
+test.each([
+  ['a quorum votes in a generation that was given up', 'a 5', 'c.1', 'seq-0'],
+  ['the nodes do not vote', 'r 5', 'c.1', undefined],
+  ['it leads a later generation', 'a 5', 'c.2', undefined],
+])('a sequencer still leads, and %s → whether it will stop by itself', (_, state, cluster, stoppingLeader) => {
+  const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, state));
+  const stores = [{ ...store('5', 0), cluster, chain: null, leads: true }];
+  const roster = evidenceOf({ ...EMPTY_ROSTER, givenUp: new Map([['', 1]]) }, '', { isVouched: false, others: [] });
+  const decision = decideRecovery({ nodes, stores, roster }, 'c.1');
+  expect({ stoppingLeader: undefined, ...decision }).toMatchObject({ code: 'STILL_LED', stoppingLeader });
+});

@@ -167,7 +167,11 @@ export const LANES = {
     causes: [
       'the listed servers are restored copies of old nodes, and the cluster has since moved to other servers',
       "the leader's nodes cannot be reached from this host",
+      'the leader has not yet seen that the lane has forked, or that an automatic recovery has begun',
     ],
-    todo: ['use the node addresses that the leader uses, which are in its log'],
+    todo: [
+      'if the leader has not yet seen a fork or a recovery, repeat the command after a few seconds',
+      'otherwise use the node addresses that the leader uses, which are in its log',
+    ],
   },
 } satisfies Record<string, Code>;

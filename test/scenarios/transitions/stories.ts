@@ -47,6 +47,34 @@ const STORIES: ScriptedStory<TransitionSite>[] = [
       assert.deepEqual([code, changed], ['EXPECTATION', 'nothing']);
     },
   ],
+  [
+    'recover is refused until the leader has seen a fork, and says to repeat it',
+    { sequencers: [{ lane: '' }], persistence: 'none' },
+    async (site) => {
+      const old = site.services[0]!;
+      await site.commit('');
+      await site.stage.sleep(3000);
+      await site.killAll();
+      const moved = await site.add({ lane: '' });
+      site.stage.copyStore(old.dir, moved.dir);
+      site.start(moved);
+      await site.until('a is forgotten', async () => (await site.ask(['store', 'forget', 'a', '--yes'])).exit === 0);
+      await site.commit('');
+      await site.cutPower();
+      site.start(old);
+      const item = { key: 'other', data: Buffer.from('other') };
+      await site.until('a receipt', async () => (await site.stage.submit(old.address, '', item)) !== undefined);
+      site.start(moved);
+      assert.equal((await moved.running!.ended).exit, 76);
+
+      const refused = await site.type(['cluster', 'recover', '--dry-run']);
+      assert.deepEqual([refused.code, refused.exit], ['STILL_LED', 81], refused.text);
+      assert.match(refused.says, /forked/);
+      assert.match(refused.text, /seq cluster recover --dry-run/);
+      await site.until('a stops leading', () => site.stage.roleOf(old.address, '') !== 'leader');
+      await site.succeed('cluster', 'recover', '--dry-run');
+    },
+  ],
 ];
 
 export function rehearse(args: string[], commands: Commands): Promise<number> {

@@ -1,7 +1,7 @@
 // The checks that end a recovery before it has a plan, because none is needed or none is possible (docs/PROTOCOL.md
 // section 8). Each returns null if the recovery may continue. Pure.
 import type { NextStep } from '../../base/steps.js';
-import { familyOf, replaces } from '../../format/generation.js';
+import { familyOf, generationOf, replaces } from '../../format/generation.js';
 import { displaced, memberOf, type Configuration } from '../../protocol/configuration.js';
 import { isEarlier } from '../../protocol/provenance.js';
 import type { Seat } from '../../protocol/roster.js';
@@ -37,6 +37,8 @@ export interface Impossible {
   outdoneBy?: Seat[];
   /** The one step that helps, in place of the usual steps for the code. */
   remedy?: NextStep | undefined;
+  /** With STILL_LED: the id of a leader that will stop by itself. */
+  stoppingLeader?: string;
   /** Nodes that must first let go of a chain in whose place the lane was made anew. */
   replacedOn?: AnsweringNode[];
 }
@@ -75,12 +77,19 @@ export function movedNode({ nodes, ours, oldGone, configuration }: Scene): Impos
   );
 }
 
-/** The chain goes on, on other servers than these. No confirmation by an operator may start a second one. */
-export function stillLed({ cluster, stores }: Scene): Impossible | null {
+/** The chain goes on, usually on other servers than these. No confirmation by an operator may start a second one. */
+export function stillLed(scene: Scene): Impossible | null {
+  const { cluster, stores, roster } = scene;
   const leader = stores.find(
     (store) => store.leads && (cluster === '' || familyOf(store.cluster) === familyOf(cluster)),
   );
   if (leader === undefined) return null;
+  // A leader learns only with its store's next heartbeat that its generation was given up.
+  if (generationOf(leader.cluster) <= (roster?.givenUp ?? -1) && votingQuorum(scene).length > 0) {
+    const news = roster?.fork === undefined ? 'an automatic recovery has begun' : 'the lane has forked';
+    const why = `${leader.id} (${leader.url}) is still the leader, because it has not yet seen that ${news}`;
+    return { ...impossible('STILL_LED', why), stoppingLeader: leader.id };
+  }
   return impossible(
     'STILL_LED',
     `${leader.id} (${leader.url}) is still the leader, with a quorum of nodes that this command cannot reach`,

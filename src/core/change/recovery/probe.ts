@@ -138,7 +138,7 @@ function hasOnlyFleetLanes(store: FolderAtHand): boolean {
 }
 
 function impossible(
-  { code: found, why, nodes = [], strayAt, outdoneBy = [], replacedOn, remedy }: Impossible,
+  { code: found, why, nodes = [], strayAt, outdoneBy = [], replacedOn, remedy, stoppingLeader }: Impossible,
   { lane, listed, existed, roster }: LaneToProbe,
   { command, insteadOf, oldGone }: ProbeOptions,
   evidence: Gathered,
@@ -162,7 +162,9 @@ function impossible(
   );
   const sources = outdoneBy.length > 0 ? outdoneBy.map(passStore) : [...stores, ...mayHold, ...insteadOf(code, lane)];
   const steps: Partial<Record<Impossible['code'], NextStep[]>> = {
-    STILL_LED: [seq('explain', code), seq('status')],
+    STILL_LED: stoppingLeader
+      ? [advice(`wait a few seconds for ${stoppingLeader} to step down, and stop it if it does not`), asDryRun(command)]
+      : [seq('explain', code), seq('status')],
     NO_QUORUM: [...bringBack(silent), ...byLaterMembers(evidence, command), ...insteadOf(code, lane)],
     NOTHING_TO_RECOVER_FROM: replacedOn
       ? [...replacedOn.flatMap((node) => letGo(node, lane)), asDryRun(command)]
@@ -174,8 +176,10 @@ function impossible(
     exit: code === 'NO_QUORUM' ? EXIT.noQuorum : forks ? EXIT.safety : EXIT.precondition,
     message: why,
     why:
-      "a recovery needs a quorum of this cluster's nodes to respond, and at least one node or store " +
-      'that still holds the chain',
+      code === 'STILL_LED'
+        ? 'a recovery would create a second chain while a leader can still commit blocks'
+        : "a recovery needs a quorum of this cluster's nodes to respond, and at least one node or store " +
+          'that still holds the chain',
     changed: 'nothing',
     next: strayAt === undefined ? usual : [deleteEpoch(strayAt, lane), asDryRun(command)],
     retryable: code === 'NO_QUORUM' && strayAt === undefined,
