@@ -89,11 +89,6 @@ test(
       expect(JSON.stringify(held.findings)).toMatch(/maintenance/);
       await lab.startProcess('r3');
       expect((await seq(lab, 'resume', '-c', 'pinned')).error).toBeNull();
-      // The late node has the old generation until a sequencer hands it to the leader.
-      await until('r3 to be handed to the leader', async () => {
-        const { nodes: rows } = (await seq(lab, 'status')).data;
-        return rows.some(({ id, state }) => id === 'r3' && state !== 'FOREIGN') || undefined;
-      });
       expect((await seq(lab, 'node', 'admit', '--on', 'r3', '--timeout', '1m', '--yes')).error).toBeNull();
       // The late node has kept the hold in its file, and could not be told of the first resume.
       await seq(lab, 'resume');

@@ -22,6 +22,19 @@ class TransitionSite extends ScriptedSite {
     await this.until('a ready follower', async () => (await this.ask(['stepdown', '--dry-run'])).exit === 0, 10);
     assert.equal((await this.views(''))[0]!.epoch, 1);
   }
+
+  /** r3 stays down while the others are recovered, and returns with the old generation. */
+  async leaveNodeBehind(): Promise<void> {
+    await this.commit('');
+    await this.stage.sleep(5000);
+    await this.stage.dump('r3');
+    await this.cutPower();
+    await this.killServer('r3');
+    if (!this.deployment.autoRecover) await this.recover(this.services);
+    this.startAll();
+    await this.commit('');
+    await this.startServer('r3');
+  }
 }
 
 const ONE_LANE = { sequencers: [{ lane: '' }, { lane: '' }] };
@@ -75,6 +88,28 @@ const STORIES: ScriptedStory<TransitionSite>[] = [
       await site.succeed('cluster', 'recover', '--dry-run');
     },
   ],
+  [
+    'admit waits for a node that automatic recovery takes back',
+    ONE_LANE,
+    async (site) => {
+      await site.leaveNodeBehind();
+      await site.succeed('node', 'admit', '--on', 'r3');
+    },
+  ],
+  ...[true, false].map((autoRecover): ScriptedStory<TransitionSite> => [
+    `admit names the recovery that a node has missed, if ${autoRecover ? 'no sequencer runs' : 'it was manual'}`,
+    { ...ONE_LANE, autoRecover },
+    async (site) => {
+      await site.leaveNodeBehind();
+      if (autoRecover) await site.killAll();
+      const refused = await site.type(['node', 'admit', '--on', 'r3']);
+      assert.deepEqual([refused.code, refused.exit], ['NODE_FOREIGN', 76]);
+      assert.match(refused.text, /missed a recovery[^]*seq cluster recover --dry-run/);
+      site.startAll();
+      await site.succeed('cluster', 'recover', '--yes');
+      await site.succeed('node', 'admit', '--on', 'r3');
+    },
+  ]),
 ];
 
 export function rehearse(args: string[], commands: Commands): Promise<number> {

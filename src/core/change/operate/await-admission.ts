@@ -4,11 +4,14 @@
 import { advice, seq } from '../../base/steps.js';
 import { refuseUnsupported } from '../../base/unfit-server.js';
 import { EXIT, SeqError } from '../../base/errors.js';
+import { continues, familyOf, generationOf } from '../../format/generation.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
 import { sleep } from '../../nodes/pause.js';
 import type { Clock, NodePort } from '../../base/ports.js';
+import { newest } from '../../protocol/configuration.js';
 import type { AdmissionState } from '../../protocol/types.js';
-import type { SummarizeOptions } from '../../inspect/view/cluster-view.js';
-import { inspectCluster } from '../../inspect/view/inspect.js';
+import type { ClusterView, NodeRow, SummarizeOptions } from '../../inspect/view/cluster-view.js';
+import { inspectWithProbes } from '../../inspect/view/inspect.js';
 import { refused } from './operator-change.js';
 
 const EVERY_MS = 100;
@@ -40,20 +43,18 @@ export async function awaitAdmission(
   const before = new Map<string, AdmissionState | 'unknown'>();
   const done = new Map<string, Admitted>();
   for (;;) {
-    const view = await inspectCluster({ ...options, limitMs: callMs });
+    const { view, probes } = await inspectWithProbes({ ...options, limitMs: callMs });
+    const isOverdue = clock.now() - startedAt >= limitMs;
     for (const row of view.nodes.filter(({ id }) => wanted.includes(id))) {
       if (!before.has(row.id)) before.set(row.id, row.admission ?? 'unknown');
       if (row.error?.code === 'UNSUPPORTED') {
         const port = options.nodes.find(({ id }) => id === row.id)!;
         refuseUnsupported(port, await port.call({ script: 'inspect', brief: true }, callMs));
       }
-      if (row.state === 'FOREIGN')
-        throw refused(
-          'NODE_FOREIGN',
-          `${row.id} (${row.url}) cannot be admitted to this cluster: ${row.note}`,
-          'seq never overwrites a server that belongs to another cluster or has another node id',
-          [advice('check the address of this node'), seq('node list')],
-        );
+      if (row.state === 'FOREIGN') {
+        if (!hasMissedRecovery(row, view, probes)) throw foreignNode(row);
+        if (isOverdue || !isTakenBack(row, view, probes)) throw missedRecovery(row);
+      }
       if (row.admitted && !done.has(row.id))
         done.set(row.id, {
           id: row.id,
@@ -81,7 +82,7 @@ export async function awaitAdmission(
     }
     const why = open.map((row) => `${row.id}: ${row.note}`).join('; ');
     step(`waiting for the leader to admit the nodes (${why})`);
-    if (clock.now() - startedAt >= limitMs) {
+    if (isOverdue) {
       const nobody = view.leader === null;
       const isDown = open.some(({ state }) => state === 'DOWN');
       throw new SeqError({
@@ -101,4 +102,41 @@ export async function awaitAdmission(
     }
     await sleep(options, EVERY_MS);
   }
+}
+
+/** The server holds this node of this cluster, in an older generation. */
+function hasMissedRecovery({ id }: NodeRow, { cluster }: ClusterView, probes: readonly NodeProbe[]): boolean {
+  const reply = probes.find((probe) => probe.id === id)?.reply;
+  if (reply?.outcome !== 'accepted' || reply.value.node !== id) return false;
+  const generation = generationOf(reply.value.cluster);
+  return familyOf(reply.value.cluster) === familyOf(cluster) && generation > 0 && generation < generationOf(cluster);
+}
+
+/** With automatic recovery, a sequencer hands a node to the leader if the recoveries that it missed lost nothing. */
+function isTakenBack(row: NodeRow, view: ClusterView, probes: readonly NodeProbe[]): boolean {
+  const configs = probes.flatMap(({ reply }) =>
+    reply.outcome === 'accepted' && reply.value.cluster === view.cluster ? reply.value.config : [],
+  );
+  const lossless = newest(...configs)?.settings.lossless;
+  const hasQuorum = view.nodes.filter(({ admitted }) => admitted).length >= view.quorum;
+  return view.autoRecover && hasQuorum && continues({ cluster: view.cluster, lossless }, row.cluster ?? '');
+}
+
+function missedRecovery({ id, url, note }: NodeRow): SeqError {
+  return refused(
+    'NODE_FOREIGN',
+    `${id} (${url}) cannot be admitted yet, because it missed a recovery: ${note}`,
+    'the leader admits a node of an older generation only after seq cluster recover, or a running sequencer with ' +
+      'automatic recovery, has moved it to the current one',
+    [seq('cluster recover', { 'dry-run': true })],
+  );
+}
+
+function foreignNode({ id, url, note }: NodeRow): SeqError {
+  return refused(
+    'NODE_FOREIGN',
+    `${id} (${url}) cannot be admitted to this cluster: ${note}`,
+    'seq never overwrites a server that belongs to another cluster or has another node id',
+    [advice('check the address of this node'), seq('node list')],
+  );
 }
