@@ -162,6 +162,13 @@ describe('log', () => {
     expect(lines).toMatchObject([{ to: 1 }, { to: 3, repeated: 2 }, { state: 'claimed' }]);
   });
 
+  test('log: a failure of the host that goes on → one line in each window', async () => {
+    const { log, lines, clock } = await memoryLog();
+    const fail = () => log.line('warn', 'cannot read the lane registry', {}, 'lanes');
+    for (clock.ms = 0; clock.ms < 30_000; clock.ms += 2000) fail();
+    expect(lines.map(({ repeated }) => repeated)).toEqual([undefined, 4, 5]);
+  });
+
   test('log: a flood of different lines → memory bounded, every repeat counted', () => {
     let counted = 0;
     let written = 0;

@@ -2,7 +2,8 @@
 // the same when kind, names and words are the same; numbers may differ. The first line is written at once. Repeats
 // within a time window are counted. One summary is written when the window ends, when the memory bound is reached, or
 // at the end. Every line that is left out is counted. A change of state is never a repeat. It is written at once, after
-// the summaries of the earlier lines about the same subject.
+// the summaries of the earlier lines about the same subject. A line that reports an ongoing failure is written in full
+// only once. For as long as it repeats, each window has only its summary.
 
 export interface Repeats<T> {
   /** The last of the repeated lines. */
@@ -25,6 +26,7 @@ interface Seen<T> {
   last: T | undefined;
   times: number;
   topic: Topic | undefined;
+  isOngoing: boolean;
   /** Who has reported this line, and whether that reporter has reported another state since. */
   reporters: Map<string, { hasLeft: boolean }>;
 }
@@ -42,10 +44,10 @@ export class Collapser<T> {
   ) {}
 
   /** True: write it now. False: it was counted. */
-  admit(key: string, line: T, topic?: Topic): boolean {
+  admit(key: string, line: T, topic?: Topic, { isOngoing = false } = {}): boolean {
     const now = this.options.now();
     const reporter = topic?.reporter ?? '';
-    if (now >= (this.#seen.get(key)?.until ?? Infinity)) this.#tell(key);
+    if (now >= (this.#seen.get(key)?.until ?? Infinity)) this.#endWindow(key, now);
     if (topic?.state !== undefined) this.#noteState(key, topic, reporter);
     const known = this.#seen.get(key);
     if (known) {
@@ -56,14 +58,17 @@ export class Collapser<T> {
     }
     if (this.#seen.size >= this.options.maxKinds) this.#tell(this.#seen.keys().next().value as string);
     const reporters = new Map([[reporter, { hasLeft: false }]]);
-    this.#seen.set(key, { until: now + this.options.windowMs, last: undefined, times: 0, topic, reporters });
+    this.#seen.set(key, { until: now + this.options.windowMs, last: undefined, times: 0, topic, isOngoing, reporters });
     return true;
   }
 
   /** Writes the summaries that are due; all of them when `all`. */
   flush(all = false): void {
     const now = this.options.now();
-    for (const [key, { until }] of [...this.#seen]) if (all || now >= until) this.#tell(key);
+    for (const [key, { until }] of [...this.#seen]) {
+      if (all) this.#tell(key);
+      else if (now >= until) this.#endWindow(key, now);
+    }
   }
 
   get kinds(): number {
@@ -82,6 +87,13 @@ export class Collapser<T> {
           other.reporters.set(reporter, { hasLeft: true });
       }
     }
+  }
+
+  #endWindow(key: string, now: number): void {
+    const known = this.#seen.get(key);
+    if (!known?.isOngoing || known.times === 0) return this.#tell(key);
+    this.#summarize(known);
+    known.until = now + this.options.windowMs;
   }
 
   #tell(key: string): void {

@@ -129,7 +129,7 @@ export async function openLog(options: LogOptions): Promise<SeqLog> {
     line(level, message, fields = {}, same?: string) {
       stopped = false;
       const line: LogLine = { level, message, fields };
-      if (same === undefined || collapser.admit(same, line)) write(line);
+      if (same === undefined || collapser.admit(same, line, undefined, { isOngoing: true })) write(line);
     },
     close({ code, reason }) {
       if (!closed) {
