@@ -1,5 +1,5 @@
 /** Multiplies the durations and repetitions of test/long. At 0.05, a run only shows that the tests still work. */
-export const SCALE = Number(process.env['SEQ_TEST_SCALE'] || 1);
+const SCALE = Number(process.env['SEQ_TEST_SCALE'] || 1);
 if (!(SCALE > 0 && Number.isFinite(SCALE))) throw new Error('SEQ_TEST_SCALE must be a positive number, such as 0.1');
 
 /** `min` is the smallest size at which the assertions of the test hold. */

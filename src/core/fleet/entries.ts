@@ -55,7 +55,7 @@ export interface FinalBlock {
 }
 
 /** It proves that a consumer has every item of a lane whose blocks are deleted. */
-export interface LastItem {
+interface LastItem {
   height: Height;
   index: number;
   timestamp: number;
