@@ -4,6 +4,7 @@ import { duration } from '../../base/duration.js';
 import { countText, namesText } from '../../base/names-text.js';
 import type { ClusterView } from './cluster-view.js';
 import { blocksText, type CopyFacts, type Heights } from './copy-facts.js';
+import { isRunning } from './presence.js';
 import { activeLeader } from './leader-view.js';
 
 /** `ageMs` is 0 if the backup has the head. `stopped`: its only writers do not run. */
@@ -23,7 +24,7 @@ export interface LaneCopies {
 
 export function laneCopies(view: ClusterView): LaneCopies {
   const leader = activeLeader(view);
-  const running = view.sequencers.filter(({ alive, role }) => alive && role !== 'stopping');
+  const running = view.sequencers.filter(isRunning);
   // Under load, some blocks always wait for the next heartbeat of a standby that already has them.
   const hasStandby = running.some((one) => one !== leader && (one.ready || one.canTakeOver));
   const following = running.filter(({ margin, storeDeleted }) => margin !== 'outside' && !storeDeleted);

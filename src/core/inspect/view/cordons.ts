@@ -1,7 +1,7 @@
 // The cordons of a lane's sequencers. A running sequencer reports its own, and the nodes keep the others. Pure.
 import { newestCordonMark, type Cordon } from '../../format/cordon.js';
 import type { NodeView } from '../../protocol/types.js';
-import type { AbsentSequencer, SequencerRow } from './presence.js';
+import { isRunning, type AbsentSequencer, type SequencerRow } from './presence.js';
 
 export interface ReportedCordon extends Cordon {
   id: string;
@@ -18,10 +18,6 @@ interface KnownSequencers {
 
 export function marksIn(views: readonly NodeView[]): CordonMarks {
   return views.flatMap(({ cordons = [] }) => cordons);
-}
-
-export function isRunning({ alive, role }: SequencerRow): boolean {
-  return alive && role !== 'stopping';
 }
 
 /** `fleetMarks` are those of the default lane. They apply to this lane's sequencers that belong to a fleet. */

@@ -12,7 +12,8 @@ import { readViews } from '../../nodes/mistaken-init.js';
 import { readFleetSummaries, readSummaries } from '../../nodes/summaries.js';
 import type { NodeView } from '../../protocol/types.js';
 import type { ClusterView, SummarizeOptions } from './cluster-view.js';
-import { isRunning, marksIn } from './cordons.js';
+import { marksIn } from './cordons.js';
+import { isRunning } from './presence.js';
 import { readStartFacts } from './start-facts.js';
 
 /** What a survey of many lanes reads once for all of them. */

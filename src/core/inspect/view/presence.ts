@@ -253,6 +253,10 @@ function isFresh(presence: Presence): boolean {
   return presence.pttlMs >= recordTtl(presence) / 2 && expiresAsRecordsDo(presence);
 }
 
+export function isRunning({ alive, role }: SequencerRow): boolean {
+  return alive && role !== 'stopping';
+}
+
 /** The sequencers that no node shows any more, the last seen first. */
 export function absentSequencers(views: readonly NodeView[]): AbsentSequencer[] {
   const present = new Set(views.flatMap((view) => view.sequencers.map(({ id }) => id)));

@@ -8,10 +8,10 @@ import type { FaultId } from './fault-id.js';
 import { idsOf, list } from './findings/facts.js';
 import { fact, mention, time } from './statements.js';
 import type { Rewrite } from '../../base/state-history.js';
-import type { AbsentSequencer, SequencerRow } from './presence.js';
+import { isRunning, type AbsentSequencer, type SequencerRow } from './presence.js';
 
-export function canLead({ alive, ready, role }: SequencerRow): boolean {
-  return alive && ready && role !== 'stopping';
+export function canLead(sequencer: SequencerRow): boolean {
+  return isRunning(sequencer) && sequencer.ready;
 }
 
 export function whyUnable(sequencer: SequencerRow): Statement {

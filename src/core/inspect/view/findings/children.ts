@@ -6,7 +6,7 @@ import { describeRewrite, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '.
 import type { ChildReport } from '../../../base/child-report.js';
 import type { Rewrite } from '../../../base/state-history.js';
 import type { FaultId } from '../fault-id.js';
-import type { SequencerRow } from '../presence.js';
+import { isRunning, type SequencerRow } from '../presence.js';
 import { fact, mention, time } from '../statements.js';
 import { afterWrongSnapshot, fixChild, restoreDependency, withoutSnapshot } from '../why-unable.js';
 import { idsOf, list, type Facts } from './facts.js';
@@ -61,7 +61,7 @@ export const CHILDREN: Topic<typeof FINDINGS> = { findings: FINDINGS, rule: ({ f
 
 /** Replicas usually fail alike. Those that say the same are one finding. */
 export function childFindings({ sequencers, lane, leader }: Facts): Observation[] {
-  const running = sequencers.filter(({ alive, role }) => alive && role !== 'stopping');
+  const running = sequencers.filter(isRunning);
   const each = (
     code: Observation['code'],
     textOf: (child: ChildReport) => string | undefined,

@@ -4,7 +4,7 @@ import { formatSize } from '../../../base/units.js';
 import type { UncopiedLimit } from '../../../format/copy-reports.js';
 import { blocksText } from '../copy-facts.js';
 import { activeLeader } from '../leader-view.js';
-import type { SequencerRow } from '../presence.js';
+import { isRunning, type SequencerRow } from '../presence.js';
 import type { Facts } from './facts.js';
 import { restart, type Intent } from './intents.js';
 import { withoutRetired } from './known-stores.js';
@@ -103,7 +103,7 @@ function singleCopy(leader: SequencerRow, facts: Facts): Observation {
 
 function makeCopy(leader: SequencerRow, { sequencers, absent }: Facts): Intent[] {
   const others = sequencers.filter((one) => one !== leader);
-  const running = others.find(({ alive, role }) => alive && role !== 'stopping');
+  const running = others.find(isRunning);
   if (running) return [advice(`keep ${leader.id} running until ${running.id} has fetched the blocks from it`)];
   const stopped = [...others, ...absent].map(({ id }) => id);
   return [

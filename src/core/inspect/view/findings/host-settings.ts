@@ -6,7 +6,7 @@ import type { NextStep, SeqStep, StepFlags } from '../../../base/steps.js';
 import { GUARDS, hasBackup, hasChild, type SettingsSummary } from '../../../format/settings-summary.js';
 import { flagValue } from '../../../nodes/retyped-start.js';
 import type { Statement, SummarizeOptions } from '../cluster-view.js';
-import type { AbsentSequencer, SequencerRow } from '../presence.js';
+import { isRunning, type AbsentSequencer, type SequencerRow } from '../presence.js';
 import { isFresh } from '../summaries.js';
 import { verb } from '../words.js';
 import { list, type Facts } from './facts.js';
@@ -77,7 +77,7 @@ const FINDINGS = {
 export const HOST_SETTINGS: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
   rule: ({ facts, options }) => {
-    const running = facts.sequencers.filter(({ alive, role }) => alive && role !== 'stopping');
+    const running = facts.sequencers.filter(isRunning);
     const serving = running.filter((one) => serves(one, facts));
     const harms = [
       ...droppedBackup(facts),

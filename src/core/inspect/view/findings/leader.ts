@@ -4,7 +4,7 @@ import { advice, blank, seq, type NextStep } from '../../../base/steps.js';
 import { generationOf } from '../../../format/generation.js';
 import { isLate, leaseTiming } from '../lease.js';
 import type { LeaderRow, Statement, SummarizeOptions } from '../cluster-view.js';
-import type { AbsentSequencer, SequencerRow } from '../presence.js';
+import { isRunning, type AbsentSequencer, type SequencerRow } from '../presence.js';
 import {
   beforeStart,
   canLead,
@@ -211,7 +211,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
     const paused = `a failover pause (seq hold) is still set on ${list(facts.heldOn)}`;
     return found([mention(['hold'], `${paused}, and the other nodes are too few for a quorum`)], [seq('resume')], []);
   }
-  const isAnyRunning = sequencers.some(({ alive, role }) => alive && role !== 'stopping');
+  const isAnyRunning = sequencers.some(isRunning);
   const holders = [...new Set(members(facts).flatMap((n) => (!n.admitted || n.holder === null ? [] : [n.holder])))];
   if (holders.length > 0) {
     const mayBeElecting = sequencers.some(({ id, alive }) => alive && holders.includes(id));
@@ -291,7 +291,7 @@ function wasRecovered(facts: Facts): boolean {
 
 /** The sequencers that a start would bring back. The record of one that was stopped, or died, is there for a while. */
 function stoppedIds({ sequencers, absent }: Facts): string[] {
-  const stopped = sequencers.filter(({ alive, role }) => !alive || role === 'stopping');
+  const stopped = sequencers.filter((one) => !isRunning(one));
   return idsOf([...stopped, ...absent.filter((one) => one.runsWith === undefined && !holdsOtherChain(one))]);
 }
 
@@ -301,7 +301,7 @@ function makeAble(facts: Facts, except: string, options: SummarizeOptions, detai
   const missing = facts.absent.filter(({ id }) => id !== except);
   const absent = missing.filter(({ runsWith }) => runsWith === undefined);
   const excluded = missing.filter((one) => !absent.includes(one));
-  const unready = others.filter((one) => one.alive && one.role !== 'stopping');
+  const unready = others.filter(isRunning);
   const stopped = stoppedIds(facts).filter((id) => id !== except);
   const mayStillRun = others.some(({ alive }) => !alive) || absent.some(({ lastWord }) => lastWord === undefined);
   return [
@@ -374,7 +374,7 @@ function standbyFindings(all: Facts, options: SummarizeOptions): Observation[] {
   const gone = absent.filter((one) => one.id !== leader.id);
   if (others.length + gone.length === 0) return [];
   if (others.some(canLead)) return [];
-  const filling = others.find(({ alive, role, canTakeOver }) => alive && role !== 'stopping' && canTakeOver);
+  const filling = others.find((one) => isRunning(one) && one.canTakeOver);
   if (filling !== undefined) {
     const reason = `${filling.id} can take over if ${leader.id} fails, but does not have the older blocks yet`;
     return [observed('NO_STANDBY', reason, [], [WATCH])];

@@ -5,7 +5,7 @@ import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, isSeq, seq, type NextStep } from '../../../base/steps.js';
 import { formatSize } from '../../../base/units.js';
 import { answerWaitMs, latencyText, rateText } from '../lane-load.js';
-import type { SequencerRow } from '../presence.js';
+import { isRunning, type SequencerRow } from '../presence.js';
 import { count } from '../words.js';
 import { idsOf, list, members, type Facts } from './facts.js';
 import { deniedForwarding } from './credentials.js';
@@ -164,7 +164,7 @@ const BOTTLENECKS: Record<Bottleneck, { reason: string; remedy: string }> = {
 
 /** Causes come before their effects, and the leader before the standbys. */
 function slownessFindings(facts: Facts): Observation[] {
-  const running = facts.sequencers.filter(({ alive, role }) => alive && role !== 'stopping');
+  const running = facts.sequencers.filter(isRunning);
   const leader = running.find(({ id }) => id === facts.leader?.id);
   if (leader === undefined) return running.flatMap((one) => hostFindings(one, one.id, []).map(asMargin));
   const standbys = running.filter((one) => one !== leader);

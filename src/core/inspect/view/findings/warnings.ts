@@ -7,7 +7,7 @@ import { wrongClockText } from '../../../nodes/node-clocks.js';
 import { flagValue } from '../../../nodes/retyped-start.js';
 import type { LeaderRow } from '../cluster-view.js';
 import { pendingStatements } from '../pending-text.js';
-import type { SequencerRow } from '../presence.js';
+import { isRunning, type SequencerRow } from '../presence.js';
 import { count, describeDifference } from '../words.js';
 import { AGREED_PRODUCERS } from '../../../protocol/producers.js';
 import { idsOf, list, members, type Facts } from './facts.js';
@@ -389,7 +389,7 @@ function driftFindings({ sequencers }: Facts): Observation[] {
 
 /** An address stands for one sequencer. One that has ended may have left its address to another. */
 function addressFindings({ sequencers }: Facts): Observation[] {
-  const at = groupBy(sequencers, ({ url, alive, role }) => (url && alive && role !== 'stopping' ? url : undefined));
+  const at = groupBy(sequencers.filter(isRunning), ({ url }) => url || undefined);
   const fix = advice(
     'start each sequencer with --advertise http://HOST:PORT, an address that every sequencer can reach',
   );
@@ -422,7 +422,7 @@ function reachFindings({ sequencers, leader }: Facts): Observation[] {
 
 /** Items come only over HTTP, and other sequencers take them for a leader that they cannot forward to. */
 function addresslessLeader({ id, producer }: SequencerRow, sequencers: readonly SequencerRow[]): Observation[] {
-  const takers = sequencers.filter(({ alive, role, url }) => alive && role !== 'stopping' && url !== '');
+  const takers = sequencers.filter((one) => isRunning(one) && one.url !== '');
   if (producer !== AGREED_PRODUCERS.batch || takers.length === 0) return [];
   const reason =
     `${list(takers.map((one) => one.id))} cannot forward to the leader ${id}, because ` + `it runs without --http`;

@@ -2,6 +2,7 @@
 import { advice, seq, type NextStep } from '../../../base/steps.js';
 import type { Facts } from '../findings/facts.js';
 import { lacksAddress, restoreAddress, serves } from '../findings/host-settings.js';
+import { isRunning } from '../presence.js';
 import { isHeld } from '../standstill.js';
 
 /** The id of the running sequencer that this step stops, if it stops one. */
@@ -18,9 +19,7 @@ export function prepareRestart(step: NextStep, facts: Facts): NextStep[] {
 
 /** A sequencer that has lost its `--http` could take over, and callers would not reach it. */
 function restoreOtherAddresses(id: string, facts: Facts): NextStep[] {
-  const unreachable = facts.sequencers.filter(
-    (one) => one.alive && one.role !== 'stopping' && serves(one, facts) && lacksAddress(one),
-  );
+  const unreachable = facts.sequencers.filter((one) => isRunning(one) && serves(one, facts) && lacksAddress(one));
   return unreachable.some((one) => one.id === id) ? [] : unreachable.flatMap(({ summary }) => restoreAddress(summary!));
 }
 
