@@ -15,10 +15,15 @@ export interface Entry {
   results: string[];
 }
 
+type Scope = Pick<Found, 'code' | 'lanes'>;
+
+/** Where a fault is described. */
+type Place = Scope & { fault: FaultId; entry: Entry };
+
 export class Summary {
   readonly entries: Entry[] = [];
   readonly #unplaced: Set<Found>;
-  readonly #described: { fault: FaultId; lanes: readonly string[]; entry: Entry }[] = [];
+  readonly #places: Place[] = [];
   readonly #errors = new Map<string | undefined, Entry>();
 
   /** `all` are in the order of their urgency. The first one always gets an entry, because it gives the verdict. */
@@ -34,31 +39,40 @@ export class Summary {
 
   /** In all of these lanes. Without lanes, in any. */
   describes(fault: FaultId, lanes: readonly string[] = []): boolean {
-    return this.#entryOf(fault, lanes) !== undefined;
+    return coverLanes(this.#placesOf(fault), lanes);
   }
 
-  #entryOf(fault: FaultId, lanes: readonly string[]): Entry | undefined {
-    const all = this.#described.filter((one) => one.fault === fault);
-    return lanes.every((lane) => all.some((one) => one.lanes.includes(lane))) ? all[0]?.entry : undefined;
+  #placesOf(fault: FaultId): Place[] {
+    return this.#places.filter((one) => one.fault === fault);
+  }
+
+  #accountsOf(fault: FaultId): Found[] {
+    return [...this.#unplaced].filter(({ describes }) => describes?.includes(fault));
+  }
+
+  #record(faults: readonly FaultId[], { code, lanes }: Found, entry: Entry): void {
+    this.#places.push(...faults.map((fault) => ({ fault, code, lanes, entry })));
   }
 
   /** Puts the finding into an earlier entry that has all its causes, or the same error. */
   #fold(found: Found): boolean {
     const { describes = [], resultOf, sharedError, subject, texts } = found;
     const causes = [...(resultOf ? [resultOf.fault] : []), ...texts.flatMap(({ mention }) => mention?.faults ?? [])];
+    const lanes = isOfLanes(found) ? found.lanes : [];
     this.#unplaced.delete(found);
-    for (const cause of this.#findAccounts(causes, found)) this.#fold(cause);
-    const ofCauses = causes.map((fault) => this.#entryOf(fault, isOfLanes(found) ? found.lanes : []));
-    const ofCause = ofCauses.every(Boolean) ? ofCauses[0] : undefined;
-    const entry = ofCause ?? this.#errors.get(sharedError);
+    for (const cause of causes.flatMap((fault) => this.#accountsOf(fault)))
+      if (this.#unplaced.has(cause)) this.#fold(cause);
+    const isExplained = causes.length > 0 && causes.every((fault) => this.describes(fault, lanes));
+    const entry = isExplained
+      ? this.#placesOf(causes[0]!).find((one) => coverLanes([one], lanes.slice(0, 1)))!.entry
+      : this.#errors.get(sharedError);
     if (entry === undefined) {
       this.#unplaced.add(found);
       return false;
     }
-    const result = resultOf
-      ? resultOf.text
-      : texts.map(({ text, mention }) => mention?.remainder ?? text).find(Boolean);
-    if (ofCause === undefined) entry.alike.push(subject.id);
+    const headline = texts.map(({ text, mention }) => mention?.remainder ?? text).find(Boolean);
+    const result = resultOf ? resultOf.text : headline;
+    if (!isExplained) entry.alike.push(subject.id);
     else if (result) entry.results.push(result);
     this.#record(describes, found, entry);
     return true;
@@ -66,22 +80,15 @@ export class Summary {
 
   /** Returns the finding without its mentions of what is described above, or by the causes that it adds to `entry`. */
   #place(found: Found, entry: Entry): Found {
-    const { describes = [], resultOf, sharedError, lane } = found;
-    const lanes = isOfLanes(found) && lane !== null ? [lane] : [];
-    const addCauses = (faults: readonly FaultId[]): boolean => {
-      const missing = faults.filter((fault) => !this.describes(fault, lanes));
-      if (missing.some((fault) => this.#findAccounts([fault], found).length === 0)) return false;
-      for (const cause of this.#findAccounts(missing, found))
-        if (!this.#fold(cause)) entry.causes.push(this.#place(cause, entry));
-      this.#record(missing, found, entry);
-      return true;
-    };
+    const { describes = [], resultOf, sharedError, lane, lanes } = found;
+    const lanesOf = (isShared: boolean): string[] => (!isOfLanes(found) ? [] : isShared ? lanes : [lane!]);
     this.#unplaced.delete(found);
     if (sharedError !== undefined) this.#errors.set(sharedError, entry);
-    if (resultOf) addCauses([resultOf.fault]);
+    if (resultOf) this.#addCauses([resultOf.fault], lanesOf(true), entry);
     const texts = found.texts.flatMap((one) => {
       const { faults = [], remainder } = one.mention ?? {};
-      if (remainder !== undefined && addCauses(faults)) return remainder === '' ? [] : { ...one, text: remainder };
+      if (remainder !== undefined && this.#addCauses(faults, lanesOf(one.isShared), entry))
+        return remainder === '' ? [] : { ...one, text: remainder };
       this.#record(faults, found, entry);
       return one;
     });
@@ -89,21 +96,33 @@ export class Summary {
     return { ...found, texts };
   }
 
-  /** A process reports a refused start only once, for all its lanes. */
-  #findAccounts(faults: readonly FaultId[], effect: Found): Found[] {
-    return [...this.#unplaced].filter(
-      (one) =>
-        one.describes?.some((fault) => faults.includes(fault)) &&
-        (!isOfLanes(effect) || one.code === 'START_BLOCKED' || one.lanes.includes(effect.lane!)),
-    );
-  }
-
-  #record(faults: readonly FaultId[], { lanes }: Found, entry: Entry): void {
-    this.#described.push(...faults.map((fault) => ({ fault, lanes, entry })));
+  /** Adds nothing, and returns false, if one of the faults would still lack a description in one of the lanes. */
+  #addCauses(faults: readonly FaultId[], lanes: readonly string[], entry: Entry): boolean {
+    const missing = faults.filter((fault) => !this.describes(fault, lanes));
+    const accounts = missing.map((fault) => this.#accountsOf(fault).filter((one) => sharesLane(one, lanes)));
+    if (!missing.every((fault, at) => coverLanes([...this.#placesOf(fault), ...accounts[at]!], lanes))) return false;
+    for (const cause of accounts.flat())
+      if (this.#unplaced.has(cause) && !this.#fold(cause)) entry.causes.push(this.#place(cause, entry));
+    return true;
   }
 }
 
 /** A fleet's process reports on its host in the default lane, so the cause of such a finding may be in any lane. */
 function isOfLanes({ subject }: Found): boolean {
   return subject.kind === 'lane' || subject.kind === 'group';
+}
+
+/** A process reports a refused start only once, for all its lanes. */
+function isOfAllLanes({ code }: Scope): boolean {
+  return code === 'START_BLOCKED';
+}
+
+function coverLanes(scopes: readonly Scope[], lanes: readonly string[]): boolean {
+  const covered = new Set(scopes.flatMap((one) => one.lanes));
+  return scopes.some(isOfAllLanes) || (scopes.length > 0 && lanes.every((lane) => covered.has(lane)));
+}
+
+function sharesLane(scope: Scope, lanes: readonly string[]): boolean {
+  const own = new Set(scope.lanes);
+  return lanes.length === 0 || isOfAllLanes(scope) || lanes.some((lane) => own.has(lane));
 }

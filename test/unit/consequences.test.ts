@@ -1,0 +1,44 @@
+// How a terminal arranges findings that describe, mention or result from the same faults.
+import { expect, test } from 'vitest';
+import { buildReport } from '../../src/core/inspect/view/cluster-report.js';
+import { Summary } from '../../src/core/inspect/view/planner/consequences.js';
+import { addedClauses, findingClauses } from '../../src/core/inspect/view/report-text.js';
+import { mention, reasonText } from '../../src/core/inspect/view/statements.js';
+
+const found = (verdict, code, statements, details = {}) => ({
+  verdict,
+  code,
+  statements,
+  reason: reasonText(statements),
+  nodes: [],
+  next: [],
+  ...details,
+});
+const unready = (id) => mention([`child ${id}`], `${id} is unready`);
+const NO_LEADER = found('CRIT', 'NO_LEADER', ['no leader', unready('a')]);
+const NO_STANDBY = found('WARN', 'NO_STANDBY', ['no standby', unready('a')]);
+const CHILD = found('WARN', 'PRODUCER_FAILED', ['crash'], { describes: ['child a'] });
+const DIVERGED = found('WARN', 'STATE_DIVERGED', ['other state'], { describes: ['child a'] });
+const GROWS = found('WARN', 'RETENTION_LOST', ['over its bound'], {
+  resultOf: { fault: 'child a', text: 'it grows' },
+});
+
+// prettier-ignore
+test.each([
+  ['nothing describes the fault', { x: [NO_LEADER] }, ['x: no leader; a is unready']],
+  ['the cause is less urgent', { x: [NO_LEADER, CHILD] }, ['x: no leader; crash']],
+  ['the cause comes first', { x: [CHILD, NO_STANDBY, GROWS] }, ['x: crash; as a result, no standby, and it grows']],
+  ['a result comes before its cause', { x: [GROWS, CHILD] }, ['x: over its bound; crash']],
+  ['a result has no listed cause', { x: [GROWS] }, ['x: over its bound']],
+  ['two findings describe the fault', { x: [NO_LEADER, CHILD, DIVERGED] }, ['x: no leader; crash; other state']],
+  ['neither of two accounts is mentioned', { x: [CHILD, DIVERGED] }, ['x: crash', 'x: other state']],
+  ['the effect has a second cause', { x: [CHILD, found('WARN', 'NO_STANDBY', ['no standby', unready('a'), unready('b')])] }, ['x: crash', 'x: no standby; b is unready']],
+  ['the cause is in another lane', { x: [NO_LEADER], y: [CHILD] }, ['x: no leader; a is unready', 'y: crash']],
+  ['the cause is in more lanes', { x: [NO_LEADER, CHILD], y: [CHILD] }, ['x: no leader; x, y: crash']],
+  ['the effect is in more lanes', { x: [CHILD, NO_STANDBY], y: [NO_STANDBY] }, ['x: crash', 'x, y: no standby; a is unready']],
+])('%s', (_, lanes, expected) => {
+  const { findings } = buildReport(Object.entries(lanes).map(([lane, findings]) => ({ lane, findings })));
+  const { entries } = new Summary(findings);
+  const texts = entries.map((one) => [...findingClauses(one.found, ''), ...addedClauses(one, '')].join('; '));
+  expect(texts).toEqual(expected);
+});
