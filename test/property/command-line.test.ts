@@ -152,3 +152,18 @@ test(
     }
   },
 );
+
+test('every flag of every command, given an address with a password → no refusal shows the password', async () => {
+  const shown = [];
+  const tried = new Set();
+  for (const manifest of commands) {
+    const command = await load(manifest);
+    for (const { name, type, description } of Object.values(manifest.flags)) {
+      if (type !== 'option' || tried.has(name + description)) continue;
+      tried.add(name + description);
+      for (const secret of SECRETS)
+        if ((await refusal(command, [`--${name}`, secret])).includes(SECRET)) shown.push(`--${name} ${secret}`);
+    }
+  }
+  expect(shown).toEqual([]);
+});

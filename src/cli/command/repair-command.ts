@@ -4,6 +4,7 @@ import { Flags } from '@oclif/core';
 import { hostname } from 'node:os';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { withFlags } from '../../core/base/given-step.js';
+import { masked } from '../../core/base/redact.js';
 import { advice, type GivenStep } from '../../core/base/steps.js';
 import type { EvidenceOptions } from '../../core/change/repair/evidence.js';
 import type { RepairWish } from '../../core/change/repair/plan.js';
@@ -31,7 +32,7 @@ const hashFlag = Flags.custom<string>({
   parse: async (text) => {
     if (HASH.test(text)) return text.toLowerCase();
     const { usageError } = await import('../support/failure.js');
-    throw usageError(`--choose-block: '${text.slice(0, 80)}' is not a block's hash`, [
+    throw usageError(`--choose-block: '${masked(text).slice(0, 80)}' is not a block's hash`, [
       advice('8 to 64 hex digits, as the plan shows them'),
     ]);
   },

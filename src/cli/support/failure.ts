@@ -28,7 +28,8 @@ export function usageError(
   return new SeqError({
     code,
     exit: EXIT.usage,
-    message,
+    // It may quote a value that was meant for another flag.
+    message: masked(message),
     why,
     changed: 'nothing',
     next,
@@ -107,7 +108,7 @@ export function toSeqError(thrown: unknown, progress: Progress): SeqError {
     });
   }
   if (isParseError(thrown)) {
-    return usageError(masked(sentence(thrown.message)), [seq(progress.command, { help: true })]);
+    return usageError(sentence(thrown.message), [seq(progress.command, { help: true })]);
   }
   const error = thrown instanceof Error ? thrown : new Error(String(thrown));
   const { code: reason } = error as NodeJS.ErrnoException;
