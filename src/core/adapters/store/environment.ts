@@ -68,6 +68,7 @@ export function openEnvironment(dir: string, path: string, opening: Opening): En
   const tables = readOnly ? readerTables(dir, path) : openTables(dir, path);
   const inode = (): number | undefined => statSync(path, { throwIfNoEntry: false })?.ino;
   const opened = inode();
+  let stats = statSync(path, { bigint: true, throwIfNoEntry: false });
   const reported = new Set<string>();
   const environment: Environment = {
     ...tables,
@@ -77,7 +78,12 @@ export function openEnvironment(dir: string, path: string, opening: Opening): En
       reported.add(id);
     },
     onDisk: {
-      stat: () => statSync(path, { bigint: true }),
+      stat() {
+        // The open file keeps its identity when it is deleted, moved or replaced.
+        const now = statSync(path, { bigint: true, throwIfNoEntry: stats === undefined });
+        if (now !== undefined && now.ino === (stats ?? now).ino) stats = now;
+        return stats!;
+      },
       syncName() {
         syncDirectory(dir);
         syncDirectory(dirname(dir));
