@@ -120,7 +120,7 @@ export const PUBLIC_FILES = {
     survey/whole view/check-answer view/cluster-view view/epochs view/findings/quorum view/findings/facts
     view/planner/consequences view/planner/stages view/planner/starts view/statements view/verdict view/unfinished
     view/findings/remedies view/forks view/inspect view/lease view/model view/no-answer view/power-cut view/presence
-    view/freeze view/reach-command view/restart-safety view/standstill view/why-unable view/words`,
+    view/freeze view/reach-command view/restart-safety view/silent-sequencers view/standstill view/why-unable view/words`,
   'core/lane': `
     copies/uncopied-budget fatal-error follow/backfill-budget follow/bring-up follow/catch-up
     lead/inbox lead/queue-time lead/repair-order lead/term-driver lone-schedule

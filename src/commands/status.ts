@@ -1,16 +1,21 @@
 import { SeqCommand } from '../cli/command/base-command.js';
+import { sequencerAsker } from '../cli/compose/ask-sequencer.js';
+import type { Cluster } from '../cli/compose/open-cluster.js';
 import type { FuelCluster } from '../cli/compose/fuel-nodes.js';
 import { fleetStatusResult, statusResult } from '../cli/present/cluster/status.js';
 import type { KindedResult, ResultOf } from '../cli/present/result.js';
 import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS } from '../cli/support/flags.js';
 import { readStatus } from '../core/inspect/report/status.js';
+import type { StartCommands } from '../core/inspect/view/cluster-view.js';
+import type { AskSequencer } from '../core/inspect/view/silent-sequencers.js';
 import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
 
 export default class Status extends SeqCommand<'status'> {
   static override summary = 'Show the leader, the committed height, the health of every node, and what to do next';
   static override description = [
     'Queries all nodes in parallel. An unreachable node still gets a row. --on shows only some nodes, but the ' +
-      'verdict always covers the whole cluster.',
+      'verdict always covers the whole cluster. A sequencer that has stopped sending heartbeats is also asked at ' +
+      'its HTTP address, because it may still run without access to the nodes.',
     'On a terminal, each finding is followed by its best step. The lines `restart`, `automatic recovery` and ' +
       '`format` and the column FLOOR (highest trimmed height) appear only when they need attention. -o wide ' +
       'shows all of them, and every step.',
@@ -32,6 +37,10 @@ export default class Status extends SeqCommand<'status'> {
     ...LANES_FLAG,
   };
   protected readonly kind = 'status';
+  private readonly askSequencer = sequencerAsker(
+    () => this.callerAccess(),
+    () => this.signal,
+  );
 
   protected async perform(): Promise<ResultOf<'status'> | KindedResult> {
     const { flags } = await this.parse(Status);
@@ -51,6 +60,10 @@ export default class Status extends SeqCommand<'status'> {
     // No node answered: the rows still say why, but there is no state to report.
     if (view.answered === 0) await this.presentBeforeFailure(result).then(() => refuseNoAnswer(view));
     return result;
+  }
+
+  protected override async hooksOf(cluster: Cluster): Promise<StartCommands & { askSequencer: AskSequencer }> {
+    return { ...(await super.hooksOf(cluster)), askSequencer: this.askSequencer };
   }
 
   private async performFuel(cluster: FuelCluster): Promise<KindedResult> {

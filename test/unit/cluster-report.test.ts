@@ -531,6 +531,16 @@ test.each<[string, Made['nodes'][number]['memory'][], RegExp, number]>([
   expect(view.findings.filter(({ code }) => code.startsWith('NODE_') && code !== 'NODE_DENIED')).toHaveLength(2);
 });
 
+test('a deleted store stops its backup → it leads that finding, and not that of another backup', () => {
+  const { findings } = viewOf({ ...BACKUP, storeDeleted: true }, BACKUP);
+  expect(findings.map(({ cause }) => cause?.code)).toEqual(['STORE_DELETED', undefined]);
+});
+
+test("a standby's child is behind → a terminal states it once", () => {
+  const behind = { ...FAILED, why: 'it is behind: BOOM', child: { behind: 'BOOM' } };
+  expect(headOf(viewOf({}, behind)).match(/BOOM/g)).toHaveLength(1);
+});
+
 test('one backup is behind, and the other has just met the same error → a terminal states it once', () => {
   const view = viewOf(BACKUP, { backupFailure: BACKUP.backupFailure });
   expect([true, false].map((isBrief) => statusResultOf(view, isBrief).findings!.length)).toEqual([0, 1]);

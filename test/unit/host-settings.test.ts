@@ -49,6 +49,10 @@ const REJECTING = { httpErrors: [{ route: 'query', code: 'NO_STATE_MACHINE', req
 // prettier-ignore
 test.each<[string, running: SequencerRow[], absent: SequencerRow[], codes: string[]]>([
   ['an older release may make the backup', [host('a', [BACKUP, {}]), older('b')], [], []],
+  ['the backup has moved', [host('a', [BACKUP, {}]), host('b', [{}, BACKUP])], [], []],
+  ['one of two backups was dropped', [host('a', [BACKUP, {}]), host('b', [BACKUP])], [], ['SETTING_DROPPED']],
+  ['that was before its last start', [host('a', [BACKUP, {}, {}]), host('b', [BACKUP])], [], []],
+  ['one backup was dropped, and the other is down', [host('a', [BACKUP, {}])], [host('b', [BACKUP], { seenMs: 9 })], ['SETTING_DROPPED']],
   ['the backup host reboots', [host('a', [{}])], [host('b', [BACKUP], { seenMs: 600_000 })], []],
   ['the backup host stays down', [host('a', [{}])], [host('b', [BACKUP], { seenMs: 3_700_000 })], ['BACKUP_DROPPED']],
   ['the backup host left the lane', [host('a', [{}])], [host('b', [BACKUP], { seenMs: 9, runsWith: '--lanes x' })], ['BACKUP_DROPPED']],

@@ -264,7 +264,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     ['b:x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-b': 9000 }, locks: [500] }), 'there is no leader; seq-b holds fewer than 2 locks (a lease is expiring)', 'seq run --id seq-b --store DIR'],
     ['-x9@3 -x9@3 -x9@3', said([waits]), 'there is no leader; seq-b is ready and should take over soon', 'seq status --watch'],
     // The record of one that was stopped is there for a while: it does not run.
-    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'stopping')]), 'there is no leader; no sequencer is sending heartbeats (seq-b is stopping)', 'seq run --id seq-b --store DIR'],
+    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'stopping')]), 'there is no leader; seq-b is stopping', 'seq run --id seq-b --store DIR'],
     ['-x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-c': 42_000 } }), 'there is no leader; no heartbeat from seq-c for 42.0 s', 'seq run --id seq-c --store DIR'],
     ['-x9@3 -x9@3 -x9@3', said([]), 'there is no leader; no sequencer is sending heartbeats', 'seq run --id ID --store DIR'],
     // Each says why it cannot, and watching would not help.

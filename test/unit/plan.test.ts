@@ -63,8 +63,19 @@ test.each<[string, Facts['sequencers'], boolean, string[]]>([
   expect(stepTexts(next)).toEqual(texts);
 });
 
+test('b has exited on a full disk → its start comes after freeing the disk', () => {
+  const launch = { host: 'h', by: 'command', store: '/b' } as const;
+  const absent = [{ id: 'b', seenMs: 9000, launch, lastWord: 'STORE_WRITE_FAILED: no space' }];
+  const { next } = judge({ ...HEALTHY, sequencers: [LEADER], absent }, {});
+  expect(stepTexts(next)).toContainEqual(expect.stringMatching(/^free up space .* start b on h/));
+});
+
 test.each<[string, Partial<SeenReport>, RegExp]>([
-  ['since its last heartbeat', {}, /^resume .* or end the process of b, because 99 has it; once it has ended, start b/],
+  [
+    'since its last heartbeat',
+    {},
+    /^resume .* or end the process that holds the store of b; once it has ended, start b/,
+  ],
   ['before its last heartbeat', { ageMs: 20_000 }, /^start b on h: /],
   ['of another store', { store: '/a' }, /^start b on h: /],
   ['in another lane', { lane: 'x' }, /^start b on h: /],

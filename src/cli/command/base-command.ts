@@ -194,7 +194,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
     const onPartialScan = (warning: string): void => this.warning(warning);
     return Fleet.open(cluster, pattern, {
       signal: this.signal,
-      starts: await startsOf(cluster),
+      starts: await this.hooksOf(cluster),
       onPartialScan,
       ...covers,
     });
@@ -218,9 +218,14 @@ export abstract class SeqCommand<K extends Kind> extends Command {
       listed?.cluster ?? this.cluster(request),
     ]);
     return new Scope(cluster, listed, this.signal, (await this.timeoutMs()) ?? DEFAULT_TIMEOUT_MS, {
-      starts: await startsOf(cluster),
+      starts: await this.hooksOf(cluster),
       onPartialScan: (warning) => this.warning(warning),
     });
+  }
+
+  /** What the command adds to every reading of a lane. */
+  protected async hooksOf({ settings }: Cluster): Promise<StartCommands> {
+    return (await import('../compose/target.js')).startCommands(settings);
   }
 
   /** Runs what the command does for one lane for each lane of `--lanes`. The result is of kind `lanes`. */
@@ -502,8 +507,4 @@ export abstract class SeqCommand<K extends Kind> extends Command {
       ]);
     }
   }
-}
-
-async function startsOf({ settings }: Cluster): Promise<StartCommands> {
-  return (await import('../compose/target.js')).startCommands(settings);
 }

@@ -41,6 +41,8 @@ export interface PublishedSummary extends OwnSummary {
   host: string;
   isFleet: boolean;
   startedAtMs: number;
+  /** Its advertised HTTP address. Absent without one, and before 0.8.0. */
+  url?: string | undefined;
   /** The process has shut down on a signal or after a drain. A release before 0.8.0 does not say so. */
   hasStopped?: true;
 }
@@ -125,6 +127,7 @@ function readSummary(text: string): PublishedSummary | undefined {
     lost: rowsOf(fields['lost'], { name: '', value: '', atMs: 0 }),
     intended: rowsOf(fields['intended'], { name: '', atMs: 0 }),
     launch: readLaunch(fields['launch']),
+    ...(typeof fields['url'] === 'string' && { url: fields['url'] }),
     ...(fields['hasStopped'] === true && { hasStopped: true }),
   };
 }

@@ -205,7 +205,15 @@ export class Host {
     if (summary === undefined) return undefined;
     const { instance, startedAtMs } = this;
     const { id, hostname: host, lanes, timing } = this.settings;
-    const published = { id, instance, host, isFleet: lanes !== '', startedAtMs, ...summary };
+    const published = {
+      id,
+      instance,
+      host,
+      isFleet: lanes !== '',
+      startedAtMs,
+      url: this.url || undefined,
+      ...summary,
+    };
     const { identity } = this.ports.cluster;
     const options = { clock, identity, limitMs: timing.nodeTimeoutMs, members: () => this.source.members() };
     void publishSummary(published, options, signal);

@@ -9,24 +9,21 @@ import { isStillWaiting, type SeenReport, type StartReport } from '../format/sta
 
 const MAX_DESCRIBED = 3;
 
-/** Names all the sequencers, for a narrow screen. `isSecondStart`: each of them has a running process already. */
-export function summarizeReports(reports: readonly SeenReport[], isSecondStart: boolean): string {
-  const names = [...new Set(reports.map(sequencerName))].join(', ');
-  return isSecondStart ? `a second start of ${names} was refused` : `${names} cannot start`;
-}
-
-/** What each sequencer waits for, or was refused for. */
-export function describeReports(reports: readonly SeenReport[]): string {
-  const obstacleOf = ({ code, message }: SeenReport): string => `${code}: ${message}`;
-  const groups = groupBy(reports, (report) => `${isStillWaiting(report)} ${obstacleOf(report)}`);
-  return describeFirst([...groups.values()], (alike) => {
-    const ids = namesText([...new Set(alike.map(({ id }) => id))]);
-    // An earlier process with this id may still be running.
-    const state = isStillWaiting(alike[0]!)
-      ? `${ids} ${alike.length > 1 ? 'are' : 'is'} waiting`
-      : `an attempt to start ${ids} failed`;
-    return `${state} (${obstacleOf(alike[0]!)})`;
-  });
+/**
+ * What each sequencer waits for, or was refused for, as a headline and its details. The headline names them all, for a
+ * narrow screen. `isSecondStart`: each of them has a running process already.
+ */
+export function describeReports(reports: readonly SeenReport[], isSecondStart: boolean): [string, string] {
+  const namesOf = (some: readonly SeenReport[]): string => [...new Set(some.map(sequencerName))].join(', ');
+  const groups = [...groupBy(reports, ({ code, message }) => `${code}: ${message}`)];
+  const details = describeFirst(groups, ([obstacle, alike]) =>
+    groups.length > 1 ? `${namesOf(alike)}: ${obstacle}` : obstacle,
+  );
+  const names = namesOf(reports);
+  const waiting = reports.filter(isStillWaiting);
+  const state = isSecondStart ? `a second start of ${names} was refused` : `${names} cannot start`;
+  const retry = waiting.length < reports.length ? `; ${namesOf(waiting)} will keep trying` : ', and will keep trying';
+  return [state, `${waiting.length > 0 && !isSecondStart ? retry : ''} (${details})`];
 }
 
 /** What the store of each sequencer holds. */

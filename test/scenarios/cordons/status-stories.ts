@@ -67,11 +67,14 @@ export const STATUS_STORIES: ScriptedStory<CordonSite>[] = [
       const paused = site.processesOf('b')[0]!;
       paused.running!.signal('SIGSTOP');
       await site.stage.sleep(15_000);
-      assert.match(await screen(site, 'status'), /advice: +start b on .*resume it or end it first/s);
+      assert.match(await screen(site, 'status'), /advice: +start b on .*so resume it/s);
       site.start(Object.assign(await site.add(paused.duty, 'b'), { dir: paused.dir }));
       await site.stage.sleep(5000);
       for (const line of ['status', 'status --lane l1'])
-        assert.match(await screen(site, line), /^[^\n]*\n( [^\n]*\n)*advice: +resume .* or end the process of b/);
+        assert.match(
+          await screen(site, line),
+          /^[^\n]*\n( [^\n]*\n)*advice: +resume .* or end the process that holds the store of b/,
+        );
       await site.stop('b');
     },
   ],

@@ -1,6 +1,7 @@
 // One lane's details in `seq status`: its data, nodes and sequencers. Pure.
 import { remarksOn } from '../../../core/format/child-report.js';
 import { groupBy } from '../../../core/base/group-by.js';
+import { namesText } from '../../../core/base/names-text.js';
 import { serverName } from '../../../core/base/server-name.js';
 import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
 import { laneLoad } from '../../../core/inspect/view/lane-load.js';
@@ -103,8 +104,14 @@ function aboutChildren({ sequencers }: ClusterView, summary: Summary | undefined
     id,
     child: summary.describes(`child ${id}`) ? { warnings: child?.warnings } : child,
   }));
-  const groups = groupBy(rows, ({ child }) => remarksOn('', child).join());
-  return [...groups.values()].flatMap((alike) => remarksOn(alike.map(({ id }) => id).join(', '), alike[0]!.child));
+  // Replicas meet one error at different heights.
+  const groups = groupBy(rows, ({ child }) =>
+    JSON.stringify([child?.warnings, child?.failure?.isOver, child?.failure?.lastWords ?? child?.failure?.why]),
+  );
+  return [...groups.values()].flatMap(([first, ...others]) => {
+    const also = others.length === 0 ? '' : `; the same error is also on ${namesText(others.map(({ id }) => id))}`;
+    return remarksOn(first!.id, first!.child).map((text) => text + also);
+  });
 }
 
 /** The same view, nodes only (`seq node list`). */
@@ -191,8 +198,9 @@ function sequencerTable({ sequencers, absent, leader }: ClusterView, isBrief: bo
 }
 
 /** Without a failure in its final presence record, the reason for its absence is unknown. */
-function absentRow({ id, seenMs, lastWord, waiting }: ClusterView['absent'][number]) {
-  return { sequencer: id, role: waiting ? 'waiting' : 'gone', seen: seconds(seenMs), why: lastWord };
+function absentRow({ id, seenMs, lastWord, waiting, cutOffBy }: ClusterView['absent'][number]) {
+  const role = waiting || cutOffBy !== undefined ? 'waiting' : 'gone';
+  return { sequencer: id, role, seen: seconds(seenMs), why: lastWord ?? cutOffBy };
 }
 
 function sequencerRow(s: SequencerRow, leader: string | undefined, isBrief: boolean) {

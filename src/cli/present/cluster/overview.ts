@@ -49,8 +49,6 @@ export function fleetDetails(
   const lanes = [...survey.lanes].sort(worstFirst);
   const { columns, rows } = laneTable(lanes, brief);
   const table = { columns: columns.filter(({ key }) => key !== 'rate'), rows };
-  const runsOtherLanes = (id: string): boolean =>
-    survey.processes.some((one) => one.id === id && !lanes.some(({ name }) => one.runs(name)));
   const stateOf = (id: string, isAlive: boolean): string => {
     const isCordoned = brief && report.unfinished.some(({ kind, subject }) => kind === 'cordon' && subject.id === id);
     if (isCordoned) return isAlive ? 'cordoned' : 'gone, cordoned';
@@ -66,7 +64,7 @@ export function fleetDetails(
     ],
     rows: sequencers.map(({ id, alive, ...lanes }) => ({
       sequencer: id,
-      state: stateOf(id, alive || (brief && runsOtherLanes(id))),
+      state: stateOf(id, alive),
       url: survey.processes.find((one) => one.id === id)?.record.url,
       ...lanes,
     })),

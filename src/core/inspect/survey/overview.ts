@@ -276,7 +276,8 @@ class Tally {
     if (risk !== '') this.restartUnsafe ||= `lane ${name}: ${risk}`;
     this.delays = longestDelays([...this.delays, ...findDelays(view)]);
     if (view.leader !== null) this.share(view.leader.id).led += 1;
-    for (const { id, waiting = false } of view.absent) this.share(id).alive ||= waiting;
+    for (const { id, waiting, runsWith, cutOffBy } of view.absent)
+      this.share(id).alive ||= (waiting ?? runsWith ?? cutOffBy) !== undefined;
     for (const { id, alive, ready, role, load, storeFreeBytes } of view.sequencers) {
       const share = this.share(id);
       share.alive ||= alive;

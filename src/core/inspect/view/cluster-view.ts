@@ -231,6 +231,8 @@ export interface SummarizeOptions {
   forks?: readonly Fork[];
   /** The fleet's processes that run, and have not opened this lane yet. */
   waiting?: readonly string[];
+  /** The silent sequencers that have answered over HTTP, with the reason that they give. */
+  cutOff?: ReadonlyMap<string, string>;
   /** The lane that the nodes were opened for. '' or absent: the default lane. */
   lane?: string;
   /** The list of lanes names this lane, so nodes that hold nothing of it have lost it. */

@@ -24,6 +24,7 @@ import { otherAtHead } from './node-row.js';
 import type { ClusterView, SummarizeOptions } from './cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { proveCommitted } from './proof.js';
+import { askSilentSequencers, type AskSequencer } from './silent-sequencers.js';
 import { pause } from '../../nodes/pause.js';
 import { isLate, lateAgain } from '../../protocol/no-answer.js';
 
@@ -51,6 +52,7 @@ export interface InspectOptions extends SummarizeOptions, SurveyedLane {
   infoOf?: (node: NodePort) => Promise<NodeReply<NodeView>>;
   /** Reads the roster once for many lanes. Called only for a lane that lacks its quorum or a sequencer. */
   readSharedRoster?: () => Promise<Posts>;
+  askSequencer?: AskSequencer | undefined;
 }
 
 export async function inspectCluster(options: InspectOptions): Promise<ClusterView> {
@@ -75,12 +77,15 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
     view = summarize(first, Object.assign(options, { roster: await given.readSharedRoster() }));
   else if (given.readSharedRoster && view.autoRecover && view.absent.length > 0 && view.verdict !== 'OK')
     view = summarize(first, Object.assign(options, { sharedRoster: await given.readSharedRoster() }));
+  // A bundle cannot change, and says nothing about today's processes.
+  const isLive = given.nodes[0]?.recordedRttMs === undefined;
+  const cutOff = isLive ? await askSilentSequencers(view, options) : undefined;
+  if (cutOff?.size) view = summarize(first, Object.assign(options, { cutOff }));
   const announced = announcedTo(first, view.quorum);
   const setBack = announced.height > Math.max(0, ...view.nodes.map((n) => (n.admitted ? (n.head ?? 0) : 0)));
   const open = view.pending !== null || view.committed?.hash === null;
   const unsettled = setBack || open || hasDivergence(view) || view.nodes.some((n) => (n.lag ?? 0) > 0);
-  // A bundle cannot change.
-  const settles = (given.settle ?? given.twice) && given.nodes[0]?.recordedRttMs === undefined;
+  const settles = (given.settle ?? given.twice) && isLive;
   if (!unsettled && !options.twice && !(settles && mayBeInFlight(view))) return { view, probes: first };
   const earlier = { ...options, earlier: { committed: view.committed, pending: view.pending, announced } };
   const latest = await (settles ? probeUntilSettled(first, view, earlier) : probeAgain(first, options));

@@ -97,6 +97,8 @@ export interface AbsentSequencer {
   lanes?: 'many';
   /** Its process runs, and has not opened the lane yet, as before a recovery. */
   waiting?: true;
+  /** Its process runs but does not reach the nodes, and gives this reason. */
+  cutOffBy?: string | undefined;
   /** The cluster of the chain in its store, if it has reported another one than that of the nodes. */
   storeCluster?: string;
 }

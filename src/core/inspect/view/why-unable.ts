@@ -1,5 +1,6 @@
 // Explains why a sequencer cannot lead, and what helps. It knows only what sequencers announce on the nodes. Pure.
 import { advice, essential, manual, seq, type NextStep } from '../../base/steps.js';
+import { groupBy } from '../../base/group-by.js';
 import { lastingFailure, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../format/child-report.js';
 import { codeOfLastWord } from '../../format/final-record.js';
 import { saysLockedOut } from '../../format/unready-words.js';
@@ -7,6 +8,7 @@ import type { Statement } from './cluster-view.js';
 import type { FaultId } from './fault-id.js';
 import { idsOf, list } from './findings/facts.js';
 import { fact, mention, time } from './statements.js';
+import { verb } from './words.js';
 import type { Rewrite } from '../../base/state-history.js';
 import { isRunning, type AbsentSequencer, type SequencerRow } from './presence.js';
 
@@ -26,12 +28,42 @@ export function whyUnable(sequencer: SequencerRow): Statement {
 /** The faults that keep a running sequencer from being ready, and have findings of their own. */
 export function findObstacles({ id, blockedByChild, margin, child = {} }: SequencerRow): FaultId[] {
   if (margin === 'outside') return [`lag ${id}`];
-  const fault = child.rewrite?.replayed.version ?? child.unavailable ?? lastingFailure(child);
+  const fault = child.rewrite?.replayed.version ?? child.unavailable ?? child.behind ?? lastingFailure(child);
   return blockedByChild && fault !== undefined ? [`child ${id}`] : [];
 }
 
 export function lastSeen(sequencer: AbsentSequencer): Statement {
-  return mention([`absence ${sequencer.id}`], describeAbsence(sequencer));
+  const faults = [`absence ${sequencer.id}` as const];
+  const text = describeAbsence(sequencer);
+  // A refused start may not know why the earlier process ended, so that reason stays beside it.
+  return sequencer.lastWord === undefined ? mention(faults, text) : fact`${text}${mention(faults, '')}`;
+}
+
+/** Those that are cut off for the same reason share a statement. */
+export function describeAbsent(absent: readonly AbsentSequencer[]): Statement[] {
+  const cutOff = [...groupBy(absent, ({ cutOffBy }) => cutOffBy)].map(([why, alike]) => {
+    const state = `${list(idsOf(alike))} still ${verb(alike, 'runs', 'run')} without access to the nodes (${why})`;
+    return mention(
+      alike.map(({ id }) => `absence ${id}` as const),
+      state,
+    );
+  });
+  return [...cutOff, ...absent.filter(({ cutOffBy }) => cutOffBy === undefined).map(lastSeen)];
+}
+
+/** A start would fail, and a restart would meet the same obstacle. */
+export function reconnect(cutOff: readonly AbsentSequencer[]): NextStep[] {
+  const groups = groupBy(cutOff, ({ cutOffBy = '' }) => (saysLockedOut(cutOffBy) ? 'denied' : 'partitioned'));
+  return [...groups].map(([cause, alike]) => {
+    const ids = list(idsOf(alike));
+    return essential(
+      cause === 'denied' ? giveCredentials(ids) : advice(`restore the connections from ${ids} to the nodes`),
+    );
+  });
+}
+
+function giveCredentials(ids: string): NextStep {
+  return advice(`give ${ids} the user, password and certificates that this command uses; SIGHUP reloads those files`);
 }
 
 function describeAbsence({ id, seenMs, lastWord, lanes, runsWith, summary }: AbsentSequencer): Statement {
@@ -70,7 +102,7 @@ export function helpUnready(unready: readonly SequencerRow[], lane: string): Nex
   const lockedOut = unready.filter(isLockedOut);
   const ids = (lockedOut.length > 0 ? lockedOut : unready).map(({ id }) => id).join(', ');
   return lockedOut.length > 0
-    ? advice(`give ${ids} the user, password and certificates that this command uses; SIGHUP reloads those files`)
+    ? giveCredentials(ids)
     : advice(
         `fix the reason why ${ids} ${unready.length === 1 ? 'is' : 'are'} not ready; the sequencer's log has details`,
       );

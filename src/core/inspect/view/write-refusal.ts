@@ -1,7 +1,7 @@
 // Reports a server that answers reads but refuses writes. A server whose disk is full, or whose replicas are missing,
 // shows all its data but cannot vote. The script `inspect` detects this (docs/PROTOCOL.md section 9). Pure.
 import { configStep } from '../../base/config-step.js';
-import { advice, redis, type NextStep } from '../../base/steps.js';
+import { advice, essential, redis, type NextStep } from '../../base/steps.js';
 import { isNearEnd } from '../../protocol/types.js';
 import type { ClusterView, NodeRow } from './cluster-view.js';
 
@@ -62,8 +62,12 @@ export function letWrite({ id, url, info }: NodeRow): NextStep[] {
     ];
   // Redis tries its append-only file again by itself. After a failed snapshot it waits for a good one.
   const command = info['rdb_last_bgsave_status'] === 'err' ? 'bgsave' : 'info persistence';
-  return [
-    advice(`free up space on the disk of ${id}, or repair the disk; the Redis log shows the error`),
-    redis(url, command),
-  ];
+  return [repairDisk({ id }), redis(url, command)];
+}
+
+export function repairDisk({ id }: Pick<NodeRow, 'id'>): NextStep {
+  const restart = 'if its directory was deleted, create that again and restart the server';
+  return essential(
+    advice(`free up space on the disk of ${id}, or repair the disk; the Redis log shows the error; ${restart}`),
+  );
 }

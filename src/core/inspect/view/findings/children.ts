@@ -70,8 +70,7 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
     [...groupBy(running, ({ child = {} }) => textOf(child))].map(([text, alike]) => {
       const [reason, ...next] = describe(list(idsOf(alike)), text, alike);
       const found = observed(code, reason, [], next);
-      if (code !== 'PRODUCER_BEHIND')
-        found.describes = childFaults(code === 'SNAPSHOT_FAILED' ? alike.filter(failsOnlyAtSnapshots) : alike);
+      found.describes = childFaults(code === 'SNAPSHOT_FAILED' ? alike.filter(failsOnlyAtSnapshots) : alike);
       if (code === 'PRODUCER_FAILED' && alike.every((one) => one.child?.snapshots && failsOnlyAtSnapshots(one)))
         found.resultOf = { fault: `child ${alike[0]!.id}` };
       if (code !== 'SNAPSHOT_FAILED' && alike.some(({ id }) => id === leader?.id)) found.impact = 'callers';
@@ -115,8 +114,10 @@ export function childFaults(sequencers: readonly SequencerRow[]): FaultId[] {
 }
 
 function failsOnlyAtSnapshots({ child = {} }: SequencerRow): boolean {
-  const { failure, unavailable, rewrite } = child;
-  return (unavailable ?? rewrite) === undefined && (failure?.isOver !== false || failure.isOfSnapshot === true);
+  const { failure, unavailable, behind, rewrite } = child;
+  return (
+    (unavailable ?? behind ?? rewrite) === undefined && (failure?.isOver !== false || failure.isOfSnapshot === true)
+  );
 }
 
 function describeFailure(ids: string, why: string, alike: readonly SequencerRow[]): Reason {

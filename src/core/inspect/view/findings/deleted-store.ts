@@ -40,5 +40,5 @@ function deletedStore({ id, url, lanes, heightFrom = 1 }: SequencerRow, all: rea
         `keep ${id} running until its blocks have another copy, and only then ${restart}; to save them now`,
         seq('backup create', blank('TARGET'), { http: url || blank('URL') }),
       );
-  return aboutSequencer(id, observed('STORE_DELETED', reason, [], [step]));
+  return aboutSequencer(id, { ...observed('STORE_DELETED', reason, [], [step]), explains: ['BACKUP_BEHIND'] });
 }

@@ -10,7 +10,7 @@ import type { OtherLeader } from '../other-leader.js';
 import type { ClusterView, Diagnosis, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import type { FaultId } from '../fault-id.js';
 import { verb } from '../words.js';
-import { whyNoWrites } from '../write-refusal.js';
+import { repairDisk, whyNoWrites } from '../write-refusal.js';
 import { groupBy } from '../../../base/group-by.js';
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import type { StartFacts } from '../../../format/start-report.js';
@@ -65,6 +65,7 @@ export function describeByNote(nodes: readonly NodeRow[], state: [singular: stri
 export function letIn(node: NodeRow, options: SummarizeOptions): NextStep {
   const code = node.error?.code;
   if (locksUsOut(node)) return deniedNext([node])[0] as NextStep;
+  if (code === 'MISCONF') return repairDisk(node);
   return node.state === 'DOWN' ? reach(node, options) : seq('explain', code ?? 'NO_ANSWER');
 }
 

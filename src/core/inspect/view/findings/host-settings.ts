@@ -67,7 +67,7 @@ const FINDINGS = {
     explanation: {
       meaning:
         'A sequencer was restarted without its token file, a TLS file, an address, its child, ' +
-        '--keep or --group. A new standby without the child of its lane gets this notice too.',
+        '--keep, --backup or --group. A new standby without the child of its lane gets this notice too.',
       causes: ['a flag was forgotten at a restart'],
       todo: ['restart it with that flag', 'or restart it with `--intended NAME`'],
     },
@@ -334,6 +334,11 @@ function failingRelay({ id, host, unreachedGroups = [] }: SequencerRow): Observa
   });
 }
 
+/** At its last start. */
+function hasChangedBackup({ changes }: SettingsSummary): boolean {
+  return changes.some(({ name }) => name === 'backup');
+}
+
 function droppedSettings(
   row: SequencerRow,
   serving: readonly SequencerRow[],
@@ -346,13 +351,16 @@ function droppedSettings(
     harms.some(
       ({ code, subject }) => subject?.id === id && code === { child: 'CHILD_MISSING', http: 'ADDRESS_LOST' }[name],
     );
+  const peers = serves(row, facts) ? serving.flatMap((other) => other.summary ?? []) : [];
   const isShared = (name: string): boolean =>
-    serves(row, facts) && serving.some((other) => other.summary?.settings[name] !== undefined);
+    peers.some(({ settings }) => settings[name] !== undefined) ||
+    (name === 'backup' && peers.length > 0 && facts.absent.some(isBackupHostAway));
   const dropped = [...GUARDS, ...SHARED_SETTINGS.filter(isShared)].filter(
     (name) => summary.settings[name] === undefined && lossOf(summary, name) !== undefined && !isReported(name),
   );
-  // A backup that is dropped alone has probably moved to the other host.
-  if (dropped.every((name) => name === 'backup')) return [];
+  // A backup that is dropped alone has moved if another sequencer has just added one.
+  const isBackupSettled = !hasChangedBackup(summary) || peers.some((one) => hasBackup(one) && hasChangedBackup(one));
+  if (dropped.every((name) => name === 'backup' && isBackupSettled)) return [];
   const reason = `${nameOf(summary)} was restarted without ${list(dropped.map(flagOf))}`;
   return [aboutSequencer(id, observed('SETTING_DROPPED', reason, [], restartWith(summary, ...dropped)))];
 }

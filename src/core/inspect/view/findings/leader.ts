@@ -12,7 +12,7 @@ import {
   helpUnready,
   holdsOtherChain,
   isLockedOut,
-  lastSeen,
+  describeAbsent,
   whyUnable,
 } from '../why-unable.js';
 import { isHeld } from '../standstill.js';
@@ -24,7 +24,7 @@ import { describeUnmatched } from './unmatched-lane.js';
 import { describeRetired, retiredIds, unregisteredIds, withoutRetired } from './known-stores.js';
 import { addSequencer, NEW_SEQUENCER, restart, type Intent, type Restart } from './intents.js';
 import { forgetLostStores, joinRoster } from './roster.js';
-import { fact, joinStatements, mention, mentionedFaults, time } from '../statements.js';
+import { fact, mention, mentionedFaults, time } from '../statements.js';
 import { verb } from '../words.js';
 
 const NONE_READY = 'no sequencer is ready to lead';
@@ -200,9 +200,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
     ...observed('NO_LEADER', ['there is no leader', ...why], [], [...joinRoster(facts, options), ...next]),
     toldAbsent,
   });
-  const unable = [...sequencers.filter((one) => !canLead(one)).map(whyUnable), ...facts.absent.map(lastSeen)];
-  const details =
-    unable.length === 0 ? '' : mention(unable.flatMap(mentionedFaults), fact` (${joinStatements(unable)})`);
+  const unable = [...sequencers.filter((one) => !canLead(one)).map(whyUnable), ...describeAbsent(facts.absent)];
   if (hold !== null) {
     const paused = mention(['hold'], `elections are paused (seq hold by ${hold.by}: ${hold.reason})`);
     return found([paused, ...unable], [seq('resume')]);
@@ -221,7 +219,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
   }
   const able = idsOf(sequencers.filter(canLead));
   if (able.length > 0)
-    return found([fact`${list(able)} ${verb(able, 'is', 'are')} ready and should take over soon${details}`], [WATCH]);
+    return found([`${list(able)} ${verb(able, 'is', 'are')} ready and should take over soon`, ...unable], [WATCH]);
   // The wait is short, because the obstacle may be the last word of a sequencer that a recovery has ended.
   const briefWait = seq('wait', { for: 'leader', timeout: '10s' });
   const missingBlock = isAnyRunning ? findMissingBlock(facts) : undefined;
@@ -243,7 +241,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
   if (unmatched !== undefined) return found([unmatched.why], unmatched.next);
   // One that has failed in this lane has said why.
   const opening = (options.fitting ?? []).filter((id) => !facts.absent.some((one) => one.id === id && one.lastWord));
-  if (opening.length === 0) return found([whyNoSequencer(facts, details), ...remarks], start);
+  if (opening.length === 0) return found([...whyNoSequencer(facts, unable), ...remarks], start);
   const have = `${list(opening)} ${verb(opening, 'runs with --lanes, and has', 'run with --lanes, and have')}`;
   if (options.isHomeLost) {
     const recover = advice('recover the default lane too; seq status (without --lane or --lanes) shows the steps');
@@ -251,17 +249,17 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
   }
   const wait = seq('wait', { for: 'leader', timeout: '15s' });
   const readLog = advice(`if there is still no leader, the log of ${opening[0]} says why`);
-  return found([fact`${have} not opened this lane${details}`, ...remarks], [wait, readLog, ...start]);
+  return found([`${have} not opened this lane`, ...unable, ...remarks], [wait, readLog, ...start]);
 }
 
-/** `details`: what is known about each sequencer. It is left out if all of them simply went silent. */
-function whyNoSequencer({ sequencers, absent }: Facts, details: Statement): Statement {
-  const isExplained = absent.some((one) => one.lastWord ?? one.runsWith ?? one.summary?.hasStopped);
-  if (absent.length === 0 || sequencers.length > 0 || isExplained)
-    return fact`no sequencer is sending heartbeats${details}`;
+/** `unable`: what is known about each sequencer. It is shortened if all of them simply went silent. */
+function whyNoSequencer({ sequencers, absent }: Facts, unable: Statement[]): Statement[] {
+  if (unable.length === 0) return ['no sequencer is sending heartbeats'];
+  const isExplained = absent.some((one) => one.lastWord ?? one.runsWith ?? one.cutOffBy ?? one.summary?.hasStopped);
+  if (sequencers.length > 0 || isExplained) return unable;
   const silentMs = Math.min(...absent.map(({ seenMs }) => seenMs));
   const silence = fact`no heartbeat from ${idsOf(absent).sort().join(' or ')} for ${time(silentMs)}`;
-  return mention(mentionedFaults(details), silence);
+  return [mention(unable.flatMap(mentionedFaults), silence)];
 }
 
 /** The nodes know of no sequencer. If the lane has blocks, there was one, and its store has the chain. */
@@ -379,7 +377,7 @@ function standbyFindings(all: Facts, options: SummarizeOptions): Observation[] {
     const reason = `${filling.id} can take over if ${leader.id} fails, but does not have the older blocks yet`;
     return [observed('NO_STANDBY', reason, [], [WATCH])];
   }
-  const reasons = [...others.map(whyUnable), ...describeRetired(retiredIds(all, options)), ...gone.map(lastSeen)];
+  const reasons = [...others.map(whyUnable), ...describeRetired(retiredIds(all, options)), ...describeAbsent(gone)];
   const reason = [`no sequencer can take over if ${leader.id} fails`, ...reasons];
   return [{ ...observed('NO_STANDBY', reason, [], restoreStandby(facts, leader.id, options)), toldAbsent: gone }];
 }
@@ -394,7 +392,7 @@ function unservedLane(all: Facts, options: SummarizeOptions): Observation | unde
   const { lane, leader, sequencers } = all;
   if (lane !== DEFAULT_LANE || !sequencers.some((one) => one.id === leader?.id && !serves(one))) return undefined;
   const facts = onlyServing(all);
-  const reasons = [...facts.sequencers.map(whyUnable), ...facts.absent.map(lastSeen)];
+  const reasons = [...facts.sequencers.map(whyUnable), ...describeAbsent(facts.absent)];
   if (reasons.length === 0 || facts.sequencers.some(canLead)) return undefined;
   const reason = ['the default lane accepts no items, because only sequencers with --lanes are running', ...reasons];
   const next = restoreStandby(facts, '', options);

@@ -4,14 +4,8 @@ import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { formerChains, holdsForeignChain, mayHoldChain } from '../../../format/start-report.js';
 import type { ChainReport, SeenReport, StartFacts } from '../../../format/start-report.js';
-import {
-  describeReports,
-  describeStores,
-  giveUpChainStep,
-  recoverySteps,
-  summarizeReports,
-} from '../../../nodes/start-reports.js';
-import { mention } from '../statements.js';
+import { describeReports, describeStores, giveUpChainStep, recoverySteps } from '../../../nodes/start-reports.js';
+import { fact, mention } from '../statements.js';
 import { list, type Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
@@ -79,11 +73,12 @@ function blockedStarts(
     sequencers.some(({ id, alive, seenMs }) => id === report.id && alive && (seenMs ?? Infinity) < report.ageMs);
   // The store's lock shows that the sequencer is running.
   const stopped = reports.filter((report) => report.code !== 'STORE_LOCKED' && !isRunning(report));
-  const details = mention(reports.every(awaitsNodes) ? ['quorum'] : [], describeReports(reports));
+  const [headline, details] = describeReports(reports, stopped.length === 0);
+  const reason = fact`${headline}${mention(reports.every(awaitsNodes) ? ['quorum'] : [], details)}`;
   const explanations = [...new Set(reports.map(({ code }) => code))].map((code) => seq('explain', code));
   const next = [...(cluster === '' ? recoverySteps(reports) : []), ...explanations];
   return {
-    ...observed('START_BLOCKED', [summarizeReports(reports, stopped.length === 0), details], [], next),
+    ...observed('START_BLOCKED', [reason], [], next),
     describes: stopped.filter((one) => isOfLane(one) && !awaitsNodes(one)).map(({ id }) => `absence ${id}` as const),
   };
 }

@@ -11,7 +11,7 @@ import { protectedReports, START_REPORTS } from '../findings/start-reports.js';
 import type { LaneContext, Observation } from '../findings/topic.js';
 import { isHeld } from '../standstill.js';
 import { mention, reasonText } from '../statements.js';
-import { canLead } from '../why-unable.js';
+import { canLead, reconnect } from '../why-unable.js';
 import { prepareRestart } from './safe-restarts.js';
 import { stageOf, withPreconditions } from './stages.js';
 import { additionSteps, restartSteps } from './starts.js';
@@ -21,7 +21,9 @@ export function planFinding(found: Observation, all: readonly Observation[], lan
   const { code, nodes, ageMs, sharedError, resultOf } = found;
   const sharesNodes = (other: Observation): boolean =>
     nodes.length === 0 || other.nodes.length === 0 || other.nodes.some((id) => nodes.includes(id));
-  const cause = all.find((other) => other.explains?.includes(code) && sharesNodes(other));
+  const sharesBackup = ({ subject }: Observation): boolean =>
+    found.subject?.kind !== 'backup' || found.subject.id === subject?.id;
+  const cause = all.find((other) => other.explains?.includes(code) && sharesNodes(other) && sharesBackup(other));
   const group = findGroupFault(code, lane);
   const subject = group?.subject ?? found.subject;
   // Until the operator has chosen a side of a fork, other steps could forget or empty one side.
@@ -78,9 +80,13 @@ function sequencersOf(intent: Intent): readonly string[] {
 function stepsFor(intent: Intent, inMaintenance: readonly string[], lane: LaneContext): NextStep[] {
   const ids = sequencersOf(intent).filter((id) => !inMaintenance.includes(id));
   switch (intent.kind) {
-    case 'restart':
-      if (ids.length === 0 && intent.ids.length > 0) return [];
-      return restartSteps({ ...intent, ids, orAny: intent.orAny && inMaintenance.length === 0 }, lane);
+    case 'restart': {
+      const cutOff = lane.facts.absent.filter(({ id, cutOffBy }) => ids.includes(id) && cutOffBy !== undefined);
+      const stopped = ids.filter((id) => !cutOff.some((one) => one.id === id));
+      if (stopped.length === 0 && intent.ids.length > 0) return reconnect(cutOff);
+      const orAny = intent.orAny && inMaintenance.length === 0;
+      return [...restartSteps({ ...intent, ids: stopped, orAny }, lane), ...reconnect(cutOff)];
+    }
     case 'add-sequencer':
       // An empty store would begin a chain beside the reported one.
       return protectedReports(lane.facts.start).length > 0 ? [] : additionSteps(intent.flags, lane);

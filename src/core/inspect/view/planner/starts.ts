@@ -3,6 +3,7 @@ import { startStep, type Launch } from '../../../base/launch.js';
 import { shellWord } from '../../../base/step-lines.js';
 import { advice, blank, essential, manual, seq } from '../../../base/steps.js';
 import type { AdviceStep, NextStep, SeqStep, StepFlags } from '../../../base/steps.js';
+import { codeOfLastWord } from '../../../format/final-record.js';
 import { GUARDS } from '../../../format/settings-summary.js';
 import { isStillWaiting, type SeenReport } from '../../../format/start-report.js';
 import { retypedStart } from '../../../nodes/retyped-start.js';
@@ -40,7 +41,7 @@ export function restartSteps(intent: Restart, lane: LaneContext): NextStep[] {
   if (ofLab?.length) return ofLab;
   if (ids.length === 0) return [runInGroup({ id: blank('ID'), store: blank('DIR') }, lane), WITH_ALL_FLAGS];
   const isAccountedFor = (id: string): boolean =>
-    findSequencer(id, lane.facts)?.summary?.hasStopped === true || isWaiting(id, lane);
+    findSequencer(id, lane.facts)?.summary?.hasStopped === true || isWaiting(id, lane) || isLocked(id, lane);
   const ordered = ids.toSorted((a, b) => Number(lastResorts.includes(a)) - Number(lastResorts.includes(b)));
   return [
     ...ordered.map((id) => restartStep(id, intent, lane)),
@@ -52,10 +53,7 @@ export function restartSteps(intent: Restart, lane: LaneContext): NextStep[] {
 function restartStep(id: string, intent: Restart, lane: LaneContext): NextStep {
   const action = { type: 'start-sequencers', ids: [id] } as const;
   if (isWaiting(id, lane)) return manual(action, `remove the obstacle for which ${id} waits; it then starts by itself`);
-  // A start that has met the store's lock shows that the silent process exists, so another start would fail too.
-  const lock = findRefusal(id, ({ code }) => code === 'STORE_LOCKED', lane);
-  // The start stays at the end of the step, because the report outlives the process that holds the lock.
-  const first = lock && `resume (kill -CONT) or end the process of ${id}, because ${lock.message}; once it has ended`;
+  const first = findPrecondition(id, lane);
   const start = knownStart(id, intent, lane);
   if (start === undefined) {
     const command = startWithBlanks(id, lane);
@@ -69,6 +67,20 @@ function restartStep(id: string, intent: Restart, lane: LaneContext): NextStep {
   const caveat = intent.lastResorts?.includes(id) ? ' only as a last resort, because it was retired' : '';
   const parts = [first, start.text + caveat, group && !run && `after changing its --group back to ${group}`];
   return { kind: 'advice', text: parts.filter(Boolean).join(', '), ...(command && { command }), action };
+}
+
+/** The start stays at the end of its step, because the evidence for these outlives the obstacle. */
+function findPrecondition(id: string, lane: LaneContext): string | undefined {
+  if (isLocked(id, lane))
+    return `resume (kill -CONT) or end the process that holds the store of ${id}; once it has ended`;
+  const { lastWord } = lane.facts.absent.find((one) => one.id === id) ?? {};
+  if (codeOfLastWord(lastWord) !== 'STORE_WRITE_FAILED') return undefined;
+  return `free up space on the disk of ${id}, or repair it; after that`;
+}
+
+/** A start that has met the store's lock shows that the silent process exists, so another start would fail too. */
+function isLocked(id: string, lane: LaneContext): boolean {
+  return findRefusal(id, ({ code }) => code === 'STORE_LOCKED', lane) !== undefined;
 }
 
 function knownStart(

@@ -1,0 +1,31 @@
+// How `seq status` calls a silent sequencer.
+import type { AskSequencer } from '../../core/inspect/view/silent-sequencers.js';
+import type { RemoteStatus } from '../../core/nodes/sequencer-routes.js';
+import type { CallerAccess } from './caller.js';
+
+/** A paused process or a lost host delays the report by this much. */
+const TIMEOUT_MS = 500;
+
+/** Calls each address once, so one lane of a fleet's process stands for all of them. */
+export function sequencerAsker(readAccess: () => Promise<CallerAccess>, signalOf: () => AbortSignal): AskSequencer {
+  const answers = new Map<string, ReturnType<AskSequencer>>();
+  const ask = async (url: string, lane: string): Promise<RemoteStatus | undefined> => {
+    const { callRoute } = await import('../../core/nodes/call-route.js');
+    // The report on the nodes does not depend on these files.
+    const { token, ...access } = await readAccess().catch((): Partial<CallerAccess> => ({}));
+    const call = {
+      ...access,
+      url: lane === '' ? url : `${url.replace(/\/+$/, '')}/lanes/${lane}`,
+      timeoutMs: TIMEOUT_MS,
+      signal: signalOf(),
+    };
+    // Any program may listen at the address now, so only one that responds like a sequencer gets the token.
+    let reply = await callRoute('getStatus', call);
+    if (reply.outcome === 'refused' && token !== undefined) reply = await callRoute('getStatus', { ...call, token });
+    return reply.outcome === 'accepted' ? reply.value : undefined;
+  };
+  return (url, lane) => {
+    if (!answers.has(url)) answers.set(url, ask(url, lane));
+    return answers.get(url)!;
+  };
+}
