@@ -42,9 +42,7 @@ test('r1 is made a replica of r2 → every verb warns, and the commands of statu
   }).catch((error: Error) => expect.unreachable(`${error.message}; status says: ${seen}`));
   expect(status).toMatchObject({
     verdict: 'WARN',
-    reason: expect.stringMatching(
-      /^r1 holds a copy of the data of r2; the server was set up as node r2; its server is a replica /,
-    ),
+    reason: expect.stringMatching(/^r1 is a Redis replica, so it rejects writes and holds a copy of the data of r2; /),
     next: [`redis-cli -u ${nodes.r1.url} replicaof no one`, `redis-cli -u ${nodes.r1.url} del seq:node:admission`],
   });
   for (const words of [['check', 'all'], ['doctor']])

@@ -531,6 +531,20 @@ test.each<[string, Made['nodes'][number]['memory'][], RegExp, number]>([
   expect(view.findings.filter(({ code }) => code.startsWith('NODE_') && code !== 'NODE_DENIED')).toHaveLength(2);
 });
 
+test('a start was refused on empty nodes, which were recovered since → no notice remains', () => {
+  expect(withoutSequencers(reportOf('seq-a', 'NOT_INITIALISED')).notices).toEqual([]);
+});
+
+test.each([
+  [['admitted', 'admitted', 'denied'], true],
+  [['admitted', 'denied', 'denied'], false],
+])('the nodes are %j → the first step changes the password of a server: %s', async (memories, changesServer) => {
+  const made = { ...MADE, nodes: memories.map((memory) => ({ ...NODE, memory })) };
+  const nodes = made.nodes.map((one, at) => portOf(one, at, made));
+  const { next } = await inspectCluster({ nodes, limitMs: 100, clock: stillClock });
+  expect(stepTexts(next)[0].includes('on the server of r3')).toBe(changesServer);
+});
+
 test('a deleted store stops its backup → it leads that finding, and not that of another backup', () => {
   const { findings } = viewOf({ ...BACKUP, storeDeleted: true }, BACKUP);
   expect(findings.map(({ cause }) => cause?.code)).toEqual(['STORE_DELETED', undefined]);

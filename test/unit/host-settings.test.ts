@@ -50,6 +50,7 @@ const REJECTING = { httpErrors: [{ route: 'query', code: 'NO_STATE_MACHINE', req
 test.each<[string, running: SequencerRow[], absent: SequencerRow[], codes: string[]]>([
   ['an older release may make the backup', [host('a', [BACKUP, {}]), older('b')], [], []],
   ['the backup has moved', [host('a', [BACKUP, {}]), host('b', [{}, BACKUP])], [], []],
+  ['both were dropped, and one was restored', [host('a', [BACKUP, {}]), host('b', [BACKUP, {}, BACKUP], {}, 200)], [], ['SETTING_DROPPED']],
   ['one of two backups was dropped', [host('a', [BACKUP, {}]), host('b', [BACKUP])], [], ['SETTING_DROPPED']],
   ['that was before its last start', [host('a', [BACKUP, {}, {}]), host('b', [BACKUP])], [], []],
   ['one backup was dropped, and the other is down', [host('a', [BACKUP, {}])], [host('b', [BACKUP], { seenMs: 9 })], ['SETTING_DROPPED']],

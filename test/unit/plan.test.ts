@@ -67,7 +67,7 @@ test('b has exited on a full disk → its start comes after freeing the disk', (
   const launch = { host: 'h', by: 'command', store: '/b' } as const;
   const absent = [{ id: 'b', seenMs: 9000, launch, lastWord: 'STORE_WRITE_FAILED: no space' }];
   const { next } = judge({ ...HEALTHY, sequencers: [LEADER], absent }, {});
-  expect(stepTexts(next)).toContainEqual(expect.stringMatching(/^free up space .* start b on h/));
+  expect(stepTexts(next)).toContainEqual(expect.stringMatching(/a full disk; .* start b on h/));
 });
 
 test.each<[string, Partial<SeenReport>, RegExp]>([

@@ -79,7 +79,7 @@ function describeAbsence({ id, seenMs, lastWord, lanes, runsWith, summary }: Abs
 export const IF_IT_RUNS: NextStep = essential(
   advice(
     'if the silent sequencer still runs, do not start another; it is paused, partitioned or denied access, ' +
-      'so resume it, or look for the cause in its log',
+      'so resume it (kill -CONT), or look for the cause in its log',
   ),
 );
 
@@ -112,13 +112,12 @@ export function helpUnready(unready: readonly SequencerRow[], lane: string): Nex
 export function fixChild(failed: readonly SequencerRow[]): NextStep {
   const { child, lanes } = failed[0]!;
   const ids = list(idsOf(failed));
-  const then = lanes
-    ? `if that changes its code or command, restart ${ids} (one at a time), because a shared child keeps running`
-    : 'the sequencer restarts it automatically';
+  const restart = `restart ${ids}${failed.length > 1 ? ' (one at a time)' : ''}`;
+  const fix = 'the sequencer retries by itself; if the failure repeats, fix the child process';
+  if (lanes) return essential(advice(`${fix}, and ${restart} if that changes its code or command`));
   // A child that has failed at a block or a snapshot was started correctly.
-  const mayBeMistyped = !lanes && (child?.failure?.replay ?? child?.failure?.isOfSnapshot) === undefined;
-  const command = mayBeMistyped ? `; if its command is wrong, restart ${ids} with the right one after --` : '';
-  return essential(advice(`fix the child process; ${then}${command}`));
+  const mayBeMistyped = (child?.failure?.replay ?? child?.failure?.isOfSnapshot) === undefined;
+  return essential(advice(mayBeMistyped ? `${fix}, or ${restart} with the right command after --` : fix));
 }
 
 export function restoreDependency(ids: string): NextStep {

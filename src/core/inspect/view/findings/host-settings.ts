@@ -358,8 +358,11 @@ function droppedSettings(
   const dropped = [...GUARDS, ...SHARED_SETTINGS.filter(isShared)].filter(
     (name) => summary.settings[name] === undefined && lossOf(summary, name) !== undefined && !isReported(name),
   );
-  // A backup that is dropped alone has moved if another sequencer has just added one.
-  const isBackupSettled = !hasChangedBackup(summary) || peers.some((one) => hasBackup(one) && hasChangedBackup(one));
+  // A backup that is dropped alone has moved if another sequencer added one beforehand.
+  const hasMoved = peers.some(
+    (one) => hasBackup(one) && hasChangedBackup(one) && one.startedAtMs <= summary.startedAtMs,
+  );
+  const isBackupSettled = hasMoved || !hasChangedBackup(summary);
   if (dropped.every((name) => name === 'backup' && isBackupSettled)) return [];
   const reason = `${nameOf(summary)} was restarted without ${list(dropped.map(flagOf))}`;
   return [aboutSequencer(id, observed('SETTING_DROPPED', reason, [], restartWith(summary, ...dropped)))];

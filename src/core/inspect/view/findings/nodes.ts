@@ -1,6 +1,6 @@
 // Findings about single nodes, each with the command that helps. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { manual, seq, type NextStep } from '../../../base/steps.js';
+import { advice, manual, seq, type NextStep } from '../../../base/steps.js';
 import { generationOf, replaces } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { shortHash } from '../../../protocol/describe.js';
@@ -17,6 +17,7 @@ import {
   isAtClientLimit,
   isMisnamed,
   isOfFamily,
+  isSilent,
   letIn,
   list,
   members,
@@ -241,7 +242,12 @@ function nodeFinding(
     case 'DOWN':
       return downFinding(facts, n, options);
     case 'REFUSED':
-      return observed('NODE_REFUSED', `${id} rejects requests (${note})`, [id], [letIn(n, options)]);
+      return observed(
+        'NODE_REFUSED',
+        `${id} rejects requests (${note})`,
+        [id],
+        [...alignPassword(facts, n), letIn(n, options)],
+      );
     case 'FOREIGN':
       return foreignFinding(facts, n);
     case 'STRANGER':
@@ -254,6 +260,13 @@ function nodeFinding(
         return observed('NODE_FENCED', [`${id} rejects all blocks`, note], [id], [deleteEpoch(n.url, facts.lane)]);
       return withCause(facts, n, admittedFinding(facts, n, blocker));
   }
+}
+
+/** Giving this node's password to the sequencers would lock them out of the quorum. */
+function alignPassword(facts: Facts, { id, error }: NodeRow): NextStep[] {
+  if (error?.code !== 'NOAUTH' || members(facts).filter((node) => !isSilent(node)).length < facts.quorum) return [];
+  const fix = `if all nodes should share it, set it on the server of ${id}`;
+  return [advice(`the other nodes accept the password of this command; ${fix}`)];
 }
 
 function downFinding(facts: Facts, n: NodeRow, options: SummarizeOptions): Observation {
@@ -417,6 +430,7 @@ function foreignFinding(facts: Facts, n: NodeRow): Observation {
   }
   if (copy === undefined)
     return observed('NODE_FOREIGN', [`${id} is not this cluster's node`, note], [id], [seq('config show')]);
-  const reason = [`${id} holds a copy of the data of ${copy.of}`, note, REFILL];
+  const state = copy.isReplica ? 'is a Redis replica, so it rejects writes and holds' : 'holds';
+  const reason = [`${id} ${state} a copy of the data of ${copy.of}`, REFILL];
   return observed('NODE_FOREIGN', reason, [id], emptyCopy(facts, n, copy));
 }

@@ -138,16 +138,18 @@ function quorumDenied(denied: readonly NodeRow[], facts: Facts, options: Summari
   const alive = facts.sequencers.filter((one) => one.alive);
   const ids = idsOf(denied);
   const describes = nodeFaults(denied);
+  const notes = new Set(denied.map(({ note }) => note));
   const { observer = 'this command' } = options;
   // A node that lets us in shows what the sequencers say, and that settles it.
   if (alive.length > 0 && alive.every(isLockedOut)) {
     const cause = `there is no quorum, because access to ${list(ids)} is denied to ${observer} and to every sequencer`;
     const next = [...deniedNext(denied), ...waitForRecovery(facts, options)];
-    return { ...observed('NO_QUORUM', [cause, ...alive.map(whyUnable)], ids, next), describes };
+    const ofSequencers = alive.map((one) => mention(describes, whyUnable(one)));
+    return { ...observed('NO_QUORUM', [mention(describes, cause), ...notes, ...ofSequencers], ids, next), describes };
   }
   const reason = [
     `the quorum is unknown, because ${observer} cannot log in to ${list(ids)}`,
-    ...new Set(denied.map((n) => n.note)),
+    ...notes,
     leader && `the leader ${leader.id} reports a quorum`,
   ];
   return { ...observed('NODE_DENIED', reason, ids, deniedNext(denied)), describes };

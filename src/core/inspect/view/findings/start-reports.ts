@@ -38,9 +38,10 @@ const FINDINGS = {
 export const START_REPORTS: Topic<typeof FINDINGS> = { findings: FINDINGS };
 
 /** Leaves out the reports that a recovery has outdated, and old ones that protect nothing. */
-function currentReports({ reports, cluster }: Pick<StartFacts, 'reports' | 'cluster'>): SeenReport[] {
+function currentReports({ reports, cluster, lane }: StartFacts): SeenReport[] {
   return reports.filter((report) => {
     if (cluster === '') return true;
+    if (report.code === 'NOT_INITIALISED' && report.lane === lane && !mayHoldChain(report)) return false;
     if (report.chain !== undefined && !holdsForeignChain(report, cluster)) return false;
     return report.chain?.ranHere === true || report.ageMs < RECENT_MS;
   });

@@ -75,7 +75,7 @@ function findPrecondition(id: string, lane: LaneContext): string | undefined {
     return `resume (kill -CONT) or end the process that holds the store of ${id}; once it has ended`;
   const { lastWord } = lane.facts.absent.find((one) => one.id === id) ?? {};
   if (codeOfLastWord(lastWord) !== 'STORE_WRITE_FAILED') return undefined;
-  return `free up space on the disk of ${id}, or repair it; after that`;
+  return `fix what keeps ${id} from writing its store, such as a full disk; after that`;
 }
 
 /** A start that has met the store's lock shows that the silent process exists, so another start would fail too. */
