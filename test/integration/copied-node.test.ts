@@ -38,7 +38,7 @@ test('r1 is made a replica of r2 → every verb warns, and the commands of statu
   const status = await until('r1 to be seen as a copy', async () => {
     const now = await ask('status');
     seen = now.reason;
-    return now.reasonCode === 'NODE_FOREIGN' && now.reason.includes('a replica') ? now : undefined;
+    return now.reasonCode === 'NODE_FOREIGN' && now.reason.includes('a Redis replica') ? now : undefined;
   }).catch((error: Error) => expect.unreachable(`${error.message}; status says: ${seen}`));
   expect(status).toMatchObject({
     verdict: 'WARN',

@@ -304,22 +304,7 @@ test.each<[keyof typeof FATES, keyof typeof FATES, boolean]>([
     expect(JSON.stringify(said).includes('uncommitted'), command).toBe(!mayBeCommitted);
 });
 
-test('a terminal reports stopped sequencers once, and the document keeps a finding for each absent store', async () => {
-  const { status } = await everyCommand(await stage('epoch ahead', 'none'));
-  const absent = ['a', 'b'].map((id): Finding => ({
-    verdict: 'WARN',
-    code: 'STORE_ABSENT',
-    reason: `store ${id} is not running`,
-    nodes: [],
-    next: [],
-  }));
-  const view = { ...status, autoRecover: true, findings: [...status.findings, ...absent] };
-  const { warnings, data } = statusResultOf(view, true);
-  expect(warnings).toEqual(status.findings.slice(1).map(({ reason }) => reason));
-  expect(data).toMatchObject({ findings: view.findings.map(({ code, reason }) => ({ code, reason })) });
-});
-
-test('without a quorum, a terminal names a block that may be committed once, beside the committed height', async () => {
+test('without a quorum, a terminal names a block that may be committed once, as a result of that', async () => {
   const staged = await stage('partial write', 'none');
   for (const server of staged.cluster.servers.slice(0, 2)) server.restart('all');
   const { status } = await everyCommand(staged);
@@ -328,8 +313,8 @@ test('without a quorum, a terminal names a block that may be committed once, bes
       new RegExp(`.*block ${status.pending!.height}\\b.*`, 'g'),
     );
   const { height } = status.committed!;
-  const line = `committed: at least ${height} (block ${height + 1} may be committed too)`;
-  expect(text(statusResultOf(status, true))).toEqual([line]);
+  const result = `as a result, it is unknown whether block ${height + 1} is committed`;
+  expect(text(statusResultOf(status, true))).toEqual([expect.stringContaining(result)]);
   expect(text(statusResultOf(status))).toHaveLength(2);
 });
 

@@ -22,6 +22,7 @@ import { findingText } from '../../src/core/inspect/view/report-text.js';
 import { startFactsIn } from '../../src/core/inspect/view/start-facts.js';
 import { judge } from '../../src/core/inspect/view/verdict.js';
 import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
+import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 import { portOf, stillClock, type Made } from '../support/made-states.js';
 import { statusResultOf } from '../support/status-result.js';
 import { fact, reasonText, time } from '../../src/core/inspect/view/statements.js';
@@ -543,6 +544,17 @@ test.each([
   const nodes = made.nodes.map((one, at) => portOf(one, at, made));
   const { next } = await inspectCluster({ nodes, limitMs: 100, clock: stillClock });
   expect(stepTexts(next)[0].includes('on the server of r3')).toBe(changesServer);
+});
+
+test('both sequencers have stopped → a terminal states it once, and programs get a finding for each store', () => {
+  const ids = ['seq-a', 'seq-b'];
+  const stores = new Map(ids.map((name) => [`of-${name}`, { name, host: 'h', dir: '/s' }]));
+  const roster = { roster: { ...EMPTY_ROSTER, stores, switched: 1 }, trouble: '', founding: false, posts: [] };
+  const absent = ids.map((id) => ({ id, seenMs: 90_000 }));
+  const view = viewOf({}, {}, { ...NO_LEADER, sequencers: [], absent, autoRecover: true }, { roster });
+  const { findings, reasonClauses, data } = statusResultOf(view, true);
+  expect([findings, reasonClauses!.at(-1)]).toEqual([[], 'as a result, automatic recovery is unavailable']);
+  expect(data.findings.map(({ code }) => code)).toEqual(['NO_LEADER', 'STORE_ABSENT', 'STORE_ABSENT']);
 });
 
 test('a deleted store stops its backup → it leads that finding, and not that of another backup', () => {
