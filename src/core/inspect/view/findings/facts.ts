@@ -65,16 +65,20 @@ export function describeByNote(nodes: readonly NodeRow[], state: [singular: stri
 export function letIn(node: NodeRow, options: SummarizeOptions): NextStep {
   const code = node.error?.code;
   if (locksUsOut(node)) return deniedNext([node])[0] as NextStep;
-  if (code === 'MISCONF') return repairDisk(node);
   return node.state === 'DOWN' ? reach(node, options) : seq('explain', code ?? 'NO_ANSWER');
 }
 
 /** The steps for nodes that show no state. A command can only test the connection, so advice comes first. */
 export function restoreNodes(nodes: readonly NodeRow[], { answered }: Facts, options: SummarizeOptions): NextStep[] {
-  const probes = nodes.map((node) => letIn(node, options));
+  const probes = nodes.flatMap((node) => [...repairIfUnsaved(node), letIn(node, options)]);
   const resumes = resumeHanging(nodes, options);
   // If no node responds, the route of this command may only be slow.
   return [...startStopped(nodes, options), ...(answered > 0 ? [...resumes, ...probes] : [...probes, ...resumes])];
+}
+
+/** A server that cannot save rejects every script, so it shows no state. */
+export function repairIfUnsaved(node: NodeRow): NextStep[] {
+  return node.error?.code === 'MISCONF' ? [repairDisk(node)] : [];
 }
 
 export function startStopped(nodes: readonly NodeRow[], options: SummarizeOptions): NextStep[] {

@@ -21,6 +21,7 @@ import {
   letIn,
   list,
   members,
+  repairIfUnsaved,
   restoreNodes,
   type Facts,
 } from './facts.js';
@@ -246,7 +247,7 @@ function nodeFinding(
         'NODE_REFUSED',
         `${id} rejects requests (${note})`,
         [id],
-        [...alignPassword(facts, n), letIn(n, options)],
+        [...alignPassword(facts, n), ...repairIfUnsaved(n), letIn(n, options)],
       );
     case 'FOREIGN':
       return foreignFinding(facts, n);
