@@ -11,7 +11,7 @@ import {
   view,
   type Nodes,
 } from '../support/live-sequencers.js';
-import { until } from '../support/patience.js';
+import { eventually, until } from '../support/patience.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();
@@ -102,9 +102,12 @@ test('cluster init, a first leader with its own block size, then every node lose
   for (const one of clients) await one.flushall();
   const gone = ['r1', 'r2', 'r3'].map((id) => `--old-server-is-gone ${id}`).join(' ');
   const recover = `cluster recover --peer ${a.url} ${gone}`;
-  const plan = await seq(`${recover} --dry-run`);
-  const digest = /"digest": ?"(\w+)"/.exec(plan.said)?.[1];
-  const done = await seq(`${recover} --confirm ${digest} --accept-possible-loss`);
-  expect(done.code, done.said).toBe(0);
+  // The store may still get a block that was in flight, which outdates the plan.
+  await eventually(async () => {
+    const plan = await seq(`${recover} --dry-run`);
+    const digest = /"digest": ?"(\w+)"/.exec(plan.said)?.[1];
+    const done = await seq(`${recover} --confirm ${digest} --accept-possible-loss`);
+    expect(done.code, done.said).toBe(0);
+  });
   expect([await agreed(), (await view(nodes['r1']!)).level]).toEqual([true, 5]);
 }, 180_000);
