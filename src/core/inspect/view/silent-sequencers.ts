@@ -1,8 +1,11 @@
 // Asks a sequencer that sends no heartbeats whether it still runs. If the nodes deny it access, or it is partitioned
 // from them, only its own HTTP address can say so.
+import { groupBy } from '../../base/group-by.js';
+import { namesText } from '../../base/names-text.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { HELD_LANE } from '../../format/process-lane.js';
 import type { RemoteStatus } from '../../nodes/sequencer-routes.js';
+import { quorumOf } from '../../protocol/quorum.js';
 import type { ClusterView } from './cluster-view.js';
 
 const MAX_ASKED = 8;
@@ -10,7 +13,7 @@ const MAX_ASKED = 8;
 /** `lane` is '' unless the process runs many. Resolves to undefined unless a sequencer has answered. */
 export type AskSequencer = (url: string, lane: string) => Promise<RemoteStatus | undefined>;
 
-/** The reason that each of them gives, by id. No answer proves nothing, so those sequencers are left out. */
+/** The errors of those that reach no quorum, by id. No answer proves nothing, so those sequencers are left out. */
 export async function askSilentSequencers(
   { absent, verdict, cluster }: Pick<ClusterView, 'absent' | 'verdict' | 'cluster'>,
   { askSequencer, lane }: { askSequencer?: AskSequencer | undefined; lane: string },
@@ -23,7 +26,17 @@ export async function askSilentSequencers(
     const status = await askSequencer(summary!.url!, summary!.isFleet ? lane || HELD_LANE : '');
     // Another process may have the address by now.
     const isSame = status?.id === id && clusterIdOf(status.cluster) === clusterIdOf(cluster);
-    return isSame && status.ready === false && typeof status.why === 'string' ? [[id, status.why]] : [];
+    const why = isSame ? describeLostNodes(status) : undefined;
+    return why === undefined ? [] : [[id, why]];
   });
   return new Map((await Promise.all(answers)).flat());
+}
+
+/** Undefined if it reaches a quorum, as one does that has just been resumed. The reply is not validated. */
+function describeLostNodes({ nodes }: RemoteStatus): string | undefined {
+  if (!Array.isArray(nodes)) return undefined;
+  const lost = nodes.filter((node) => node?.state === 'unknown' || node?.state === 'refused');
+  if (lost.length === 0 || nodes.length - lost.length >= quorumOf(nodes.length)) return undefined;
+  const groups = [...groupBy(lost, ({ why }) => why || 'no answer')];
+  return groups.map(([why, alike]) => `${namesText(alike.map(({ id }) => id))}: ${why}`).join('; ');
 }

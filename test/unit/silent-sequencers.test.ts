@@ -1,0 +1,24 @@
+// What the answer of a silent sequencer proves.
+import { expect, test } from 'vitest';
+import { askSilentSequencers } from '../../src/core/inspect/view/silent-sequencers.js';
+
+const VIEW = { verdict: 'CRIT', cluster: 'c.1', absent: [{ id: 'a', seenMs: 9000, summary: { url: 'http://a' } }] };
+const nodes = (...states) =>
+  states.map((state, at) => ({ id: `r${at + 1}`, state, why: state === 'refused' ? 'NOAUTH' : '' }));
+const DENIED = { id: 'a', cluster: 'c.1', nodes: nodes('refused', 'refused', 'admitted') };
+
+test.each([
+  ['two nodes deny it access', DENIED, 'r1, r2: NOAUTH'],
+  [
+    'it reaches a quorum, and is unready for another reason',
+    { ...DENIED, ready: false, nodes: nodes('unknown', 'admitted', 'admitted') },
+    undefined,
+  ],
+  ['another sequencer has its address', { ...DENIED, id: 'b' }, undefined],
+  ['a sequencer of another cluster has its address', { ...DENIED, cluster: 'd.1' }, undefined],
+  ['its list of nodes is malformed', { ...DENIED, nodes: [null, 7] }, undefined],
+  ['it does not answer', undefined, undefined],
+])('a silent sequencer is asked, and %s', async (_, status, why) => {
+  const answers = await askSilentSequencers(VIEW, { lane: '', askSequencer: async () => status });
+  expect(answers.get('a')).toBe(why);
+});
