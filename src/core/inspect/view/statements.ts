@@ -38,7 +38,7 @@ export function withoutMention(statement: Statement): Statement {
   return end < 0 ? statement : statement.slice(0, end);
 }
 
-export function joinStatements(statements: readonly Statement[]): Statement {
+function joinStatements(statements: readonly Statement[]): Statement {
   return statements.flatMap((one, at) => (at === 0 ? one : fact`; ${one}`));
 }
 
