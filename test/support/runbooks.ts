@@ -252,9 +252,7 @@ export const STATES: Record<string, () => Promise<unknown>> = {
   'No standby': async () => {
     await ledBySeqA();
     await done('lab kill seq-b');
-    await waitUntil({ what: 'seq-b to be missed', timeoutMs: 120_000, everyMs: 200 }, async () =>
-      JSON.stringify((await data('status'))['findings']).includes('NO_STANDBY') ? true : undefined,
-    );
+    await untilFinding('NO_STANDBY');
   },
   'Submissions are slow': async () => {
     await ledBySeqA();
@@ -266,7 +264,11 @@ export const STATES: Record<string, () => Promise<unknown>> = {
   'Planned maintenance of a sequencer': ledBySeqA,
   'A rolling restart of Redis': () => Promise.resolve(),
   'A node was wiped, or restored from an old dump': () => done('lab wipe r3'),
-  'A node is out of memory': () => onNode('r3', (redis) => redis.config('SET', 'maxmemory', '1mb')),
+  'A node is out of memory': async () => {
+    await onNode('r3', (redis) => redis.config('SET', 'maxmemory', '1mb'));
+    // Otherwise the leader could first report it after the page has verified its cure.
+    await untilFinding('RETENTION_NARROWED');
+  },
   'A clock was wrong': () => clockOf({ clockOffMs: '-90000000' }, 120_000),
   'A host is gone for good': async () => {
     const untilStore = (state: string) =>
@@ -315,6 +317,11 @@ const BEFORE: Record<string, () => Promise<unknown>> = {
       return SEQUENCERS.every((name) => processes.get(name)?.state === 'dead') ? true : undefined;
     }),
 };
+
+const untilFinding = (code: string) =>
+  waitUntil({ what: code, timeoutMs: 120_000, everyMs: 200 }, async () =>
+    JSON.stringify((await data('status'))['findings']).includes(code) ? true : undefined,
+  );
 
 const untilStarved = (isStarved: boolean) =>
   waitUntil({ what: 'CPU_STARVED to change', timeoutMs: 120_000, everyMs: 1000 }, async () =>
