@@ -1,5 +1,6 @@
 // Steps are a plan: their order across findings, and their reach across the lanes of one finding.
 import { expect, test } from 'vitest';
+import { bestStep } from '../../src/cli/present/best-step.js';
 import { startStep } from '../../src/core/base/launch.js';
 import { stepLine, stepTexts, type Aim } from '../../src/core/base/step-lines.js';
 import { advice, blank, inLane, redis, seq, type NextStep } from '../../src/core/base/steps.js';
@@ -61,6 +62,20 @@ test.each<[string, Facts['sequencers'], boolean, string[]]>([
   const leader = { ...HEALTHY.leader!, renewedMs: null };
   const { next } = judge({ ...HEALTHY, leader, sequencers, heldOn: isHeld ? ['r1', 'r2', 'r3'] : [] }, {});
   expect(stepTexts(next)).toEqual(texts);
+});
+
+const OVER_BOUND = { ...LEADER, overBound: 'more', overBoundBy: 'keys' } as const;
+const STOPPED = { id: 'a', seenMs: 9000, launch: { host: 'h', by: 'systemd', unit: 'a' } } as const;
+const RESTART = 'restart seq-a with a larger --keep that covers the de-duplication window';
+
+test.each<[string, Partial<Facts>, string[]]>([
+  ['is stopped', { absent: [STOPPED] }, [START_A, `once a standby runs, ${RESTART}`]],
+  ['is stopped, and another one runs', { absent: [STOPPED], sequencers: [OVER_BOUND, STANDBY] }, [RESTART]],
+  ['never existed', {}, [RESTART]],
+])('the leader needs a restart, and a standby %s → the steps that a terminal shows', (_, facts, texts) => {
+  const { findings } = judge({ ...HEALTHY, sequencers: [OVER_BOUND], ...facts }, {});
+  const { lines } = bestStep(findings.find(({ code }) => code === 'STORE_OVER_BOUND')!.next);
+  expect(lines.map(({ text }) => text).filter((text) => /systemctl|--keep/.test(text))).toEqual(texts);
 });
 
 test('b has exited on a full disk → its start comes after freeing the disk', () => {

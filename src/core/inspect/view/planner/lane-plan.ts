@@ -12,7 +12,7 @@ import type { LaneContext, Observation } from '../findings/topic.js';
 import { isHeld } from '../standstill.js';
 import { mention, reasonText } from '../statements.js';
 import { canLead, reconnect } from '../why-unable.js';
-import { prepareRestart } from './safe-restarts.js';
+import { prepareRestart, withStandby } from './safe-restarts.js';
 import { stageOf, withPreconditions } from './stages.js';
 import { additionSteps, restartSteps } from './starts.js';
 
@@ -28,7 +28,8 @@ export function planFinding(found: Observation, all: readonly Observation[], lan
   const subject = group?.subject ?? found.subject;
   // Until the operator has chosen a side of a fork, other steps could forget or empty one side.
   const fork = code in START_REPORTS.findings ? undefined : all.find((one) => one.code === 'FORKED');
-  const steps = (cause ? [cause, found] : [found]).flatMap((one) => planIntents(fork ?? one, lane));
+  const standbys = all.flatMap((one) => (one.code === 'NO_STANDBY' ? one.next.filter(isRestart) : []));
+  const steps = (cause ? [cause, found] : [found]).flatMap((one) => planIntents(fork ?? one, standbys, lane));
   const ofCause = cause?.statements.map((one) => mention(faultsOf(cause), one)) ?? [];
   const statements = [...ofCause, ...(group?.statements ?? []), ...found.statements];
   const describes = [...faultsOf(found), ...(cause?.describes ?? [])];
@@ -54,10 +55,11 @@ function faultsOf({ code, subject, nodes, explains, describes = [] }: Observatio
 }
 
 /** Somebody is working on a host that is down under a cordon, so no step starts its sequencer or forgets its store. */
-function planIntents(found: Observation, lane: LaneContext): NextStep[] {
+function planIntents(found: Observation, standbys: readonly Intent[], lane: LaneContext): NextStep[] {
   const down = lane.facts.cordons?.filter(({ isDown }) => isDown) ?? [];
   const inMaintenance = down.map(({ id }) => id);
-  const steps = found.next.flatMap((intent) => stepsFor(intent, inMaintenance, lane));
+  const plan = (intents: readonly Intent[]): NextStep[] => intents.flatMap((one) => stepsFor(one, inMaintenance, lane));
+  const steps = withStandby(plan(found.next), plan(standbys), lane.facts);
   const postponed = down
     .filter(({ id }) => found.next.flatMap(sequencersOf).includes(id))
     .map((one) => {
@@ -69,6 +71,10 @@ function planIntents(found: Observation, lane: LaneContext): NextStep[] {
     found.code === 'NO_LEADER' && found.next[0]?.kind === 'restart' && !steps.some((one) => stageOf(one) === 'start');
   const own = isNeeded ? [...postponed, ...steps] : [...steps, ...postponed];
   return withPreconditions(own, obstaclesTo(found, steps[0], lane));
+}
+
+function isRestart(intent: Intent): boolean {
+  return intent.kind === 'restart';
 }
 
 function sequencersOf(intent: Intent): readonly string[] {

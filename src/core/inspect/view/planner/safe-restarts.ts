@@ -1,5 +1,5 @@
 // What must happen before an operator stops a running sequencer, so that the restart causes no outage. Pure.
-import { advice, seq, type NextStep } from '../../../base/steps.js';
+import { advice, essential, seq, type NextStep } from '../../../base/steps.js';
 import type { Facts } from '../findings/facts.js';
 import { lacksAddress, restoreAddress, serves } from '../findings/host-settings.js';
 import { isRunning } from '../presence.js';
@@ -15,6 +15,14 @@ export function prepareRestart(step: NextStep, facts: Facts): NextStep[] {
   const id = restartedBy(step);
   if (id === undefined) return [step];
   return [...restoreOtherAddresses(id, facts), step].flatMap((one) => [...endHold(one, facts), one]);
+}
+
+/** `starts` bring back the stopped standbys. Without one of them, the lane has no leader while its leader restarts. */
+export function withStandby(steps: readonly NextStep[], starts: readonly NextStep[], { leader }: Facts): NextStep[] {
+  const at = steps.findIndex((step) => leader !== null && restartedBy(step) === leader.id);
+  const restart = steps[at];
+  if (restart?.kind !== 'advice' || starts.length === 0) return [...steps];
+  return steps.toSpliced(at, 1, ...starts, essential({ ...restart, text: `once a standby runs, ${restart.text}` }));
 }
 
 /** A sequencer that has lost its `--http` could take over, and callers would not reach it. */
