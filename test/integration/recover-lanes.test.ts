@@ -409,7 +409,7 @@ test(
     ]) {
       const told = (await seq(nodes, 'status', ...scope)).data as unknown as { next: string[]; advice: string[] };
       expect(told.next.filter((line) => line.startsWith('seq run'))).toEqual([]);
-      expect(told.advice[0]).toMatch(/^seq run --id ID --store DIR/);
+      expect(told.advice[0]).toMatch(/: seq run --again --store DIR$/);
     }
     const back = await run(nodes, ['--lane', 'late'], late.store);
     expect(await back.submit('late', 'k2')).toBeGreaterThan(height);

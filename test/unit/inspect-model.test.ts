@@ -29,7 +29,10 @@ const announced = (id: string, role: Presence['role'], more: Partial<Presence> =
   extra: { ready: 'yes', ttlMs: '3000', blockTimeMs: '1000', recordTtlMs: '3000', ...more.extra },
 });
 
-const AS_BEFORE = expect.stringContaining('with the store and all flags that it had') as string;
+const AS_BEFORE = expect.stringMatching(/all flags that it had.*: seq run --again --store DIR$/) as string;
+const AGAIN = 'start each sequencer on its host, by its service or else by hand: seq run --again --store DIR';
+const retyped = (command: string) =>
+  expect.stringMatching(new RegExp(`all flags that it had.*: ${command}$`)) as string;
 
 function node(word: string, index: number): NodeProbe {
   const id = `r${index + 1}`;
@@ -266,7 +269,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     // The record of one that was stopped is there for a while: it does not run.
     ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'stopping')]), 'there is no leader; seq-b is stopping', 'seq run --id seq-b --store DIR'],
     ['-x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-c': 42_000 } }), 'there is no leader; no heartbeat from seq-c for 42.0 s', 'seq run --id seq-c --store DIR'],
-    ['-x9@3 -x9@3 -x9@3', said([]), 'there is no leader; no sequencer is sending heartbeats', 'seq run --id ID --store DIR'],
+    ['-x9@3 -x9@3 -x9@3', said([]), 'there is no leader; no sequencer is sending heartbeats', AGAIN],
     // Each says why it cannot, and watching would not help.
     ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'r1: NOAUTH' } })]), 'there is no leader; no sequencer is ready to lead; seq-b is not ready (r1: NOAUTH)', 'give seq-b the user, password and certificates that this command uses; SIGHUP reloads those files'],
     ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'it needs a peer' } })], { absent: { 'seq-c': 42_000 } }), 'there is no leader; no sequencer is ready to lead; seq-b is not ready (it needs a peer); seq-c was last seen 42.0 s ago', 'seq run --id seq-c --store DIR'],
@@ -304,8 +307,8 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     expect(next('')).toEqual(['seq run --id seq-a --http 127.0.0.1:7070 -c x', 'seq lane ls -c x']);
     expect(next('t1')).toEqual(['seq run --id seq-a --http 127.0.0.1:0 -c x --lane t1']);
     expect(next('', '-x9@3 -x9@3 -x9@3')).toEqual([
-      'seq run --id ID --store DIR -c x',
-      AS_BEFORE,
+      AGAIN,
+      retyped('seq run --id ID --store DIR -c x'),
       'seq explain NO_LEADER',
     ]);
   });
@@ -596,7 +599,7 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
     for (const { reply } of probes) if (reply.outcome === 'accepted') reply.value.sequencers = [];
     expect(stepFields(summarize(probes).next)).toEqual({
       next: ['seq explain NO_LEADER'],
-      advice: ['seq run --id ID --store DIR --producer exec -- CMD', AS_BEFORE],
+      advice: [AGAIN, retyped('seq run --id ID --store DIR --producer exec -- CMD')],
     });
   });
 
@@ -613,7 +616,9 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
       'seq explain NOT_INITIALISED',
     ]);
     const unattended = said([]);
-    expect(stepTexts(shown('-x9@3 -x9@3 -x9@3', unattended).next, aim)[0]).toBe('seq run --id ID --store DIR -c lab');
+    expect(stepTexts(shown('-x9@3 -x9@3 -x9@3', unattended).next, aim)[1]).toEqual(
+      retyped('seq run --id ID --store DIR -c lab'),
+    );
     const lab = { ...unattended, startSequencers: () => [seq('lab start', 'seq-a')] };
     expect(stepTexts(shown('-x9@3 -x9@3 -x9@3', lab).next, aim)).toEqual(['seq lab start seq-a']);
     expect(stepTexts(show('x9@3 x9@3 ?', { startCommand: (id: string) => seq('lab start', id) }).view.next)).toEqual([

@@ -1,5 +1,6 @@
 // What every command needs that asks the members of a cluster, and the steps that only the lab can name.
-import { manual, seq, type NextStep } from '../../core/base/steps.js';
+import { START_EACH } from '../../core/base/launch.js';
+import { seq, type NextStep } from '../../core/base/steps.js';
 import type { SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
 import { labDirectory, readState } from '../../lab/state.js';
 import { rowsOf, type ProcessRow } from '../../lab/status.js';
@@ -28,9 +29,7 @@ export function askOptions(cluster: Cluster) {
 
 /** A recovery ends the sequencers of the old generation. The lab knows how to start them. */
 export function startAgain({ context }: ClusterSettings): NextStep {
-  return context === 'lab'
-    ? seq('lab up')
-    : manual({ type: 'start-sequencers' }, 'start the sequencers again (seq run …)');
+  return context === 'lab' ? seq('lab up') : START_EACH;
 }
 
 /** [] where there is no lab. */

@@ -1,7 +1,7 @@
 // How a sequencer's process was started, and the step that starts it that way again. A launch is published on the
 // nodes, so it has no secret and not the process's command line. Pure.
 import { printable } from './printable.js';
-import { isBlank, isSeq, program, seq, type AdviceStep, type NextStep } from './steps.js';
+import { blank, isBlank, isSeq, program, seq, type AdviceStep, type NextStep } from './steps.js';
 
 export type Launch = { host: string } & (
   | { by: 'systemd'; unit: string; isUserUnit?: true }
@@ -40,6 +40,14 @@ export function readLaunch(value: unknown): Launch | undefined {
   const isPath = typeof store === 'string' && store.startsWith('/') && store.length <= MAX_PATH_LENGTH;
   return by === 'command' && isPath ? { host, by, store } : undefined;
 }
+
+/** For sequencers whose launch is unknown. Their stores remember it. */
+export const START_EACH = {
+  kind: 'advice',
+  text: 'start each sequencer on its host, by its service or else by hand',
+  command: seq('run', { again: true, store: blank('DIR') }),
+  action: { type: 'start-sequencers' },
+} as const satisfies AdviceStep;
 
 /** Always advice, because it belongs on the sequencer's host, and the silent process may still be running. */
 export function startStep(id: string, launch: Launch): AdviceStep {

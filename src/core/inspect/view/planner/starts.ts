@@ -1,5 +1,5 @@
 // The steps that start sequencers again, or add one. Pure.
-import { startStep, type Launch } from '../../../base/launch.js';
+import { START_EACH, startStep, type Launch } from '../../../base/launch.js';
 import { shellWord } from '../../../base/step-lines.js';
 import { advice, blank, essential, manual, seq } from '../../../base/steps.js';
 import type { AdviceStep, NextStep, SeqStep, StepFlags } from '../../../base/steps.js';
@@ -17,13 +17,7 @@ import { IF_IT_RUNS } from '../why-unable.js';
 
 type KnownSequencers = Pick<Facts, 'sequencers' | 'absent'>;
 
-const WITH_ALL_FLAGS = essential(
-  manual(
-    { type: 'start-sequencers' },
-    'start a sequencer again with the store and all flags that it had, such as --lanes, --http and --apply, or with ' +
-      '--again, which repeats them',
-  ),
-);
+const ALL_FLAGS = 'all flags that it had, such as --lanes, --http and --apply';
 
 /** The starts of those of these sequencers whose launch is known. */
 export function knownStarts(view: KnownSequencers, ids: readonly string[]): NextStep[] {
@@ -39,15 +33,24 @@ export function restartSteps(intent: Restart, lane: LaneContext): NextStep[] {
   // The lab sees for itself whether a process runs.
   const ofLab = orAny || ids.length === 0 ? startSequencers?.() : ids.flatMap((id) => startSequencers?.(id) ?? []);
   if (ofLab?.length) return ofLab;
-  if (ids.length === 0) return [runInGroup({ id: blank('ID'), store: blank('DIR') }, lane), WITH_ALL_FLAGS];
+  if (ids.length === 0) {
+    const retyped = runInGroup({ id: blank('ID'), store: blank('DIR') }, lane);
+    return [START_EACH, startAdvice(`if a store has no record of its last start, give it ${ALL_FLAGS}`, retyped)];
+  }
   const isAccountedFor = (id: string): boolean =>
     findSequencer(id, lane.facts)?.summary?.hasStopped === true || isWaiting(id, lane) || isLocked(id, lane);
   const ordered = ids.toSorted((a, b) => Number(lastResorts.includes(a)) - Number(lastResorts.includes(b)));
+  const withAllFlags = startAdvice(`give each sequencer ${ALL_FLAGS}, or repeat its last start`, START_EACH.command);
   return [
     ...ordered.map((id) => restartStep(id, intent, lane)),
-    ...(seat || ids.every((id) => launchOf(id, lane.facts, hosts)) ? [] : [WITH_ALL_FLAGS]),
+    ...(seat || ids.every((id) => launchOf(id, lane.facts, hosts)) ? [] : [withAllFlags]),
     ...(mayStillRun && !ids.every(isAccountedFor) ? [IF_IT_RUNS] : []),
   ];
+}
+
+/** A remark on the starts before it. */
+function startAdvice(text: string, command: SeqStep): NextStep {
+  return essential({ kind: 'advice', text, command, action: { type: 'start-sequencers' } });
 }
 
 function restartStep(id: string, intent: Restart, lane: LaneContext): NextStep {
