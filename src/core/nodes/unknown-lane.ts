@@ -1,12 +1,12 @@
 // What to do about a lane that no node knows. A lane of `cluster init --lane` is listed nowhere, so nodes that have
 // lost it look the same. Adding it would begin a second chain of its name, and is therefore no command.
-import { advice, blank, seq, type NextStep } from '../base/steps.js';
+import { advice, blank, essential, seq, type NextStep } from '../base/steps.js';
 
 /** Nodes that have lost all their data look like new ones, and the stores that show it may start later. */
-export const INIT_IF_NEW: NextStep = advice('only if the cluster is new', seq('cluster init'));
+export const INIT_IF_NEW: NextStep = essential(advice('only if the cluster is new', seq('cluster init')));
 
 export function addIfNew(lane: string): NextStep {
-  return advice('only if the lane is new', seq('lane add', lane));
+  return essential(advice('only if the lane is new', seq('lane add', lane)));
 }
 
 export function unknownLaneSteps(lane: string, ifNew: readonly NextStep[] = [addIfNew(lane)]): NextStep[] {
