@@ -41,12 +41,11 @@ export function lastSeen(sequencer: AbsentSequencer): Statement {
 
 /** Those that are cut off for the same reason share a statement. */
 export function describeAbsent(absent: readonly AbsentSequencer[]): Statement[] {
-  const cutOff = [...groupBy(absent, ({ cutOffBy }) => cutOffBy)].map(([why, alike]) => {
-    const state = `${list(idsOf(alike))} still ${verb(alike, 'runs', 'run')} without access to the nodes (${why})`;
-    return mention(
-      alike.map(({ id }) => `absence ${id}` as const),
-      state,
-    );
+  const cutOff = [...groupBy(absent, ({ cutOffBy }) => cutOffBy)].flatMap(([why, alike]) => {
+    const ids = idsOf(alike).sort();
+    const state = `${list(ids)} still ${verb(ids, 'runs', 'run')} without access to the nodes`;
+    const absences = ids.map((id) => `absence ${id}` as const);
+    return [mention(absences, state), mention([`process access ${why}`], why)];
   });
   return [...cutOff, ...absent.filter(({ cutOffBy }) => cutOffBy === undefined).map(lastSeen)];
 }
@@ -55,7 +54,7 @@ export function describeAbsent(absent: readonly AbsentSequencer[]): Statement[] 
 export function reconnect(cutOff: readonly AbsentSequencer[]): NextStep[] {
   const groups = groupBy(cutOff, ({ cutOffBy = '' }) => (saysLockedOut(cutOffBy) ? 'denied' : 'partitioned'));
   return [...groups].map(([cause, alike]) => {
-    const ids = list(idsOf(alike));
+    const ids = list(idsOf(alike).sort());
     return essential(
       cause === 'denied' ? giveCredentials(ids) : advice(`restore the connections from ${ids} to the nodes`),
     );

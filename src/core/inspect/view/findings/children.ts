@@ -73,6 +73,11 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
       found.describes = childFaults(code === 'SNAPSHOT_FAILED' ? alike.filter(failsOnlyAtSnapshots) : alike);
       if (code === 'PRODUCER_FAILED' && alike.every((one) => one.child?.snapshots && failsOnlyAtSnapshots(one)))
         found.resultOf = { fault: `child ${alike[0]!.id}` };
+      if (code === 'PRODUCER_FAILED') {
+        const byOtherLane = blameOtherLane(alike, 'other lanes are interrupted');
+        if (byOtherLane) found.resultOf = byOtherLane;
+        else found.describes = [...found.describes, `process child ${lane}`];
+      }
       if (code !== 'SNAPSHOT_FAILED' && alike.some(({ id }) => id === leader?.id)) found.impact = 'callers';
       if (code === 'SNAPSHOT_FAILED' && alike.some(({ child }) => child?.failure?.isOfSnapshot))
         found.explains = ['PRODUCER_FLAPPING'];
@@ -111,6 +116,12 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
 
 export function childFaults(sequencers: readonly SequencerRow[]): FaultId[] {
   return sequencers.map(({ id }) => `child ${id}` as const);
+}
+
+/** Defined if the children that all lanes share have failed at a message of the same other lane. */
+export function blameOtherLane(failed: readonly SequencerRow[], text: string): Observation['resultOf'] {
+  const [lane, ...others] = new Set(failed.map(({ child }) => child?.failure?.otherLane));
+  return lane === undefined || others.length > 0 ? undefined : { fault: `process child ${lane}`, text };
 }
 
 function failsOnlyAtSnapshots({ child = {} }: SequencerRow): boolean {

@@ -3,7 +3,7 @@ import { duration } from '../../../base/duration.js';
 import { FLAPPING } from '../../../base/flapping.js';
 import { seq } from '../../../base/steps.js';
 import { formatDuration } from '../../../base/units.js';
-import { childFaults } from './children.js';
+import { blameOtherLane, childFaults } from './children.js';
 import type { Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { fact, mention, time } from '../statements.js';
@@ -61,13 +61,14 @@ function repeatedFailovers({ sequencers }: Facts): Observation[] {
   const { code, cause } = lastFailover ?? {};
   const failed = sequencers.filter(({ alive, child }) => code === 'PRODUCER_FAILED' && alive && child?.failure);
   const failing = failed.filter(({ child }) => lastingFailure(child));
-  const why = cause ? mention(childFaults(failing.length > 0 ? failing : failed), ` (${cause})`) : '';
+  const resultOf = blameOtherLane(failed, 'other lanes had failovers too');
+  const faults = resultOf ? [resultOf.fault] : childFaults(failing.length > 0 ? failing : failed);
+  const why = cause ? mention(faults, ` (${cause})`) : '';
   const latest = fact`${time(ages[0]!, 'rounded')} ago${why}`;
   const reason = [fact`${count} unplanned failovers in the last ${WINDOW}, the latest ${latest}`];
   const isHarmful = code?.startsWith('PRODUCER_') && isOngoing(ages);
-  return [
-    observed(isHarmful ? 'PRODUCER_FLAPPING' : 'LEADER_FLAPPING', reason, [], [seq('history', { since: SINCE })]),
-  ];
+  const next = [seq('history', { since: SINCE })];
+  return [{ ...observed(isHarmful ? 'PRODUCER_FLAPPING' : 'LEADER_FLAPPING', reason, [], next), resultOf }];
 }
 
 /** The series goes on until it has paused for twice its recent interval. `ages`: the newest first. */

@@ -1,6 +1,6 @@
 // Arranges the findings for a terminal, so that each fault is described once. Programs get every finding. Pure.
 import type { ClusterFinding, ClusterNotice } from '../cluster-report.js';
-import type { FaultId } from '../fault-id.js';
+import { isProcessFault, type FaultId } from '../fault-id.js';
 
 type Found = ClusterNotice & Partial<ClusterFinding>;
 
@@ -39,7 +39,7 @@ export class Summary {
 
   /** In all of these lanes. Without lanes, in any. */
   describes(fault: FaultId, lanes: readonly string[] = []): boolean {
-    return coverLanes(this.#placesOf(fault), lanes);
+    return coverLanes(this.#placesOf(fault), lanesFor(fault, lanes));
   }
 
   #placesOf(fault: FaultId): Place[] {
@@ -64,7 +64,7 @@ export class Summary {
       if (this.#unplaced.has(cause)) this.#fold(cause);
     const isExplained = causes.length > 0 && causes.every((fault) => this.describes(fault, lanes));
     const entry = isExplained
-      ? this.#placesOf(causes[0]!).find((one) => coverLanes([one], lanes.slice(0, 1)))!.entry
+      ? this.#placesOf(causes[0]!).find((one) => coverLanes([one], lanesFor(one.fault, lanes).slice(0, 1)))!.entry
       : this.#errors.get(sharedError);
     if (entry === undefined) {
       this.#unplaced.add(found);
@@ -99,8 +99,12 @@ export class Summary {
   /** Adds nothing, and returns false, if one of the faults would still lack a description in one of the lanes. */
   #addCauses(faults: readonly FaultId[], lanes: readonly string[], entry: Entry): boolean {
     const missing = faults.filter((fault) => !this.describes(fault, lanes));
-    const accounts = missing.map((fault) => this.#accountsOf(fault).filter((one) => sharesLane(one, lanes)));
-    if (!missing.every((fault, at) => coverLanes([...this.#placesOf(fault), ...accounts[at]!], lanes))) return false;
+    const accounts = missing.map((fault) =>
+      this.#accountsOf(fault).filter((one) => sharesLane(one, lanesFor(fault, lanes))),
+    );
+    const isCovered = (fault: FaultId, at: number): boolean =>
+      coverLanes([...this.#placesOf(fault), ...accounts[at]!], lanesFor(fault, lanes));
+    if (!missing.every(isCovered)) return false;
     for (const cause of accounts.flat())
       if (this.#unplaced.has(cause) && !this.#fold(cause)) entry.causes.push(this.#place(cause, entry));
     return true;
@@ -110,6 +114,11 @@ export class Summary {
 /** A fleet's process reports on its host in the default lane, so the cause of such a finding may be in any lane. */
 function isOfLanes({ subject }: Found): boolean {
   return subject.kind === 'lane' || subject.kind === 'group';
+}
+
+/** The lanes in which the fault needs a description. Empty if one in any lane will do. */
+function lanesFor(fault: FaultId, lanes: readonly string[]): readonly string[] {
+  return isProcessFault(fault) ? [] : lanes;
 }
 
 /** A process reports a refused start only once, for all its lanes. */
