@@ -27,3 +27,11 @@ test('leader reach: a connection that breaks later is reported as lost, until it
   for (const expected of [[], [], [{ id: 'a', wasReached: true }], []])
     expect(await reach.round([{ id: 'a', url: 'right' }])).toMatchObject(expected);
 });
+
+test.each(['TOKEN_NEEDED', 'TOKEN_SCOPE', 'CERTIFICATE_NEEDED'])(
+  'leader reach: %s is reported at once',
+  async (code) => {
+    const reach = new LeaderReach(async (url) => ({ url, answered: false, why: '', code }));
+    expect(await reach.round([{ id: 'a', url: 'right' }])).toMatchObject([{ id: 'a', code }]);
+  },
+);

@@ -15,6 +15,11 @@ export interface Unreached extends Leader {
   wasReached: boolean;
 }
 
+export function rejectedCredential({ code }: Unreached): 'token' | 'certificate' | undefined {
+  if (code === 'TOKEN_NEEDED' || code === 'TOKEN_SCOPE') return 'token';
+  return code === 'CERTIFICATE_NEEDED' ? 'certificate' : undefined;
+}
+
 export class LeaderReach {
   /** By id: the address at which it has answered. */
   private readonly reached = new Map<string, string>();
@@ -23,8 +28,8 @@ export class LeaderReach {
   constructor(private readonly ask: (url: string) => Promise<StatusAnswer>) {}
 
   /**
-   * Returns the leaders that failed in this round and in the one before. A single miss may be a leader that has just
-   * ended.
+   * Returns the leaders that reject the credentials, and those that failed in this round and in the one before. A
+   * single miss may be a leader that has just ended.
    */
   async round(leaders: readonly Leader[]): Promise<Unreached[]> {
     // One lane stands for all that a process leads.
@@ -32,7 +37,7 @@ export class LeaderReach {
     const failed = (await Promise.all(each.map((one) => this.check(one)))).flat();
     const before = this.missed;
     this.missed = new Set(failed.map(({ id }) => id));
-    return failed.filter(({ id }) => before.has(id));
+    return failed.filter((one) => before.has(one.id) || rejectedCredential(one) !== undefined);
   }
 
   private async check({ id, url }: Leader): Promise<Unreached[]> {

@@ -2,12 +2,14 @@
 import { setMaxListeners } from 'node:events';
 import type { HostLog } from '../../base/log.js';
 import type { HostFacts } from '../../format/presence.js';
-import { LeaderReach } from '../../nodes/leader-reach.js';
+import { LeaderReach, rejectedCredential } from '../../nodes/leader-reach.js';
 import { askStatus } from '../../nodes/sequencer-client.js';
 import type { SequencerApi } from '../../base/ports.js';
 import { HttpFiles } from './http-files.js';
 
 const EVERY_MS = 5000;
+/** An operator looks at the status right after a start, and a follower knows its leader by then. */
+const FIRST_ROUND_MS = 1000;
 const LIMIT_MS = 4000;
 
 function idsOf(leaders: readonly { id: string }[]): string[] | undefined {
@@ -36,11 +38,13 @@ export function watchLeaders(
       log.line('warn', `cannot forward to the leader ${id} at ${url}: ${why}`, { code: 'LEADER_UNREACHED' });
     facts.unreached = idsOf(unreached.filter(({ wasReached }) => !wasReached));
     facts.lostLeaders = idsOf(unreached.filter(({ wasReached }) => wasReached));
-    facts.tokenDeniedBy = idsOf(unreached.filter(({ code }) => code === 'TOKEN_NEEDED' || code === 'TOKEN_SCOPE'));
-    facts.certificateDeniedBy = idsOf(unreached.filter(({ code }) => code === 'CERTIFICATE_NEEDED'));
+    facts.tokenDeniedBy = idsOf(unreached.filter((one) => rejectedCredential(one) === 'token'));
+    facts.certificateDeniedBy = idsOf(unreached.filter((one) => rejectedCredential(one) === 'certificate'));
   };
   const timer = setInterval(() => void round(), EVERY_MS);
+  const first = setTimeout(() => void round(), FIRST_ROUND_MS);
   return () => {
+    clearTimeout(first);
     clearInterval(timer);
     over.abort();
   };
