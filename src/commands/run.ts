@@ -121,7 +121,7 @@ export default class Run extends SeqCommand<'run'> {
       if (log.hangs) threadHangs();
     };
     try {
-      await runHost(around, settings, log, this.signal, thisRunMachine(hangup));
+      await this.nestedStep('running', () => runHost(around, settings, log, this.signal, thisRunMachine(hangup)));
       await close({ code: 'STOPPED', reason: 'asked to stop' });
     } catch (error) {
       await close(endOf(error));
