@@ -1,5 +1,6 @@
 // A handle holds only a name. All handles of a name use one session, which keeps their calls in order. The state of
 // idle lanes is dropped beyond a limit, because an application may use a new lane for every match or order.
+import { laneAddress } from '../core/format/process-lane.js';
 import { MemoryShares } from '../core/submit/memory-shares.js';
 import { Sequencers } from '../core/submit/sequencers.js';
 import type { Transport } from '../core/submit/transport.js';
@@ -53,7 +54,7 @@ export class LaneHandles {
       if (this.#lanes.size < this.maxLanes) break;
       if (session.isIdle) this.#lanes.delete(name);
     }
-    const urls = processUrlsOf(this.target.urls).map((url) => `${url.replace(/\/+$/, '')}/lanes/${lane}`);
+    const urls = processUrlsOf(this.target.urls).map((url) => laneAddress(url, lane));
     const sequencers = new Sequencers({
       urls: () => Promise.resolve(urls),
       onlyThese: true,

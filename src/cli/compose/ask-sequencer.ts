@@ -1,4 +1,5 @@
 // How `seq status` calls a silent sequencer.
+import { laneAddress } from '../../core/format/process-lane.js';
 import type { AskSequencer } from '../../core/inspect/view/silent-sequencers.js';
 import type { RemoteStatus } from '../../core/nodes/sequencer-routes.js';
 import type { CallerAccess } from './caller.js';
@@ -15,7 +16,7 @@ export function sequencerAsker(readAccess: () => Promise<CallerAccess>, signalOf
     const { token, ...access } = await readAccess().catch((): Partial<CallerAccess> => ({}));
     const call = {
       ...access,
-      url: lane === '' ? url : `${url.replace(/\/+$/, '')}/lanes/${lane}`,
+      url: lane === '' ? url : laneAddress(url, lane),
       timeoutMs: TIMEOUT_MS,
       signal: signalOf(),
     };

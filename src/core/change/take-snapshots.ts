@@ -3,6 +3,7 @@
 import type { SeqError } from '../base/errors.js';
 import { callRoute, type Reply } from '../nodes/call-route.js';
 import { digestOfSnapshot, heightOfSnapshot } from '../format/snapshot.js';
+import { laneAddress } from '../format/process-lane.js';
 import { askStoreStatus, type SequencerAccess } from '../nodes/sequencer-client.js';
 import type { Height } from '../protocol/types.js';
 
@@ -50,7 +51,7 @@ async function laneAddressesAt(url: string, { access, wanted, signal }: Snapshot
   const reply = await callRoute('listLanes', { url, ...access, timeoutMs: ASK_MS, signal });
   if (reply.outcome !== 'accepted') return [url];
   const names = reply.value.running.filter(wanted);
-  return names.map((lane) => `${url.replace(/\/+$/, '')}/lanes/${encodeURIComponent(lane)}`);
+  return names.map((lane) => laneAddress(url, encodeURIComponent(lane)));
 }
 
 async function takeAt(url: string, { access, signal }: SnapshotOrder): Promise<SnapshotOutcome> {

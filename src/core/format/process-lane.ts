@@ -11,3 +11,8 @@ export const HELD_LANE = '_default';
  * it does not list is not known to be new. Every release copies the mark like any entry, and shows no removed lane.
  */
 export const LIST_WAS_LOST = '-list-was-lost-';
+
+/** The address of one lane of the process at `processUrl`. */
+export function laneAddress(processUrl: string, lane: string): string {
+  return `${processUrl.replace(/\/+$/, '')}/lanes/${lane}`;
+}

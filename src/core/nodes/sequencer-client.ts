@@ -3,6 +3,7 @@
 import { TOO_MANY_REQUESTS, type Gateway } from '../base/gateway.js';
 import type { ClientTls, HttpCall } from '../base/http-call.js';
 import type { Lender } from '../base/http-pool.js';
+import { laneAddress } from '../format/process-lane.js';
 import { callRoute } from './call-route.js';
 import { REPLICATION_HEADER } from './peer-feed.js';
 import type { RemoteStatus } from './sequencer-routes.js';
@@ -62,9 +63,9 @@ export async function askStatus(
   if (reply.outcome !== 'refused') return { url, answered: false, why: reply.why, timedOut: reply.timedOut };
   const { code } = reply.error;
   if (code === 'LANE_NOT_FOUND' && access.lane && !LANE_ADDRESS.test(url)) {
-    const laneUrl = `${url.replace(/\/+$/, '')}/lanes/${access.lane}`;
-    access.onLaneAddress?.(laneUrl);
-    return askStatus(laneUrl, access, limitMs, signal);
+    const address = laneAddress(url, access.lane);
+    access.onLaneAddress?.(address);
+    return askStatus(address, access, limitMs, signal);
   }
   // Only the sequencer can say what is wrong with a certificate.
   const reason = code === 'CERTIFICATE_NEEDED' ? ` (${reply.error.why})` : '';

@@ -8,7 +8,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { SequencerApi } from '../../base/ports.js';
 import { stepLine } from '../../base/step-lines.js';
 import { seq } from '../../base/steps.js';
-import { HELD_LANE } from '../../format/process-lane.js';
+import { HELD_LANE, laneAddress } from '../../format/process-lane.js';
 import { REPLICATION_HEADER } from '../../nodes/peer-feed.js';
 import { HttpError, unavailable } from '../../routing/envelope.js';
 import { RELAY_HEADER } from '../../routing/leader-port.js';
@@ -95,7 +95,7 @@ function laneFailed(lane: string): HttpError {
 /** A fleet announces no address for the default lane, because it takes no items there. It still answers reads. */
 export function heldAddress(directory: LaneDirectory, id: string, lane: string): string | undefined {
   const url = lane === DEFAULT_LANE ? directory.processUrl?.(id) : undefined;
-  return url ? `${url.replace(/\/+$/, '')}/lanes/${HELD_LANE}` : undefined;
+  return url ? laneAddress(url, HELD_LANE) : undefined;
 }
 
 /** For the routes without a lane. */

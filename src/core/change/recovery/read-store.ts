@@ -10,6 +10,7 @@ import type { ProgressCounter } from '../../base/progress.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
 import { blockHash } from '../../format/block.js';
 import { parseProvenance } from '../../format/roster-text.js';
+import { laneAddress } from '../../format/process-lane.js';
 import type { BlockCopy } from '../../nodes/block-source.js';
 import { fetchFromPeer } from '../../nodes/peer-feed.js';
 import { askStoreStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
@@ -101,9 +102,7 @@ export async function storeEvidence(
   const answer = await askStoreStatus(url, access, HTTP_MS, signal);
   // A process of many lanes answers for each of them under a path of its own.
   if (!answer.answered && answer.code === 'LANE_NOT_FOUND' && !url.endsWith(`/lanes/${lane}`))
-    return lane === DEFAULT_LANE
-      ? null
-      : storeEvidence(`${url.replace(/\/+$/, '')}/lanes/${lane}`, lowest, blocks, options);
+    return lane === DEFAULT_LANE ? null : storeEvidence(laneAddress(url, lane), lowest, blocks, options);
   if (answer.answered && answer.status.lane !== lane) return null;
   if (!answer.answered) return { id: url, url, cluster: '', chain: null, why: answer.why };
   const { id, cluster, height, hash, firstHeight = 1 } = answer.status;

@@ -4,7 +4,7 @@ import { FORMAT_LEVEL } from '../../format/level.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Timing } from '../../base/config.js';
 import { presenceRecord, type ProcessFacts } from '../../format/presence.js';
-import { BY_PROCESS } from '../../format/process-lane.js';
+import { BY_PROCESS, laneAddress } from '../../format/process-lane.js';
 import { RECORD_TTL_MS } from '../../nodes/announced.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodeView, Presence } from '../../protocol/types.js';
@@ -132,7 +132,7 @@ export class FleetProcess {
 
   /** For the sequencer of this lane. */
   share(lane: string): Schedule {
-    const laneAt = (url: string): string => `${url.replace(/\/+$/, '')}/lanes/${lane}`;
+    const laneAt = (url: string): string => laneAddress(url, lane);
     return {
       beat: this.beats.next(),
       restBeat: this.restBeats.next(),

@@ -8,6 +8,7 @@ import { parseObject } from '../../../base/http-answer.js';
 import { HttpStream } from '../../../base/http-stream.js';
 import { clusterIdOf } from '../../../format/generation.js';
 import { RETRY_AGE_HEADER, ROUTES, type Route } from '../../../format/http/routes.js';
+import { laneAddress } from '../../../format/process-lane.js';
 import type { GroupDirectory, LaneDirectory } from '../../../host/directory.js';
 import { CLIENT_ROUTES, type RouteName } from '../../../nodes/sequencer-routes.js';
 import { systemClock } from '../../../nodes/system-clock.js';
@@ -302,7 +303,7 @@ export class Relay {
     const path = redirectedPath(request);
     const target = this.#targetsOf(call).find(({ id }) => id !== this.#id);
     if (path === undefined || target === undefined) return undefined;
-    const leader = { id: target.id, epoch: 0, url: `${target.url.replace(/\/+$/, '')}/lanes/${lane}` };
+    const leader = { id: target.id, epoch: 0, url: laneAddress(target.url, lane) };
     return new HttpError(movedFailure({ id: this.#id, lane, leader }, path));
   }
 }
