@@ -115,9 +115,12 @@ function laneMarginText(view: ClusterView): string {
 }
 
 function fleetLines(survey: Overview, isBrief: boolean): Fact[] {
-  const nodes = survey.nodes.map(
-    (node) => `${node.id} ${isBrief && node.atClientLimit ? 'REFUSED' : statesText(node)}`,
-  );
+  const nodes = survey.nodes.map((node) => {
+    if (isBrief && node.atClientLimit) return `${node.id} REFUSED`;
+    const perState = Object.values(node.states);
+    const unit = isBrief && perState.length > 1 ? ` of ${perState.reduce((a, b) => a + b)} lanes` : '';
+    return `${node.id} ${statesText(node)}${unit}`;
+  });
   return [
     ['nodes', nodes.join('; ')],
     ['margin', fleetMarginText(survey)],
