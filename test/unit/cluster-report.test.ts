@@ -583,6 +583,19 @@ test.each([
   expect(reason.includes('cannot start')).toBe(!isSecondStart);
 });
 
+test.each([
+  ['before', 9000, ['absence seq-c']],
+  ['after', 500, undefined],
+])(
+  'seq-c is gone, and was last seen %s a start of it failed → only a later failure explains it',
+  (_, seenMs, faults) => {
+    const report = { id: 'seq-c', lane: '', pattern: '', code: 'PORT_IN_USE', message: 'in use', ageMs: 1000 };
+    const start = { lane: '', cluster: 'c.1', usage: 'used', reports: [report] } as unknown as Facts['start'];
+    const { notices } = viewOf({}, {}, { start, absent: [{ id: 'seq-c', seenMs }] });
+    expect(notices.find(({ code }) => code === 'START_BLOCKED')!.describes).toEqual(faults);
+  },
+);
+
 test('a backfill without a source → a notice, and the verdict stays', () => {
   const view = viewOf({}, { backfillSuspended: true, heightFrom: 2 });
   expect(view).toMatchObject({ verdict: viewOf({}, {}).verdict, notices: [{ code: 'BACKFILL_SUSPENDED' }] });

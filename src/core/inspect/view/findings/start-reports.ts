@@ -47,8 +47,13 @@ function currentReports({ reports, cluster, lane }: StartFacts): SeenReport[] {
   });
 }
 
+interface Heartbeat {
+  id: string;
+  seenMs: number | null;
+}
+
 /** One observation for the stores of other clusters, and one for all other reports. */
-export function observeReports(context: StartFacts, sequencers: Facts['sequencers'] = []): Observation<NextStep>[] {
+export function observeReports(context: StartFacts, heartbeats: readonly Heartbeat[] = []): Observation<NextStep>[] {
   const { cluster, lane, usage } = context;
   const reports = currentReports(context);
   // In a cluster that is in use, the copy of another lane's report may be about a lane of `cluster init --lane`.
@@ -58,22 +63,21 @@ export function observeReports(context: StartFacts, sequencers: Facts['sequencer
   const others = reports.filter((report) => !foreign.some((one) => one === report));
   return [
     ...(foreign.length > 0 ? [foreignStores(foreign, context)] : []),
-    ...(others.length > 0 ? [blockedStarts(others, context, sequencers)] : []),
+    ...(others.length > 0 ? [blockedStarts(others, context, heartbeats)] : []),
   ];
 }
 
 function blockedStarts(
   reports: readonly SeenReport[],
   { cluster, lane }: StartFacts,
-  sequencers: Facts['sequencers'],
+  heartbeats: readonly Heartbeat[],
 ): Observation<NextStep> {
   const isOfLane = (report: SeenReport): boolean => report.pattern !== '' || report.lane === lane;
   // The heartbeat of a killed process outlives it, so only one that is younger than the report counts.
-  const isRunning = (report: SeenReport): boolean =>
-    isOfLane(report) &&
-    sequencers.some(({ id, alive, seenMs }) => id === report.id && alive && (seenMs ?? Infinity) < report.ageMs);
+  const wasRunning = (report: SeenReport): boolean =>
+    isOfLane(report) && heartbeats.some(({ id, seenMs }) => id === report.id && (seenMs ?? Infinity) < report.ageMs);
   // The store's lock shows that the sequencer is running.
-  const stopped = reports.filter((report) => report.code !== 'STORE_LOCKED' && !isRunning(report));
+  const stopped = reports.filter((report) => report.code !== 'STORE_LOCKED' && !wasRunning(report));
   const [headline, details] = describeReports(reports, stopped.length === 0);
   const reason = fact`${headline}${mention(reports.every(awaitsNodes) ? ['quorum'] : [], details)}`;
   const explanations = [...new Set(reports.map(({ code }) => code))].map((code) => seq('explain', code));
@@ -125,7 +129,7 @@ export function startFindings({ start, absent, sequencers }: Facts): Observation
   if (start.reports.length === 0) return [];
   const toldAbsent = absent.filter(({ id }) => start.reports.some((report) => report.id === id));
   const explains = effectsOfForeignStores(start);
-  return observeReports(start, sequencers).map((one) => ({
+  return observeReports(start, [...sequencers.filter(({ alive }) => alive), ...absent]).map((one) => ({
     ...one,
     toldAbsent,
     ...(one.code === 'STORE_FOREIGN' && { explains }),
