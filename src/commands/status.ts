@@ -15,7 +15,7 @@ export default class Status extends SeqCommand<'status'> {
   static override description = [
     'Queries all nodes in parallel. An unreachable node still gets a row. --on shows only some nodes, but the ' +
       'verdict always covers the whole cluster. A sequencer that has stopped sending heartbeats is also asked at ' +
-      'its HTTP address, because it may still run without access to the nodes.',
+      'its HTTP address, because it may be paused, or run without access to the nodes.',
     'On a terminal, each finding is followed by its best step. The lines `restart`, `automatic recovery` and ' +
       '`format` and the column FLOOR (highest trimmed height) appear only when they need attention. -o wide ' +
       'shows all of them, and every step.',

@@ -66,6 +66,22 @@ test('a standby is partitioned from the nodes → status says that it still runs
   );
 });
 
+test('the only sequencer is paused, and later killed → status advises resuming it only while it exists', async () => {
+  const nodes = { r1: await redis() };
+  await initialise(nodes);
+  const sequencer = await start('a', nodes);
+  await eventually(async () => expect(await sequencer.leads()).toBe(true));
+  const firstAdvice = (pattern) =>
+    eventually(async () => {
+      const { reasonCode, advice } = await status(nodes);
+      expect([reasonCode, advice[0]]).toEqual(['NO_LEADER', expect.stringMatching(pattern)]);
+    });
+  sequencer.child.kill('SIGSTOP');
+  await firstAdvice(/^resume a .*--again/);
+  sequencer.child.kill('SIGKILL');
+  await firstAdvice(/^start a .*--again/);
+});
+
 test('another program has the address of a silent sequencer → it gets one request, without the token', async () => {
   const authorizations = [];
   const server = createServer((request, response) => {

@@ -8,7 +8,8 @@ const nodes = (...states) =>
 const DENIED = { id: 'a', cluster: 'c.1', nodes: nodes('refused', 'refused', 'admitted') };
 
 test.each([
-  ['two nodes deny it access', DENIED, 'r1, r2: NOAUTH'],
+  ['two nodes deny it access', DENIED, { cutOffBy: 'r1, r2: NOAUTH' }],
+  ['its address hangs', 'hangs', { hangs: true }],
   [
     'it reaches a quorum, and is unready for another reason',
     { ...DENIED, ready: false, nodes: nodes('unknown', 'admitted', 'admitted') },
@@ -18,7 +19,7 @@ test.each([
   ['a sequencer of another cluster has its address', { ...DENIED, cluster: 'd.1' }, undefined],
   ['its list of nodes is malformed', { ...DENIED, nodes: [null, 7] }, undefined],
   ['it does not answer', undefined, undefined],
-])('a silent sequencer is asked, and %s', async (_, status, why) => {
+])('a silent sequencer is asked, and %s', async (_, status, sign) => {
   const answers = await askSilentSequencers(VIEW, { lane: '', askSequencer: async () => status });
-  expect(answers.get('a')).toBe(why);
+  expect(answers.get('a')).toEqual(sign);
 });

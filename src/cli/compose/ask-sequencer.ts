@@ -1,7 +1,6 @@
 // How `seq status` calls a silent sequencer.
 import { laneAddress } from '../../core/format/process-lane.js';
 import type { AskSequencer } from '../../core/inspect/view/silent-sequencers.js';
-import type { RemoteStatus } from '../../core/nodes/sequencer-routes.js';
 import type { CallerAccess } from './caller.js';
 
 /** A paused process or a lost host delays the report by this much. */
@@ -10,20 +9,23 @@ const TIMEOUT_MS = 500;
 /** Calls each address once, so one lane of a fleet's process stands for all of them. */
 export function sequencerAsker(readAccess: () => Promise<CallerAccess>, signalOf: () => AbortSignal): AskSequencer {
   const answers = new Map<string, ReturnType<AskSequencer>>();
-  const ask = async (url: string, lane: string): Promise<RemoteStatus | undefined> => {
+  const ask = async (url: string, lane: string): ReturnType<AskSequencer> => {
     const { callRoute } = await import('../../core/nodes/call-route.js');
     // The report on the nodes does not depend on these files.
     const { token, ...access } = await readAccess().catch((): Partial<CallerAccess> => ({}));
+    let hangs = false;
     const call = {
       ...access,
       url: lane === '' ? url : laneAddress(url, lane),
       timeoutMs: TIMEOUT_MS,
       signal: signalOf(),
+      onHang: () => (hangs = true),
     };
     // Any program may listen at the address now, so only one that responds like a sequencer gets the token.
     let reply = await callRoute('getStatus', call);
     if (reply.outcome === 'refused' && token !== undefined) reply = await callRoute('getStatus', { ...call, token });
-    return reply.outcome === 'accepted' ? reply.value : undefined;
+    if (reply.outcome === 'accepted') return reply.value;
+    return hangs ? 'hangs' : undefined;
   };
   return (url, lane) => {
     if (!answers.has(url)) answers.set(url, ask(url, lane));

@@ -5,7 +5,7 @@ import type { NextStep } from '../../base/steps.js';
 import type { Finding as AnyFinding, Impact, Judgement, Subject } from '../../base/verdicts.js';
 import type { SequencerRelease } from '../../format/skew.js';
 import type { AdmissionState, Epoch, Hash, Height, Owner, RefusalReason, Step } from '../../protocol/types.js';
-import type { AbsentSequencer, SequencerRow } from './presence.js';
+import type { AbsentSequencer, SequencerRow, SignOfLife } from './presence.js';
 import type { Committed, Conflict, Fork, Pending } from './proof.js';
 import type { ReportedSettings } from './lane-settings.js';
 import type { CordonMarks, ReportedCordon } from './cordons.js';
@@ -231,8 +231,8 @@ export interface SummarizeOptions {
   forks?: readonly Fork[];
   /** The fleet's processes that run, and have not opened this lane yet. */
   waiting?: readonly string[];
-  /** The silent sequencers that have answered over HTTP, with the reason that they give. */
-  cutOff?: ReadonlyMap<string, string>;
+  /** By the id of a silent sequencer. */
+  signsOfLife?: ReadonlyMap<string, SignOfLife>;
   /** The lane that the nodes were opened for. '' or absent: the default lane. */
   lane?: string;
   /** The list of lanes names this lane, so nodes that hold nothing of it have lost it. */

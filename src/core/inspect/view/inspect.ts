@@ -79,8 +79,8 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
     view = summarize(first, Object.assign(options, { sharedRoster: await given.readSharedRoster() }));
   // A bundle cannot change, and says nothing about today's processes.
   const isLive = given.nodes[0]?.recordedRttMs === undefined;
-  const cutOff = isLive ? await askSilentSequencers(view, options) : undefined;
-  if (cutOff?.size) view = summarize(first, Object.assign(options, { cutOff }));
+  const signsOfLife = isLive ? await askSilentSequencers(view, options) : undefined;
+  if (signsOfLife?.size) view = summarize(first, Object.assign(options, { signsOfLife }));
   const announced = announcedTo(first, view.quorum);
   const setBack = announced.height > Math.max(0, ...view.nodes.map((n) => (n.admitted ? (n.head ?? 0) : 0)));
   const open = view.pending !== null || view.committed?.hash === null;

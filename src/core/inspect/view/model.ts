@@ -89,9 +89,10 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       answers.map((a) => a.view),
     );
   const remembered = withSummaries(absentSequencers(own.map((a) => a.view)), summaries, options);
-  const absent = withWaiting(withForeignStores(remembered, start, sequencers), options).map((one) =>
-    options.cutOff?.has(one.id) ? { ...one, cutOffBy: options.cutOff.get(one.id) } : one,
-  );
+  const absent = withWaiting(withForeignStores(remembered, start, sequencers), options).map((one) => ({
+    ...one,
+    ...options.signsOfLife?.get(one.id),
+  }));
   const producer = configuration?.settings.producer ?? '';
   // Every sequencer's term begins with a block, so one that has ever led is never forgotten.
   const hadSequencer = producer !== '' || sequencers.length + absent.length > 0 || own.some((a) => a.view.head > 0);

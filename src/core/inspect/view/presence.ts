@@ -80,8 +80,16 @@ export interface SequencerRow extends CopyFacts, Pick<SequencerFacts, (typeof OP
   lanes?: 'many';
 }
 
+/** What the HTTP address of a silent sequencer shows. */
+export interface SignOfLife {
+  /** Its process runs but does not reach the nodes, and gives this reason. */
+  cutOffBy?: string | undefined;
+  /** The address accepts connections but does not respond, as that of a paused process does. */
+  hangs?: true | undefined;
+}
+
 /** A sequencer of the last day that announces itself no more. */
-export interface AbsentSequencer {
+export interface AbsentSequencer extends SignOfLife {
   id: string;
   /** How long ago it was last seen, by the nodes' clocks. */
   seenMs: number;
@@ -97,8 +105,6 @@ export interface AbsentSequencer {
   lanes?: 'many';
   /** Its process runs, and has not opened the lane yet, as before a recovery. */
   waiting?: true;
-  /** Its process runs but does not reach the nodes, and gives this reason. */
-  cutOffBy?: string | undefined;
   /** The cluster of the chain in its store, if it has reported another one than that of the nodes. */
   storeCluster?: string;
 }

@@ -1,5 +1,5 @@
 // Asks a sequencer that sends no heartbeats whether it still runs. If the nodes deny it access, or it is partitioned
-// from them, only its own HTTP address can say so.
+// from them or paused, only its own HTTP address can show that.
 import { groupBy } from '../../base/group-by.js';
 import { namesText } from '../../base/names-text.js';
 import { clusterIdOf } from '../../format/generation.js';
@@ -7,27 +7,29 @@ import { HELD_LANE } from '../../format/process-lane.js';
 import type { RemoteStatus } from '../../nodes/sequencer-routes.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import type { ClusterView } from './cluster-view.js';
+import type { SignOfLife } from './presence.js';
 
 const MAX_ASKED = 8;
 
-/** `lane` is '' unless the process runs many. Resolves to undefined unless a sequencer has answered. */
-export type AskSequencer = (url: string, lane: string) => Promise<RemoteStatus | undefined>;
+/** `lane` is '' unless the process runs many. `hangs`: the address accepts the connection, and sends no response. */
+export type AskSequencer = (url: string, lane: string) => Promise<RemoteStatus | 'hangs' | undefined>;
 
-/** The errors of those that reach no quorum, by id. No answer proves nothing, so those sequencers are left out. */
+/** By id. A connection that fails proves nothing, so those sequencers are left out. */
 export async function askSilentSequencers(
   { absent, verdict, cluster }: Pick<ClusterView, 'absent' | 'verdict' | 'cluster'>,
   { askSequencer, lane }: { askSequencer?: AskSequencer | undefined; lane: string },
-): Promise<Map<string, string>> {
+): Promise<Map<string, SignOfLife>> {
   if (askSequencer === undefined || verdict === 'OK') return new Map();
   const silent = absent.filter(({ summary, lastWord, runsWith, waiting }) => {
     return summary?.url && (summary.hasStopped ?? lastWord ?? runsWith ?? waiting) === undefined;
   });
-  const answers = silent.slice(0, MAX_ASKED).map(async ({ id, summary }): Promise<[string, string][]> => {
+  const answers = silent.slice(0, MAX_ASKED).map(async ({ id, summary }): Promise<[string, SignOfLife][]> => {
     const status = await askSequencer(summary!.url!, summary!.isFleet ? lane || HELD_LANE : '');
+    if (status === 'hangs') return [[id, { hangs: true }]];
     // Another process may have the address by now.
     const isSame = status?.id === id && clusterIdOf(status.cluster) === clusterIdOf(cluster);
     const why = isSame ? describeLostNodes(status) : undefined;
-    return why === undefined ? [] : [[id, why]];
+    return why === undefined ? [] : [[id, { cutOffBy: why }]];
   });
   return new Map((await Promise.all(answers)).flat());
 }

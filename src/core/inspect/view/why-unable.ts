@@ -45,7 +45,7 @@ export function describeAbsent(absent: readonly AbsentSequencer[]): Statement[] 
     const ids = idsOf(alike).sort();
     const state = `${list(ids)} still ${verb(ids, 'runs', 'run')} without access to the nodes`;
     const absences = ids.map((id) => `absence ${id}` as const);
-    return [mention(absences, state), mention([`process access ${why}`], why)];
+    return [mention(absences, state), mention([`cause ${why}`], why)];
   });
   return [...cutOff, ...absent.filter(({ cutOffBy }) => cutOffBy === undefined).map(lastSeen)];
 }
@@ -65,8 +65,9 @@ function giveCredentials(ids: string): NextStep {
   return advice(`give ${ids} the user, password and certificates that this command uses; SIGHUP reloads those files`);
 }
 
-function describeAbsence({ id, seenMs, lastWord, lanes, runsWith, summary }: AbsentSequencer): Statement {
+function describeAbsence({ id, seenMs, lastWord, lanes, runsWith, hangs, summary }: AbsentSequencer): Statement {
   if (runsWith !== undefined) return `${id} runs with ${runsWith}`;
+  if (hangs) return fact`${id} has sent no heartbeat for ${time(seenMs)}, and its HTTP address hangs`;
   const ago = fact`${time(seenMs)} ago`;
   if (summary?.hasStopped && lastWord === undefined) return fact`${id} was shut down ${ago}`;
   // A fleet's process goes on in its other lanes.

@@ -255,7 +255,9 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
 /** `unable`: what is known about each sequencer. It is shortened if all of them simply went silent. */
 function whyNoSequencer({ sequencers, absent }: Facts, unable: Statement[]): Statement[] {
   if (unable.length === 0) return ['no sequencer is sending heartbeats'];
-  const isExplained = absent.some((one) => one.lastWord ?? one.runsWith ?? one.cutOffBy ?? one.summary?.hasStopped);
+  const isExplained = absent.some(
+    (one) => one.lastWord ?? one.runsWith ?? one.cutOffBy ?? one.hangs ?? one.summary?.hasStopped,
+  );
   if (sequencers.length > 0 || isExplained) return unable;
   const silentMs = Math.min(...absent.map(({ seenMs }) => seenMs));
   const silence = fact`no heartbeat from ${idsOf(absent).sort().join(' or ')} for ${time(silentMs)}`;

@@ -38,7 +38,10 @@ export function restartSteps(intent: Restart, lane: LaneContext): NextStep[] {
     return [START_EACH, startAdvice(`if a store has no record of its last start, give it ${ALL_FLAGS}`, retyped)];
   }
   const isAccountedFor = (id: string): boolean =>
-    findSequencer(id, lane.facts)?.summary?.hasStopped === true || isWaiting(id, lane) || isLocked(id, lane);
+    findSequencer(id, lane.facts)?.summary?.hasStopped === true ||
+    lane.facts.absent.some((one) => one.id === id && one.hangs) ||
+    isWaiting(id, lane) ||
+    isLocked(id, lane);
   const ordered = ids.toSorted((a, b) => Number(lastResorts.includes(a)) - Number(lastResorts.includes(b)));
   const withAllFlags = startAdvice(`give each sequencer ${ALL_FLAGS}, or repeat its last start`, START_EACH.command);
   return [
@@ -76,7 +79,8 @@ function restartStep(id: string, intent: Restart, lane: LaneContext): NextStep {
 function findPrecondition(id: string, lane: LaneContext): string | undefined {
   if (isLocked(id, lane))
     return `resume (kill -CONT) or end the process that holds the store of ${id}; once it has ended`;
-  const { lastWord } = lane.facts.absent.find((one) => one.id === id) ?? {};
+  const { lastWord, hangs } = lane.facts.absent.find((one) => one.id === id) ?? {};
+  if (hangs) return `resume ${id} if it is paused (kill -CONT), or else kill it; once it has ended`;
   if (codeOfLastWord(lastWord) !== 'STORE_WRITE_FAILED') return undefined;
   return `fix what keeps ${id} from writing its store, such as a full disk; after that`;
 }
