@@ -22,19 +22,14 @@ const DIVERGED = found('WARN', 'STATE_DIVERGED', ['other state'], { describes: [
 const GROWS = found('WARN', 'RETENTION_LOST', ['over its bound'], {
   resultOf: { fault: 'child a', text: 'it grows' },
 });
-const SHARED_CHILD = found('WARN', 'PRODUCER_FAILED', ['crash'], { describes: ['process child x'] });
-const FLAPPING = found('WARN', 'PRODUCER_FLAPPING', ['failovers', mention(['process child x'], 'a crash')], {
-  resultOf: { fault: 'process child x', text: 'others flap' },
+const SHARED_CHILD = found('WARN', 'PRODUCER_FAILED', ['crash'], { describes: ['shared child x'] });
+const FLAPPING = found('WARN', 'PRODUCER_FLAPPING', ['failovers', mention(['shared child x'], 'a crash')], {
+  resultOf: { fault: 'shared child x', text: 'others flap' },
 });
 const cutOff = (id) =>
-  found(
-    'CRIT',
-    'NO_LEADER',
-    [mention([`absence ${id}`], `${id} is cut off`), mention(['process access e'], 'NOAUTH')],
-    {
-      subject: { kind: 'group', id },
-    },
-  );
+  found('CRIT', 'NO_LEADER', [mention([`absence ${id}`], `${id} is cut off`), mention(['cause e'], 'NOAUTH')], {
+    subject: { kind: 'group', id },
+  });
 
 // prettier-ignore
 test.each([
@@ -50,6 +45,7 @@ test.each([
   ['a process fails at another lane', { x: [SHARED_CHILD], y: [FLAPPING] }, ['x: crash; as a result, others flap']],
   ['that cause is less urgent', { x: [{ ...FLAPPING, verdict: 'CRIT' }], y: [SHARED_CHILD] }, ['x: failovers; y: crash']],
   ['two groups are cut off alike', { x: [cutOff('a')], y: [cutOff('b')] }, ['x: a is cut off; NOAUTH', 'y: b is cut off']],
+  ['two findings of different lanes state the same', { x: [NO_LEADER], y: [NO_STANDBY] }, ['x: no leader; a is unready', 'y: no standby']],
   ['the cause is in more lanes', { x: [NO_LEADER, CHILD], y: [CHILD] }, ['x: no leader; x, y: crash']],
   ['the effect is in more lanes', { x: [CHILD, NO_STANDBY], y: [NO_STANDBY] }, ['x: crash', 'x, y: no standby; a is unready']],
 ])('%s', (_, lanes, expected) => {

@@ -6,11 +6,11 @@ type LaneFault =
   | 'quorum'
   | `${'node' | 'replacement' | 'absence' | 'child' | 'lag' | 'backup' | 'forwarding' | 'cause'} ${string}`;
 
-/** One description serves every lane, whereas a `LaneFault` may differ from lane to lane. */
-type ProcessFault = `process ${'access' | 'child'} ${string}`;
+/** The child that all lanes share has failed at the named lane. One description of that serves every lane. */
+type SharedFault = `shared child ${string}`;
 
-export type FaultId = LaneFault | ProcessFault;
+export type FaultId = LaneFault | SharedFault;
 
-export function isProcessFault(fault: FaultId): fault is ProcessFault {
-  return fault.startsWith('process ');
+export function isSharedByLanes(fault: FaultId): fault is SharedFault {
+  return fault.startsWith('shared child ');
 }

@@ -76,7 +76,7 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
       if (code === 'PRODUCER_FAILED') {
         const byOtherLane = blameOtherLane(alike, 'other lanes are interrupted');
         if (byOtherLane) found.resultOf = byOtherLane;
-        else found.describes = [...found.describes, `process child ${lane}`];
+        else found.describes = [...found.describes, `shared child ${lane}`];
       }
       if (code !== 'SNAPSHOT_FAILED' && alike.some(({ id }) => id === leader?.id)) found.impact = 'callers';
       if (code === 'SNAPSHOT_FAILED' && alike.some(({ child }) => child?.failure?.isOfSnapshot))
@@ -121,7 +121,7 @@ export function childFaults(sequencers: readonly SequencerRow[]): FaultId[] {
 /** Defined if the children that all lanes share have failed at a message of the same other lane. */
 export function blameOtherLane(failed: readonly SequencerRow[], text: string): Observation['resultOf'] {
   const [lane, ...others] = new Set(failed.map(({ child }) => child?.failure?.otherLane));
-  return lane === undefined || others.length > 0 ? undefined : { fault: `process child ${lane}`, text };
+  return lane === undefined || others.length > 0 ? undefined : { fault: `shared child ${lane}`, text };
 }
 
 function failsOnlyAtSnapshots({ child = {} }: SequencerRow): boolean {
@@ -135,7 +135,7 @@ function describeFailure(ids: string, why: string, alike: readonly SequencerRow[
   const failed = `the child process of ${ids} failed: ${why}`;
   const delayMs = Math.max(...alike.map(({ child }) => child?.failure?.restartDelayMs ?? 0));
   const what = alike[0]!.lanes ? 'the lane' : 'it';
-  return delayMs > 0 ? [fact`${failed}; ${what} is restarted within ${time(delayMs, 'seconds')}`] : failed;
+  return delayMs > 0 ? [fact`${failed}; ${what} is restarted after a pause of ${time(delayMs, 'seconds')}`] : failed;
 }
 
 function failureSteps(lane: string, alike: readonly SequencerRow[]): NextStep[] {

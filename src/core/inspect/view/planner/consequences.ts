@@ -1,6 +1,8 @@
 // Arranges the findings for a terminal, so that each fault is described once. Programs get every finding. Pure.
 import type { ClusterFinding, ClusterNotice } from '../cluster-report.js';
-import { isProcessFault, type FaultId } from '../fault-id.js';
+import type { Statement } from '../cluster-view.js';
+import { isSharedByLanes, type FaultId } from '../fault-id.js';
+import { isSameFact } from '../statements.js';
 
 type Found = ClusterNotice & Partial<ClusterFinding>;
 
@@ -24,6 +26,8 @@ export class Summary {
   readonly entries: Entry[] = [];
   readonly #unplaced: Set<Found>;
   readonly #places: Place[] = [];
+  /** The statements with a mention that are shown in full. Other lanes may have the same ones. */
+  readonly #stated: Statement[] = [];
   readonly #errors = new Map<string | undefined, Entry>();
 
   /** `all` are in the order of their urgency. The first one always gets an entry, because it gives the verdict. */
@@ -85,11 +89,15 @@ export class Summary {
     this.#unplaced.delete(found);
     if (sharedError !== undefined) this.#errors.set(sharedError, entry);
     if (resultOf) this.#addCauses([resultOf.fault], lanesOf(true), entry);
-    const texts = found.texts.flatMap((one) => {
+    const texts = found.texts.flatMap((one, at) => {
       const { faults = [], remainder } = one.mention ?? {};
       if (remainder !== undefined && this.#addCauses(faults, lanesOf(one.isShared), entry))
         return remainder === '' ? [] : { ...one, text: remainder };
       this.#record(faults, found, entry);
+      const statement = one.mention && found.statements?.[at];
+      if (statement === undefined) return one;
+      if (at > 0 && this.#stated.some((other) => isSameFact(statement, other))) return [];
+      this.#stated.push(statement);
       return one;
     });
     this.#record(describes, found, entry);
@@ -118,7 +126,7 @@ function isOfLanes({ subject }: Found): boolean {
 
 /** The lanes in which the fault needs a description. Empty if one in any lane will do. */
 function lanesFor(fault: FaultId, lanes: readonly string[]): readonly string[] {
-  return isProcessFault(fault) ? [] : lanes;
+  return isSharedByLanes(fault) ? [] : lanes;
 }
 
 /** A process reports a refused start only once, for all its lanes. */
