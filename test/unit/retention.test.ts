@@ -140,6 +140,15 @@ describe('doctor: the memory that will be needed', () => {
     expect(JSON.stringify(diagnose([node(bytes, told)], options))).toContain(text);
   });
 
+  test.each([
+    ['99700', false],
+    ['0', true],
+  ])('doctor: a full node, and blocks of %s bytes → it points to other data: %s', (blockBytes, isOtherData) => {
+    const options = { nodeTimeoutMs: 100, ttlMs: 3000, retainBytes: 256 << 20, maxBlockBytes: 1 << 20 };
+    const found = diagnose([node(1 << 20, { ...told, blockBytes })], options);
+    expect(JSON.stringify(found).includes('other lanes or applications')).toBe(isOtherData);
+  });
+
   test('doctor: two findings ask for more memory → both name the larger limit', () => {
     const options = { nodeTimeoutMs: 100, ttlMs: 3000, retainBytes: 256 << 20, maxBlockBytes: 1 << 20 };
     const found = diagnose([node(100_000_000, told)], options).filter(({ check }) => check === 'memory');

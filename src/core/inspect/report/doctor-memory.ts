@@ -35,6 +35,8 @@ export interface MemoryForecast {
   limited: boolean;
   /** Bytes once the retained range is full. null when no leader says how large its blocks are. */
   fullBytes: number | null;
+  /** What the retained blocks of this lane take now, if all are as large as the newest. null as for `fullBytes`. */
+  blockBytes: number | null;
   /** Time until the limit is reached, at the pace of the newest blocks. null: it is not expected. */
   reachedInMs: number | null;
 }
@@ -64,7 +66,7 @@ export function forecastOf(nodes: readonly CheckedNode[]): MemoryForecast[] {
     const limitBytes = most > 0 ? most : host > 0 ? host : null;
     const base = { node: id, usedBytes, limitBytes, limited: most > 0 };
     if (view.outcome !== 'accepted' || !Number.isFinite(blocks) || !Number.isFinite(perBlock))
-      return [{ ...base, fullBytes: null, reachedInMs: null }];
+      return [{ ...base, fullBytes: null, blockBytes: null, reachedInMs: null }];
     const missing = Math.max(0, Math.round(blocks) - retained(view.value));
     const fullBytes = Math.round(usedBytes + missing * perBlock);
     const reached = limitBytes !== null && fullBytes > COMFORT * limitBytes && everyMs > 0;
@@ -72,6 +74,7 @@ export function forecastOf(nodes: readonly CheckedNode[]): MemoryForecast[] {
       {
         ...base,
         fullBytes,
+        blockBytes: retained(view.value) * perBlock,
         reachedInMs: reached
           ? Math.max(0, Math.round(((COMFORT * limitBytes - usedBytes) / perBlock) * everyMs))
           : null,
@@ -98,11 +101,18 @@ function ofForecast(nodes: readonly CheckedNode[]): Found[] {
           `${limit}; at the current block size, the node needs about ${mib(one.fullBytes)} at its retention limit`
         : `memory use will grow from ${mib(one.usedBytes)} to about ${mib(one.fullBytes)} as the node fills up to ` +
           `its retention limit; 90% of ${limit} will be used in about ${duration(one.reachedInMs)}`;
+    const isFilledByOthers = one.reachedInMs === 0 && one.blockBytes !== null && one.blockBytes < one.usedBytes / 4;
+    const others =
+      isFilledByOthers &&
+      `blocks of that size account for only ${formatSize(one.blockBytes!)} in this lane, so check whether ` +
+        'other lanes or applications use the server';
     return [
       {
         code: 'MEMORY_FORECAST',
         node: one.node,
-        what: one.limited ? `${what}; above 90%, the leader keeps fewer blocks on the nodes` : what,
+        what: [what, others, one.limited && 'above 90%, the leader keeps fewer blocks on the nodes']
+          .filter(Boolean)
+          .join('; '),
         fix: one.limited
           ? configStep({ url, info }, 'maxmemory', `${need}mb`)
           : advice('lower --retain-blocks or --retain-bytes of every sequencer'),
