@@ -68,7 +68,7 @@ describe('memory: full', () => {
           expect(await lab.status(leader), 'one term').toMatchObject({ role: 'leader', epoch });
           expect(after.floor, 'blocks were trimmed').toBeGreaterThan(0);
           expect(lab.log(leader, 5000).filter((line) => line.includes('"event":"window"'))[0]).toMatch(
-            /"level":"warn".*r1 uses \d+ % of its maxmemory/,
+            /"level":"warn".*r1 reached \d+ % of its maxmemory/,
           );
           await untilIdentical(lab);
           // Every item, from the follower's store: the nodes have forgotten most of them.

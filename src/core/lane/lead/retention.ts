@@ -103,7 +103,7 @@ export class Retention {
       const least = full.length > spare() ? LEAST : KEPT;
       const to = Math.max(least, Math.min(have - 1, Math.floor((have * AIM) / worst)));
       this.refusedNow.clear();
-      this.short = full.map((fact) => `${fact.node} uses ${Math.round(100 * shareOf(fact))} % of its maxmemory`);
+      this.short = full.map((fact) => `${fact.node} reached ${Math.round(100 * shareOf(fact))} % of its maxmemory`);
       if (to >= have) return;
       this.narrowed = to;
       this.narrowedAt = head();
