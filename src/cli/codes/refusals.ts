@@ -221,7 +221,11 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   MISCONF: {
     meaning: 'The Redis server rejects writes because it cannot save its data to disk.',
     causes: ['the disk is full', 'the data directory is not writable'],
-    todo: ['free space or fix the permissions on that server', 'redis-cli info persistence'],
+    todo: [
+      'free space or fix the permissions on that server',
+      'redis-cli info persistence',
+      'after a failed snapshot, run `redis-cli bgsave`, because Redis accepts writes only once a snapshot succeeds',
+    ],
   },
   OOM: {
     meaning:

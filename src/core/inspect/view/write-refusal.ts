@@ -66,8 +66,7 @@ export function letWrite({ id, url, info }: NodeRow): NextStep[] {
 }
 
 export function repairDisk({ id }: Pick<NodeRow, 'id'>): NextStep {
+  const repair = `free up space on the disk of ${id}, or repair it (the Redis log shows the error)`;
   const restart = 'if its directory was deleted, create that again and restart the server';
-  return essential(
-    advice(`free up space on the disk of ${id}, or repair the disk; the Redis log shows the error; ${restart}`),
-  );
+  return essential(advice(`${repair}; if it still rejects writes, send it BGSAVE; ${restart}`));
 }
