@@ -76,9 +76,9 @@ export class EverydayOperator {
     }
   }
 
-  /** The screen says by when a child is restarted, and that time has not passed since the last step. */
+  /** The screen says after which pause a child is restarted, and that time has not passed since the last step. */
   private awaitsRestart({ text }: Screen): boolean {
-    const delays = [...text.replace(/\s+/g, ' ').matchAll(/restarted within (?:\d+ s to )?(\d+) s/g)];
+    const delays = [...text.replace(/\s+/g, ' ').matchAll(/restarted after a pause of (?:\d+ s to )?(\d+) s/g)];
     return delays.some(([, seconds]) => this.site.stage.now() - this.lastStepAt < 1000 * Number(seconds));
   }
 
