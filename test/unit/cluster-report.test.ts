@@ -361,6 +361,25 @@ test.each([
   expect(statusResultOf(view).verdict!.reason).toContain('BOOM');
 });
 
+test('a frozen lane → a terminal begins with the freeze and its step, and does not list it again', () => {
+  const freeze = { by: 'ann@ops', reason: 'x', sinceMs: 1000, untilMs: 9000, remainingMs: 1, height: null };
+  const head = headOf(viewOf({}, {}, { freeze }));
+  expect(head).toMatch(/^OK +the default lane is frozen.*ann@ops.*refused.*lane freeze --undo/s);
+  expect(head.match(/frozen/g)).toHaveLength(1);
+});
+
+test.each([
+  ['getStatus', false],
+  ['submit', true],
+])(
+  "the leader rejects a standby's token, and requests to %s → they have a notice of their own: %s",
+  (route, isShown) => {
+    const leader = { url: 'http://a', httpErrors: [{ route, code: 'TOKEN_NEEDED', requests: 4 }] };
+    const head = headOf(viewOf(leader, { unreached: ['seq-a'], tokenDeniedBy: ['seq-a'] }));
+    expect([head.includes('rejects the token'), head.includes('TOKEN_NEEDED')]).toEqual([true, isShown]);
+  },
+);
+
 test('every node has restarted → a terminal states it once, and programs get a finding for each node', async () => {
   const made: Made = { ...MADE, nodes: MADE.nodes.map((one) => ({ ...one, memory: 'restarted' })) };
   const nodes = made.nodes.map((one, at) => portOf(one, at, made));

@@ -37,6 +37,7 @@ test.each([
   ['the cause is less urgent', { x: [NO_LEADER, CHILD] }, ['x: no leader; crash']],
   ['the cause comes first', { x: [CHILD, NO_STANDBY, GROWS] }, ['x: crash; as a result, no standby, and it grows']],
   ['a result comes before its cause', { x: [GROWS, CHILD] }, ['x: over its bound; crash']],
+  ['only another result states the cause', { x: [GROWS, NO_STANDBY] }, ['x: over its bound; no standby; a is unready']],
   ['a result has no listed cause', { x: [GROWS] }, ['x: over its bound']],
   ['two findings describe the fault', { x: [NO_LEADER, CHILD, DIVERGED] }, ['x: no leader; crash; other state']],
   ['neither of two accounts is mentioned', { x: [CHILD, DIVERGED] }, ['x: crash', 'x: other state']],

@@ -9,6 +9,8 @@ import { stepTexts } from '../../src/core/base/step-lines.js';
 import type { FleetMember } from '../../src/core/fleet/processes.js';
 import type { HostFacts } from '../../src/core/format/presence.js';
 import type { SettingsSummary } from '../../src/core/format/settings-summary.js';
+import { buildReport } from '../../src/core/inspect/view/cluster-report.js';
+import { Summary } from '../../src/core/inspect/view/planner/consequences.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { HOST_SETTINGS } from '../../src/core/inspect/view/findings/host-settings.js';
 import type { SequencerRow } from '../../src/core/inspect/view/presence.js';
@@ -115,6 +117,21 @@ test('a new leader has no child, and the sequencer that has it is down → that 
   const facts = { lane: '', leader: { id: 'a' }, sequencers: [host('a', [{}])], absent: [host('b', [CHILD])] };
   const [found] = HOST_SETTINGS.rule!({ facts: facts as unknown as Facts, options: {}, blocker: undefined });
   expect(found!.next[0]).toEqual({ kind: 'restart', ids: ['b'] });
+});
+
+test('a process lacks its child, and leads one of two lanes → a terminal has one entry', () => {
+  const sequencers = [host('a', [CHILD, {}], FLEET), host('b', [CHILD], FLEET)];
+  const [leading, following] = ['a', 'b'].map((id) => {
+    const facts = { lane: id, leader: { id }, sequencers, absent: [] } as unknown as Facts;
+    const [found] = HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined });
+    return { ...found, reason: '', next: [] };
+  });
+  const { findings, notices } = buildReport([
+    { lane: 'a', findings: [{ ...leading, verdict: 'WARN' }] },
+    { lane: 'b', findings: [], notices: [following] },
+  ]);
+  expect(notices).toMatchObject([{ code: 'SETTING_DROPPED' }]);
+  expect(new Summary([...findings, ...notices]).entries).toMatchObject([{ found: { code: 'CHILD_MISSING' } }]);
 });
 
 const HEALTHY = { retentionWhy: '', storeDamaged: '', configDigest: '', lag: 0, url: 'http://a', ready: true };

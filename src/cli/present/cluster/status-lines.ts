@@ -166,7 +166,13 @@ function powerCutLines(status: Status, summary: Summary | undefined): Fact[] {
   const state = recovers === null ? 'unknown' : recovers ? 'ready' : 'unavailable';
   const isResult = faults?.every((fault) => summary?.describes(fault));
   // On a terminal, a line named `power cut` would read as if one had happened.
-  return [['power cut', powerCutText(powerCut), ['automatic recovery', `${state} (${isResult ? 'see above' : why})`]]];
+  return [
+    [
+      'power cut',
+      powerCutText(powerCut),
+      ['automatic recovery', `${state} (${isResult ? 'because of the fault above' : why})`],
+    ],
+  ];
 }
 
 function loadLines({ own: { name, view }, others, isPattern }: Status, showsLoad: boolean): Fact[] {

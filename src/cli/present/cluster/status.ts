@@ -3,6 +3,8 @@ import type { Status } from '../../../core/inspect/report/status.js';
 import { overallVerdict } from '../../../core/inspect/survey/scoped-report.js';
 import { Summary } from '../../../core/inspect/view/planner/consequences.js';
 import { summarizeCallers, withCallersOf } from '../../../core/inspect/view/callers.js';
+import { prefixed } from '../../../core/inspect/view/report-text.js';
+import { describeWork } from '../../../core/inspect/view/unfinished.js';
 import { asSummary } from '../best-step.js';
 import { allKeys } from '../all-keys.js';
 import type { Fact, Result, ResultOf } from '../result.js';
@@ -50,7 +52,10 @@ function withReport<Details, Row>(
   const { own, others, report } = status;
   const isBrief = summary !== undefined;
   const listed = listFindings(report, own.name, summary?.entries);
-  const unfinished = report.unfinished.filter(({ fault, lanes }) => !(fault && summary?.describes(fault, lanes)));
+  const undescribed = report.unfinished.filter(({ fault, lanes }) => !(fault && summary?.describes(fault, lanes)));
+  // Without a finding, a freeze is what callers notice, so a terminal begins with it.
+  const freezes = isBrief && report.counted.length === 0 ? undescribed.filter(({ kind }) => kind === 'freeze') : [];
+  const unfinished = undescribed.filter((one) => !freezes.includes(one));
   const processes = status.processes?.map((one) => withCallersOf(own.name, one)) ?? [];
   const callers = summarizeCallers([...own.view.sequencers, ...processes]);
   const groups = others?.survey?.groups ?? [];
@@ -62,7 +67,9 @@ function withReport<Details, Row>(
     tables.splice(isBrief ? 1 : tables.length, 0, groupTable(groups, isBrief));
   const { next, ...headline } = report.headline;
   const first = report.counted.length > 0 ? summary?.entries[0] : undefined;
-  const clauses = first ? [report.summary ?? [], entryClauses(first, own.name)].flat() : report.clauses;
+  const ofFreezes = [...freezes.map(describeWork), 'new items are refused', ...prefixed('otherwise, ', report.healthy)];
+  const ofFirst = first && [report.summary ?? [], entryClauses(first, own.name)].flat();
+  const clauses = ofFirst ?? (freezes.length > 0 ? ofFreezes : report.clauses);
   const clusterData: ClusterData = {
     ...callers,
     groups: groups.length > 0 ? groups : undefined,
@@ -76,7 +83,7 @@ function withReport<Details, Row>(
     reasonClauses: clauses,
     terminalVerdict: overallVerdict(report),
     next: details.next ?? next,
-    nextOfCauses: first?.causes.map((one) => one.next),
+    nextOfCauses: (first?.causes ?? listUnfinished(freezes, true)).map((one) => one.next),
     findings: [
       ...listed.filter(({ verdict }) => verdict !== 'NOTICE'),
       ...listUnfinished(unfinished, isBrief),

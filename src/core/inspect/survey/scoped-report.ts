@@ -24,6 +24,8 @@ export interface ScopedReport extends Omit<ClusterReport, 'verdict'> {
   clauses: string[];
   /** What precedes the worst finding in the headline. */
   summary?: string | undefined;
+  /** What the headline says if no finding counts, apart from a freeze. */
+  healthy: string[];
 }
 
 /** The only ways in which the reports on one lane, on a pattern and on a fleet differ. */
@@ -48,7 +50,7 @@ export function scopeReport(report: Omit<ClusterReport, 'verdict'>, scope: Repor
   const isElsewhere = ownLane !== undefined && findings.length > 0 && first?.lane !== ownLane;
   const next = distinct([...(first?.next ?? []), ...(isElsewhere ? [seq('status', { lanes: '*' })] : [])]);
   const headline = { ...(first ? judgementOf(first) : ok('')), reason: clauses.join('; '), next };
-  return { findings, notices, unfinished, counted, headline, clauses, summary };
+  return { findings, notices, unfinished, counted, headline, clauses, summary, healthy: [healthy].flat() };
 }
 
 /** For a command without `--lanes`. `others` are the other lanes, which only the default lane reports on. */

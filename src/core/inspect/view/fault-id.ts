@@ -6,11 +6,14 @@ type LaneFault =
   | 'quorum'
   | `${'node' | 'replacement' | 'absence' | 'child' | 'lag' | 'backup' | 'forwarding' | 'cause'} ${string}`;
 
-/** The child that all lanes share has failed at the named lane. One description of that serves every lane. */
-type SharedFault = `shared child ${string}`;
+/**
+ * One description serves every lane. `child`: the child that all lanes share has failed at the named lane.
+ * `missing child`: the named process runs without one.
+ */
+type SharedFault = `shared ${'child' | 'missing child'} ${string}`;
 
 export type FaultId = LaneFault | SharedFault;
 
 export function isSharedByLanes(fault: FaultId): fault is SharedFault {
-  return fault.startsWith('shared child ');
+  return fault.startsWith('shared ');
 }

@@ -33,11 +33,11 @@ export const ERRORS: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
   rule: ({ facts }) => {
     const reporting = facts.sequencers.filter((one) => one.alive && (one.httpErrors ?? one.backupFailure));
-    return [...rejectedRequests(reporting), ...reporting.flatMap(failedBackup)];
+    return [...rejectedRequests(reporting, facts.sequencers), ...reporting.flatMap(failedBackup)];
   },
 };
 
-function rejectedRequests(sequencers: readonly SequencerRow[]): Observation[] {
+function rejectedRequests(sequencers: readonly SequencerRow[], all: readonly SequencerRow[]): Observation[] {
   const errors = sequencers.flatMap(({ id, httpErrors = [], load }) =>
     httpErrors
       // SUBMISSIONS_FAILING reports these.
@@ -52,6 +52,11 @@ function rejectedRequests(sequencers: readonly SequencerRow[]): Observation[] {
       `${names('id')} rejected ${requests} requests (${names('route')})${callers ? ` from ${callers}` : ''} ` +
       `with ${code} in the last ${REPORT_WINDOW_MS / 1000}s`;
     const found = observed('REQUESTS_REJECTED', reason, [], [seq('explain', code)]);
+    // A follower checks its leader with this route.
+    const denied = all.find(({ tokenDeniedBy }) =>
+      same.every(({ id, route }) => route === 'getStatus' && tokenDeniedBy?.includes(id)),
+    );
+    if (denied && code === 'TOKEN_NEEDED') found.resultOf = { fault: `forwarding ${denied.id}` };
     return caller === undefined ? found : { ...found, subject: { kind: 'caller', id: caller } };
   });
 }

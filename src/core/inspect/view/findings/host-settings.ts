@@ -6,6 +6,7 @@ import type { NextStep, SeqStep, StepFlags } from '../../../base/steps.js';
 import { GUARDS, hasBackup, hasChild, type SettingsSummary } from '../../../format/settings-summary.js';
 import { flagValue } from '../../../nodes/retyped-start.js';
 import type { Statement, SummarizeOptions } from '../cluster-view.js';
+import type { FaultId } from '../fault-id.js';
 import { isRunning, type AbsentSequencer, type SequencerRow } from '../presence.js';
 import { isFresh } from '../summaries.js';
 import { verb } from '../words.js';
@@ -230,7 +231,13 @@ function missingChild(
   // Its new child may need a snapshot, which only a sequencer that has run the child can supply.
   const needsHolder = !hadChild && !serving.some((one) => holders.includes(one));
   const next = [...(needsHolder ? [restart(holders.map((one) => one.id))] : []), ...restartWith(summary, 'child')];
-  return [aboutSequencer(id, observed(isHarmful ? 'CHILD_MISSING' : 'SETTING_DROPPED', reason, [], next))];
+  const found = aboutSequencer(id, observed(isHarmful ? 'CHILD_MISSING' : 'SETTING_DROPPED', reason, [], next));
+  const fault = missingChildOf(id);
+  return [isHarmful ? { ...found, describes: [fault] } : { ...found, resultOf: { fault } }];
+}
+
+function missingChildOf(id: string): FaultId {
+  return `shared missing child ${id}`;
 }
 
 /** Not so for a child that a rolling restart is adding, or for one of another group, which a move has checked. */
@@ -365,5 +372,6 @@ function droppedSettings(
   const isBackupSettled = hasMoved || !hasChangedBackup(summary);
   if (dropped.every((name) => name === 'backup' && isBackupSettled)) return [];
   const reason = `${nameOf(summary)} was restarted without ${list(dropped.map(flagOf))}`;
-  return [aboutSequencer(id, observed('SETTING_DROPPED', reason, [], restartWith(summary, ...dropped)))];
+  const found = aboutSequencer(id, observed('SETTING_DROPPED', reason, [], restartWith(summary, ...dropped)));
+  return [dropped.join() === 'child' ? { ...found, resultOf: { fault: missingChildOf(id) } } : found];
 }

@@ -92,7 +92,9 @@ function unstableNodes(facts: Facts): Observation[] {
   const notices = (nodes: NodeRow[], counter: Counter, describe: (names: string, group: Group) => string) =>
     groupReports(facts, nodes, counter).map((group) => {
       const names = list(idsOf(group.nodes));
-      const step = advice(`check the Redis log of ${names}, and the network from ${group.reporters}`);
+      const step = advice(
+        `unless you have fixed the cause, check the Redis log of ${names}, and the network from ${group.reporters}`,
+      );
       return observed('NODE_UNSTABLE', describe(names, group), idsOf(group.nodes), [step]);
     });
   // The other nodes already have a finding that quotes the error.

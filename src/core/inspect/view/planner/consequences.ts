@@ -88,7 +88,7 @@ export class Summary {
     const lanesOf = (isShared: boolean): string[] => (!isOfLanes(found) ? [] : isShared ? lanes : [lane!]);
     this.#unplaced.delete(found);
     if (sharedError !== undefined) this.#errors.set(sharedError, entry);
-    if (resultOf) this.#addCauses([resultOf.fault], lanesOf(true), entry);
+    if (resultOf && !this.#addCauses([resultOf.fault], lanesOf(true), entry)) this.#addMention(resultOf.fault, entry);
     const texts = found.texts.flatMap((one, at) => {
       const { faults = [], remainder } = one.mention ?? {};
       if (remainder !== undefined && this.#addCauses(faults, lanesOf(one.isShared), entry))
@@ -102,6 +102,12 @@ export class Summary {
     });
     this.#record(describes, found, entry);
     return { ...found, texts };
+  }
+
+  /** For a cause without a finding of its own, such as an absence. Another of its results then states it. */
+  #addMention(fault: FaultId, entry: Entry): void {
+    const other = [...this.#unplaced].find(({ texts }) => texts.some(({ mention }) => mention?.faults.includes(fault)));
+    if (other !== undefined && !isSharedByLanes(fault)) entry.causes.push(this.#place(other, entry));
   }
 
   /** Adds nothing, and returns false, if one of the faults would still lack a description in one of the lanes. */
