@@ -13,6 +13,7 @@ import { AGREED_PRODUCERS } from '../../../protocol/producers.js';
 import { idsOf, list, members, type Facts } from './facts.js';
 import { deniedForwarding } from './credentials.js';
 import { withHostReports } from './hand-over.js';
+import { serves } from './host-settings.js';
 import { needsManualRepair } from './remedies.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { fact, time } from '../statements.js';
@@ -226,11 +227,13 @@ function pendingFindings(facts: Facts, blocker: Observation | undefined): Observ
   const needsRepair = nodes.length < quorum && needsManualRepair(facts, blocker);
   const next = needsRepair ? seq('repair') : seq('stream inspect', { from: height, to: height });
   const statements = pendingStatements(pending, facts);
+  // A fleet's table does not list that lane.
+  const isHeldByFleet = [...facts.sequencers, ...facts.absent].some((one) => !serves(one, facts));
   return [
     {
       ...observed('PENDING_BLOCK', statements, nodes, [next]),
       // Nobody can settle the block without a quorum.
-      resultOf: { fault: 'quorum', text: statements[0]! },
+      resultOf: { fault: 'quorum', text: `${statements[0]}${isHeldByFleet ? ' in the default lane' : ''}` },
       subject: { kind: 'lane', id: facts.lane },
     },
   ];
