@@ -132,6 +132,24 @@ test('a changed build with --trust-state on the only standby → the advice is t
   await lane.until(() => lane.isReady('a') && lane.isReady('b'));
 });
 
+test('a changed build without a version → every first step restores the earlier build, whichever has the majority', async () => {
+  const changed = { ...DOUBLED, version: undefined };
+  const lane = await Deployment.of('abc', { ...V1, version: undefined });
+  await lane.add(5);
+  await lane.pass(3000);
+  for (const [id, ids] of [
+    ['b', 'b'],
+    ['c', 'b and c'],
+  ]) {
+    await lane.restart(id, changed);
+    await lane.add(1);
+    await lane.pass(5000);
+    const [{ next }] = stateFindings(await lane.facts());
+    expect(next[0].text).toContain(`restart ${ids} with the earlier build`);
+    expect(JSON.stringify(next)).not.toContain('child process of a');
+  }
+});
+
 const TIMED: Build = { version: 'timed', timerAdds: 1000 };
 const UNTIMED: Build = { version: 'untimed', features: ['query'] };
 

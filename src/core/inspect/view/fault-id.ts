@@ -4,7 +4,7 @@
 type LaneFault =
   | 'hold'
   | 'quorum'
-  | `${'node' | 'replacement' | 'absence' | 'child' | 'lag' | 'backup' | 'forwarding' | 'cause'} ${string}`;
+  | `${'node' | 'replacement' | 'absence' | 'child' | 'state' | 'lag' | 'backup' | 'forwarding' | 'cause'} ${string}`;
 
 /**
  * One description serves every lane. `child`: the child that all lanes share has failed at the named lane.

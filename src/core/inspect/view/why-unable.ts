@@ -4,6 +4,7 @@ import { groupBy } from '../../base/group-by.js';
 import { lastingFailure, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../format/child-report.js';
 import { codeOfLastWord } from '../../format/final-record.js';
 import { saysLockedOut } from '../../format/unready-words.js';
+import { mayLead } from '../../protocol/divergence.js';
 import type { Statement } from './cluster-view.js';
 import type { FaultId } from './fault-id.js';
 import { idsOf, list } from './findings/facts.js';
@@ -26,8 +27,9 @@ export function whyUnable(sequencer: SequencerRow): Statement {
 }
 
 /** The faults that keep a running sequencer from being ready, and have findings of their own. */
-export function findObstacles({ id, blockedByChild, margin, child = {} }: SequencerRow): FaultId[] {
+export function findObstacles({ id, blockedByChild, margin, dispute, child = {} }: SequencerRow): FaultId[] {
   if (margin === 'outside') return [`lag ${id}`];
+  if (!mayLead(dispute ?? null)) return [`state ${id}`];
   const fault = child.rewrite?.replayed.version ?? child.unavailable ?? child.behind ?? lastingFailure(child);
   return blockedByChild && fault !== undefined ? [`child ${id}`] : [];
 }

@@ -157,15 +157,17 @@ function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
   return [`if the application's code changed but its version did not, ${earlier}`, NOT_DETERMINISTIC, trust];
 }
 
+/** The steps for sequencers whose children replay blocks to something else than was recorded. */
+export function restoreHistory(rewriters: readonly SequencerRow[]): NextStep[] {
+  if (rewriters.length === 0) return [];
+  return remedies(list(idsOf(rewriters)), rewriters[0]!.child?.rewrite).map((text) => advice(text));
+}
+
 function rewritten(ids: string, what: string, alike: readonly SequencerRow[]): [string, ...NextStep[]] {
   const { rewrite } = alike[0]!.child!;
   const outcome =
     rewrite?.replayed.version === undefined
       ? `on ${ids}, no results are returned for blocks whose outcome changed on replay`
       : `${ids} will not lead or answer queries`;
-  return [
-    `${what}: ${outcome}`,
-    ...remedies(ids, rewrite).map((text) => advice(text)),
-    seq('explain', 'STATE_DIVERGED'),
-  ];
+  return [`${what}: ${outcome}`, ...restoreHistory(alike), seq('explain', 'STATE_DIVERGED')];
 }

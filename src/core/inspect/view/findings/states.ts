@@ -1,9 +1,12 @@
 // Do the children of the sequencers have one state? Each sequencer judges its own (protocol/divergence.ts), and this
 // finding tells what they say. Pure.
-import { advice, seq } from '../../../base/steps.js';
+import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { describeVotes } from '../../../format/state-record.js';
 import type { StateStanding, StateVote } from '../../../protocol/divergence.js';
-import { list, type Facts } from './facts.js';
+import { isRunning } from '../presence.js';
+import { fact, mention } from '../statements.js';
+import { childFaults, restoreHistory } from './children.js';
+import { idsOf, list, type Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
@@ -31,7 +34,7 @@ const FINDINGS = {
         'on the sequencer with the wrong state, fix the child process, remove any state that the child ' +
           'process saves on its own, and restart the sequencer',
         'if the sequencers are evenly split on the application state, start one more sequencer with an ' +
-          'empty store; the state that it computes breaks the tie',
+          'empty store and the build that you trust; the state that it computes breaks the tie',
         'or restart the sequencer that has the right state once with --trust-state, so that its ' +
           'application state overrules that of the other sequencers',
         'if a deployment changed the outcome of old blocks, go back to the earlier build of the ' +
@@ -47,6 +50,7 @@ const FINDINGS = {
 
 export const STATES: Topic<typeof FINDINGS> = { findings: FINDINGS, rule: ({ facts }) => stateFindings(facts) };
 
+const EXPLAIN = seq('explain', 'STATE_DIVERGED');
 const FINISH_DEPLOY =
   'or, if the new behaviour is intended, restart each sequencer that still runs the earlier build ' +
   'once with the new build and --trust-state; retries of old items then return the new results';
@@ -64,8 +68,15 @@ export function stateFindings({ sequencers, leader }: Facts): Observation[] {
     disputes.flatMap((one) => (one.standing === standing ? one.id : []));
   const outvoted = those('outvoted');
   const undecided = those('undecided');
-  const differ = `the application states first differ at height ${height} (${describeVotes([...votes.values()])})`;
-  const explain = seq('explain', 'STATE_DIVERGED');
+  // The recorded history shows which side has changed, whatever the majority is.
+  const changed = sequencers.filter((one) => isRunning(one) && one.child?.rewrite && votes.has(one.id));
+  const digests = mention(childFaults(changed), ` (${describeVotes([...votes.values()])})`);
+  const differ = fact`the application states first differ at height ${String(height)}${digests}`;
+  const found = (outcomes: string[], next: NextStep[]): Observation => ({
+    ...observed('STATE_DIVERGED', [differ, ...outcomes], [], [...restoreHistory(changed), ...next, EXPLAIN]),
+    describes: [...outvoted, ...undecided].map((id) => `state ${id}` as const),
+    ...(changed[0] && { resultOf: { fault: `child ${changed[0].id}`, text: outcomes.join(', ') } }),
+  });
   const rebuild = (who: string) =>
     advice(
       `fix the child process of ${who}, remove any state that the child process saves on its own, and ` +
@@ -75,12 +86,13 @@ export function stateFindings({ sequencers, leader }: Facts): Observation[] {
   const ofDeploy = versions.size > 1 ? [advice(FINISH_DEPLOY)] : [];
   if (outvoted.length === disputes.length) {
     const outcome = outvoted.length === 1 ? 'is in the minority, and does not' : 'are in the minority, and do not';
-    const reason = [differ, `${list(outvoted)} ${outcome} lead or answer queries`];
     const copy = advice(
       `if the state differs again with the same build, run seq snapshot, and restart ${list(outvoted)} ` +
         'with a new, empty --store; its child process then loads the snapshot of another sequencer',
     );
-    return [observed('STATE_DIVERGED', reason, [], [rebuild(list(outvoted)), ...ofDeploy, copy, explain])];
+    const isMinorityWrong = changed.length === 0 || outvoted.every((id) => idsOf(changed).includes(id));
+    const next = isMinorityWrong ? [rebuild(list(outvoted)), ...ofDeploy, copy] : [];
+    return [found([`${list(outvoted)} ${outcome} lead or answer queries`], next)];
   }
   const outcomes = [
     'there is no majority',
@@ -88,13 +100,12 @@ export function stateFindings({ sequencers, leader }: Facts): Observation[] {
     ...(undecided.length === 0 ? [] : [`${list(undecided)} will not take over`]),
   ];
   const next = [
-    advice('start one more sequencer with an empty store; the application state that it computes breaks the tie'),
+    advice('start one more sequencer with an empty store and the build that you trust; its state breaks the tie'),
     ...ofDeploy,
     advice(
       'or, if you know which application state is right, restart the sequencer that has this state ' +
         'once with --trust-state',
     ),
-    explain,
   ];
-  return [{ ...observed('STATE_DIVERGED', [differ, ...outcomes], [], next), verdict: 'CRIT' }];
+  return [{ ...found(outcomes, next), verdict: 'CRIT' }];
 }
