@@ -438,6 +438,13 @@ describe('fuzz: what a sequencer answers', () => {
       { numRuns: 200 },
     );
   });
+  test.each(['leaseMs', 'epoch'])('a status whose %s cannot be compared → it is no sequencer', async (name) => {
+    const fields = { id: 's', cluster: 'c', role: 'leader', height: 1, limits: { maxItemBytes: 1 } };
+    body = Buffer.from(JSON.stringify({ ...fields, [name]: { toString: true } }));
+    status = 200;
+    const { answers } = await chooseSequencer([url], {}, 4000, AbortSignal.timeout(8000));
+    expect(answers).toMatchObject([{ answered: false }]);
+  });
   test('an answer without end → given up, and said', async () => {
     body = Buffer.alloc(2 ** 20, 0x20);
     status = 200;

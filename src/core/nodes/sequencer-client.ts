@@ -127,13 +127,15 @@ export async function chooseSequencer(
   const answers: StatusAnswer[] = [];
   const leading = (answer: StatusAnswer) =>
     answer.answered && answer.status.role === 'leader' && answer.status.leaseMs > 0;
-  await new Promise<void>((resolve) => {
+  await new Promise<void>((resolve, reject) => {
     if (urls.length === 0) resolve();
     for (const url of urls) {
-      void ask(url, access, limitMs, signal).then((answer) => {
-        answers.push(answer);
-        if (leading(answer) || answers.length === urls.length) resolve();
-      });
+      ask(url, access, limitMs, signal)
+        .then((answer) => {
+          answers.push(answer);
+          if (leading(answer) || answers.length === urls.length) resolve();
+        })
+        .catch(reject);
     }
   });
   const up = answers.filter((answer) => answer.answered);

@@ -75,10 +75,12 @@ function decodeHead({ height, hash, epoch }: Json): { height: number; hash: stri
 }
 
 function decodeStatus(json: object): RemoteStatus | undefined {
-  const { id, cluster, height, limits } = json as Partial<RemoteStatus>;
+  const { id, cluster, height, limits, leaseMs, epoch, leader } = json as Partial<RemoteStatus>;
   const isNamed = typeof id === 'string' && typeof cluster === 'string';
   const isValid = isNamed && typeof height === 'number' && typeof limits?.maxItemBytes === 'number';
-  return isValid ? (json as RemoteStatus) : undefined;
+  // Callers compare these, and comparing an object can throw.
+  const isComparable = [leaseMs, epoch, leader?.epoch].every((value) => typeof (value ?? 0) === 'number');
+  return isValid && isComparable ? (json as RemoteStatus) : undefined;
 }
 
 function decodeTerms({ terms }: Json): Received<'Terms'>['terms'] | undefined {
