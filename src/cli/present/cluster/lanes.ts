@@ -14,12 +14,14 @@ const HOW: Record<Added, string> = {
   listed: 'was listed before',
 };
 
+const NOT_THE_DEFAULT_LANE = 'a lane named default is not the default lane, which has no name and needs no --lane';
+
 export function addedResult({ lanes, warnings }: AddLanesDone, dryRun: boolean, around: Around): ResultOf<'lane.add'> {
   const count = (how: Added): number => lanes.filter((lane) => lane.how === how).length;
   const would = dryRun ? 'would be ' : '';
   return {
     data: { lanes: allKeys(lanes), dryRun },
-    warnings,
+    warnings: [...warnings, ...(lanes.some(({ name }) => name === 'default') ? [NOT_THE_DEFAULT_LANE] : [])],
     facts: [
       ['made', `${would}${count('made')} of ${lanes.length} lanes`],
       ...(count('found') > 0 ? ([['found', `${would}${count('found')} (already created)`]] as [string, string][]) : []),
