@@ -98,7 +98,7 @@ test('another program has the address of a silent sequencer → it gets one requ
   expect([await ask(url, 'x'), await ask(url, 'y'), authorizations]).toEqual([undefined, undefined, [undefined]]);
 });
 
-test('a store is deleted, and the roster changes afterwards → its sequencer keeps running', async () => {
+test('a store is deleted, and the roster changes afterwards → its sequencer keeps running, and later gets no --again', async () => {
   const nodes = { r1: await redis() };
   await initialise(nodes, ['--auto-recover']);
   const store = join(newHome(), 'store');
@@ -114,4 +114,13 @@ test('a store is deleted, and the roster changes afterwards → its sequencer ke
   await eventually(async () => expect(await sequencer.submit('later')).toBeDefined());
   await eventually(async () => expect((await status(nodes)).reasonCode).toBe('STORE_DELETED'));
   expect(sequencer.ended()).toBeNull();
+  sequencer.child.kill('SIGTERM');
+  await eventually(async () => {
+    const { reason, advice } = await status(nodes);
+    expect(reason).toMatch(/a was shut down .* deleted or moved/);
+    expect([advice[0], advice.join()]).toEqual([
+      expect.stringContaining('run --id a'),
+      expect.not.stringContaining('--again'),
+    ]);
+  });
 });

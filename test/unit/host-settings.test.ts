@@ -170,6 +170,16 @@ describe.each<[code: string, Topic, SequencerRow]>([
   });
 });
 
+test.each([
+  [undefined, true],
+  [true, undefined],
+] as const)('a restart is advised, and storeDeleted is %s → it has --again: %s', (storeDeleted, again) => {
+  const faulty = host('a', [{ ...HTTP, ...BACKUP }, HTTP]);
+  faulty.summary = { ...faulty.summary!, storeDeleted, launch: { host: 'h', by: 'command', store: '/a' } };
+  const [first] = stepsOf(HOST_SETTINGS, 'BACKUP_DROPPED', faulty, host('b', [HTTP]), {});
+  expect([restartedBy(first!), seqIn(first)?.flags['again']]).toEqual(['a', again]);
+});
+
 test('a process is to be restarted, and another of its lanes has a hold → that lane is resumed first', () => {
   const faulty = host('a', [{ ...HTTP, ...BACKUP }, HTTP]);
   const [free, held] = [{ lane: 'x' }, { lane: 'y', heldOn: ['r1'] }].map((facts) => ({

@@ -45,6 +45,8 @@ export interface PublishedSummary extends OwnSummary {
   url?: string | undefined;
   /** The process has shut down on a signal or after a drain. A release before 0.8.0 does not say so. */
   hasStopped?: true;
+  /** Its store was deleted or moved while it ran, and so was the record for `--again`. Absent before 0.8.0. */
+  storeDeleted?: true | undefined;
 }
 
 export interface SettingsSummary extends PublishedSummary {
@@ -129,6 +131,7 @@ function readSummary(text: string): PublishedSummary | undefined {
     launch: readLaunch(fields['launch']),
     ...(typeof fields['url'] === 'string' && { url: fields['url'] }),
     ...(fields['hasStopped'] === true && { hasStopped: true }),
+    ...(fields['storeDeleted'] === true && { storeDeleted: true }),
   };
 }
 

@@ -214,8 +214,14 @@ export class Host {
       url: this.url || undefined,
       ...summary,
     };
-    const { identity } = this.ports.cluster;
-    const options = { clock, identity, limitMs: timing.nodeTimeoutMs, members: () => this.source.members() };
+    const { cluster, facts } = this.ports;
+    const options = {
+      clock,
+      identity: cluster.identity,
+      facts,
+      limitMs: timing.nodeTimeoutMs,
+      members: () => this.source.members(),
+    };
     void publishSummary(published, options, signal);
     return () => publishStop(published, options);
   }

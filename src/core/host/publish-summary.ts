@@ -3,6 +3,7 @@
 import type { ClusterIdentity, NodePort } from '../base/ports.js';
 import { HOST_TIMES } from '../base/times.js';
 import { subjectFields, writeEventRecord } from '../format/event-record.js';
+import type { HostFacts } from '../format/presence.js';
 import { describeChanges, summaryCall, type PublishedSummary } from '../format/settings-summary.js';
 import { maxLogRecords } from '../format/term-record.js';
 import { askAll, type AskOptions } from '../nodes/ask-all.js';
@@ -13,6 +14,7 @@ interface PublishOptions extends AskOptions {
   /** Of the lane that `members` are open in. */
   identity: ClusterIdentity;
   members(): readonly NodePort[];
+  facts: Pick<HostFacts, 'storeDeleted'>;
 }
 
 export async function publishSummary(
@@ -22,12 +24,12 @@ export async function publishSummary(
 ): Promise<void> {
   const { clock, limitMs } = options;
   const { summaryRenewal } = HOST_TIMES;
-  const call = summaryCall(summary);
   const startedAt = clock.now();
   let isRecorded = summary.changes.length === 0;
   let at: number | undefined;
   for (let misses = 0; !signal.aborted;) {
     const elapsedMs = clock.now() - startedAt;
+    const call = summaryCall({ ...summary, storeDeleted: options.facts.storeDeleted || undefined });
     const replies = await askAll(options.members(), (node) => node.call(call, limitMs), options);
     const times = replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.timeMs : []));
     if (!isRecorded && times.length > 0) {
@@ -42,7 +44,7 @@ export async function publishSummary(
 
 /** Lets `seq status` tell a planned stop from a crash or a pause. */
 export async function publishStop(summary: PublishedSummary, options: PublishOptions): Promise<void> {
-  const call = summaryCall({ ...summary, hasStopped: true });
+  const call = summaryCall({ ...summary, storeDeleted: options.facts.storeDeleted || undefined, hasStopped: true });
   await askAll(options.members(), (node) => node.call(call, options.limitMs), options);
 }
 

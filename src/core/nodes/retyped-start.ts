@@ -9,16 +9,19 @@ const FILE_FLAGS = [...GUARDS, 'http-key'];
 const OMITTED: readonly string[] = ['id', 'store', 'child', ...NUMERIC_SETTINGS.map(({ flag }) => flag)];
 
 /** File names and the child's command are never published, so they are blanks. */
-export function retypedStart({ id, host, settings }: PublishedSummary, store: string): AdviceStep {
+export function retypedStart({ id, host, settings, storeDeleted }: PublishedSummary, store: string): AdviceStep {
   const known = Object.entries(settings)
     .filter(([name]) => !OMITTED.includes(name))
     .map(([name, text]) => [name, flagValue(name, text)] as const);
   const { child, lane = DEFAULT_LANE } = settings;
   const ofChild = child === 'exec' ? { producer: 'exec' } : { apply: child === 'apply' };
   const run = seq('run', { id, store, ...Object.fromEntries(known), ...ofChild });
+  const check = storeDeleted
+    ? `move the store of ${id} on ${host} back if it still exists`
+    : `check that the disk of ${id} on ${host} is mounted`;
   return {
     kind: 'advice',
-    text: `check that the disk of ${id} on ${host} is mounted, and then start it with the flags that the nodes know`,
+    text: `${check}, and then start it with the flags that the nodes know`,
     command: { ...run, lane, ...(child !== undefined && { child: [blank('CMD')] }) },
     action: { type: 'start-sequencers', ids: [id] },
   };

@@ -70,7 +70,7 @@ function giveCredentials(ids: string): NextStep {
 function describeAbsence({ id, seenMs, lastWord, lanes, runsWith, hangs, summary }: AbsentSequencer): Statement {
   if (runsWith !== undefined) return `${id} runs with ${runsWith}`;
   if (hangs) return fact`${id} has sent no heartbeat for ${time(seenMs)}, and its HTTP address hangs`;
-  const ago = fact`${time(seenMs)} ago`;
+  const ago = fact`${time(seenMs)} ago${summary?.storeDeleted ? ' (its store had been deleted or moved)' : ''}`;
   if (summary?.hasStopped && lastWord === undefined) return fact`${id} was shut down ${ago}`;
   // A fleet's process goes on in its other lanes.
   const ended = lanes === undefined ? 'exited' : 'left this lane';

@@ -1,7 +1,17 @@
 // The planner's part for one lane. It puts each observation under its cause, and turns those of its intents that can
 // succeed into steps. Commands that read a single lane stop here, and cluster-report.ts plans across lanes. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, blank, distinct, essential, isSeq, orExplain, seq, type NextStep } from '../../../base/steps.js';
+import {
+  advice,
+  blank,
+  distinct,
+  essential,
+  isSeq,
+  orExplain,
+  restartRunning,
+  seq,
+  type NextStep,
+} from '../../../base/steps.js';
 import type { Notice } from '../cluster-view.js';
 import type { FaultId } from '../fault-id.js';
 import { uncordonStep, uncordonSteps } from '../findings/cordon.js';
@@ -12,9 +22,9 @@ import type { LaneContext, Observation } from '../findings/topic.js';
 import { isHeld } from '../standstill.js';
 import { mention, reasonText } from '../statements.js';
 import { canLead, reconnect } from '../why-unable.js';
-import { prepareRestart, withStandby } from './safe-restarts.js';
+import { prepareRestart, restartedBy, withStandby } from './safe-restarts.js';
 import { stageOf, withPreconditions } from './stages.js';
-import { additionSteps, restartSteps } from './starts.js';
+import { additionSteps, lacksLastStart, restartSteps } from './starts.js';
 
 /** `all` are the observations of the lane, including this one. */
 export function planFinding(found: Observation, all: readonly Observation[], lane: LaneContext): Notice {
@@ -109,8 +119,15 @@ function stepsFor(intent: Intent, inMaintenance: readonly string[], lane: LaneCo
       return isBlocked ? [] : [essential(advice(text, seq('node replace', flags)))];
     }
     default:
-      return prepareRestart(intent, lane.facts);
+      return prepareRestart(withoutLostAgain(intent, lane), lane.facts);
   }
+}
+
+/** The sentence of a restart names the flags, so it stays. */
+function withoutLostAgain(step: NextStep, lane: LaneContext): NextStep {
+  const id = restartedBy(step);
+  if (id === undefined || step.kind !== 'advice' || !lacksLastStart(id, lane)) return step;
+  return restartRunning(id, step.text);
 }
 
 /** The remedies for a hold and for cordons, where they would keep the next leader from ending the finding. */

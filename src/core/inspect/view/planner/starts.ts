@@ -90,6 +90,12 @@ function isLocked(id: string, lane: LaneContext): boolean {
   return findRefusal(id, ({ code }) => code === 'STORE_LOCKED', lane) !== undefined;
 }
 
+/** `seq run --again` would fail. */
+export function lacksLastStart(id: string, lane: LaneContext): boolean {
+  if (findSequencer(id, lane.facts)?.summary?.storeDeleted) return true;
+  return findRefusal(id, ({ code }) => code === 'NO_LAST_START', lane) !== undefined;
+}
+
 function knownStart(
   id: string,
   { seat, unregistered }: Restart,
@@ -102,8 +108,7 @@ function knownStart(
   }
   const launch = launchOf(id, facts, options.hosts);
   const summary = findSequencer(id, facts)?.summary;
-  if (summary && launch?.by === 'command' && findRefusal(id, ({ code }) => code === 'NO_LAST_START', lane))
-    return retypedStart(summary, launch.store);
+  if (summary && launch?.by === 'command' && lacksLastStart(id, lane)) return retypedStart(summary, launch.store);
   if (seat === undefined || (launch?.host === seat.host && (launch.by !== 'command' || launch.store === seat.dir)))
     return launch && startStep(id, launch);
   const text = `start ${id} on ${seat.host} with its store ${seat.dir}, by its service or else by hand`;
