@@ -18,6 +18,7 @@ const unready = (id) => mention([`child ${id}`], `${id} is unready`);
 const NO_LEADER = found('CRIT', 'NO_LEADER', ['no leader', unready('a')]);
 const NO_STANDBY = found('WARN', 'NO_STANDBY', ['no standby', unready('a')]);
 const CHILD = found('WARN', 'PRODUCER_FAILED', ['crash'], { describes: ['child a'] });
+const CHILD_OF_B = { ...CHILD, describes: ['child b'] };
 const DIVERGED = found('WARN', 'STATE_DIVERGED', ['other state'], { describes: ['child a'] });
 const GROWS = found('WARN', 'RETENTION_LOST', ['over its bound'], {
   resultOf: { fault: 'child a', text: 'it grows' },
@@ -37,7 +38,8 @@ test.each([
   ['the cause is less urgent', { x: [NO_LEADER, CHILD] }, ['x: no leader; crash']],
   ['the cause comes first', { x: [CHILD, NO_STANDBY, GROWS] }, ['x: crash; as a result, no standby, and it grows']],
   ['a result comes before its cause', { x: [GROWS, CHILD] }, ['x: over its bound; crash']],
-  ['only another result states the cause', { x: [GROWS, NO_STANDBY] }, ['x: over its bound; no standby; a is unready']],
+  ['only another result states the cause', { x: [GROWS, NO_STANDBY] }, ['x: no standby; a is unready; as a result, it grows']],
+  ['that result has a second cause', { x: [GROWS, CHILD_OF_B, found('WARN', 'NO_STANDBY', ['no standby', unready('a'), unready('b')])] }, ['x: over its bound', 'x: crash', 'x: no standby; a is unready']],
   ['a result has no listed cause', { x: [GROWS] }, ['x: over its bound']],
   ['two findings describe the fault', { x: [NO_LEADER, CHILD, DIVERGED] }, ['x: no leader; crash; other state']],
   ['neither of two accounts is mentioned', { x: [CHILD, DIVERGED] }, ['x: crash', 'x: other state']],

@@ -82,7 +82,7 @@ function withReport<Details, Row>(
     verdict: { ...headline, reason: clauses.join('; ') },
     reasonClauses: clauses,
     terminalVerdict: overallVerdict(report),
-    next: details.next ?? next,
+    next: details.next ?? (first && first.found.key !== report.counted[0]!.key ? first.found.next : next),
     nextOfCauses: (first?.causes ?? listUnfinished(freezes, true)).map((one) => one.next),
     findings: [
       ...listed.filter(({ verdict }) => verdict !== 'NOTICE'),

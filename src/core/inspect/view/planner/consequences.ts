@@ -30,10 +30,10 @@ export class Summary {
   readonly #stated: Statement[] = [];
   readonly #errors = new Map<string | undefined, Entry>();
 
-  /** `all` are in the order of their urgency. The first one always gets an entry, because it gives the verdict. */
+  /** `all` are in the order of their urgency. The first entry has the verdict of the first finding. */
   constructor(all: readonly Found[]) {
     this.#unplaced = new Set(all);
-    for (const found of all) {
+    for (const found of all.flatMap((one) => [...findStatingCause(one, all), one])) {
       if (!this.#unplaced.has(found) || this.#fold(found)) continue;
       const entry: Entry = { found, causes: [], alike: [], results: [] };
       this.entries.push(entry);
@@ -88,7 +88,7 @@ export class Summary {
     const lanesOf = (isShared: boolean): string[] => (!isOfLanes(found) ? [] : isShared ? lanes : [lane!]);
     this.#unplaced.delete(found);
     if (sharedError !== undefined) this.#errors.set(sharedError, entry);
-    if (resultOf && !this.#addCauses([resultOf.fault], lanesOf(true), entry)) this.#addMention(resultOf.fault, entry);
+    if (resultOf) this.#addCauses([resultOf.fault], lanesOf(true), entry);
     const texts = found.texts.flatMap((one, at) => {
       const { faults = [], remainder } = one.mention ?? {};
       if (remainder !== undefined && this.#addCauses(faults, lanesOf(one.isShared), entry))
@@ -104,12 +104,6 @@ export class Summary {
     return { ...found, texts };
   }
 
-  /** For a cause without a finding of its own, such as an absence. Another of its results then states it. */
-  #addMention(fault: FaultId, entry: Entry): void {
-    const other = [...this.#unplaced].find(({ texts }) => texts.some(({ mention }) => mention?.faults.includes(fault)));
-    if (other !== undefined && !isSharedByLanes(fault)) entry.causes.push(this.#place(other, entry));
-  }
-
   /** Adds nothing, and returns false, if one of the faults would still lack a description in one of the lanes. */
   #addCauses(faults: readonly FaultId[], lanes: readonly string[], entry: Entry): boolean {
     const missing = faults.filter((fault) => !this.describes(fault, lanes));
@@ -123,6 +117,20 @@ export class Summary {
       if (this.#unplaced.has(cause) && !this.#fold(cause)) entry.causes.push(this.#place(cause, entry));
     return true;
   }
+}
+
+/**
+ * A cause without a finding of its own, such as an absence, is stated by an equally severe one that mentions it. Not by
+ * one that also mentions a fault with a finding, because that fault would lose its own entry and its own first step.
+ */
+function findStatingCause({ resultOf, verdict }: Found, all: readonly Found[]): Found[] {
+  if (resultOf === undefined) return [];
+  const hasFinding = (fault: FaultId): boolean => all.some(({ describes }) => describes?.includes(fault));
+  const statesCause = ({ texts }: Found): boolean => {
+    const faults = texts.flatMap(({ mention }) => mention?.faults ?? []);
+    return faults.includes(resultOf.fault) && !faults.some(hasFinding);
+  };
+  return all.filter((one) => one.verdict === verdict && statesCause(one)).slice(0, 1);
 }
 
 /** A fleet's process reports on its host in the default lane, so the cause of such a finding may be in any lane. */
