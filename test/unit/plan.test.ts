@@ -134,6 +134,10 @@ test.each<[string, Intent, Partial<Facts>, string[]]>([
   expect(stepTexts(plannedSteps([intent], { absent, ...facts }))).toEqual(texts);
 });
 
+test('a store in maintenance, beside another step → the finding does not wait for that host', () => {
+  expect(stepTexts(plannedSteps([seq('doctor'), FORGET_A], A_IN_MAINTENANCE))).toEqual(['seq doctor']);
+});
+
 test.each([
   [false, 1],
   [true, 0],

@@ -70,8 +70,10 @@ function planIntents(found: Observation, standbys: readonly Intent[], lane: Lane
   const inMaintenance = down.map(({ id }) => id);
   const plan = (intents: readonly Intent[]): NextStep[] => intents.flatMap((one) => stepsFor(one, inMaintenance, lane));
   const steps = withStandby(plan(found.next), plan(standbys), lane.facts);
+  // Forgetting a store only tidies up after other steps, so those need not wait for the host.
+  const awaited = found.next.filter((intent) => isRestart(intent) || steps.length === 0).flatMap(sequencersOf);
   const postponed = down
-    .filter(({ id }) => found.next.flatMap(sequencersOf).includes(id))
+    .filter(({ id }) => awaited.includes(id))
     .map((one) => {
       const by = one.reason ? `${one.by} (${one.reason})` : one.by;
       return essential(advice(`${one.id} is down for maintenance by ${by}; when that is over`, uncordonStep(one)));
