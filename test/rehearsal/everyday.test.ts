@@ -10,11 +10,14 @@ const FAILED_BEFORE = {
   'all groups are down, and the first is lost': 969,
   'a fleet hands a lane back to a process without --http': 1050,
   'a lost group is emptied beside a mistyped one': 1451,
+  'a node is unreachable while a cordoned host is down': 393,
+  'a full node costs only some lanes their quorum': 1274,
+  'an unreachable node costs only some lanes their quorum': 1557,
 };
 
 test('everyday faults: the operator follows the first step → every story ends well', async () => {
   const seeds = [...Array.from({ length: 12 }, (_, at) => at + 1), ...Object.values(FAILED_BEFORE)];
-  expect(await rehearse('--everyday', '--only', seeds.join())).toMatch(/^18 passed, 0 failed\n$/m);
+  expect(await rehearse('--everyday', '--only', seeds.join())).toMatch(/^21 passed, 0 failed\n$/m);
 });
 
 const APPLICATIONS_FAILED_BEFORE = {

@@ -8,9 +8,9 @@ type LaneFault =
 
 /**
  * One description serves every lane. `child`: the child that all lanes share has failed at the named lane.
- * `missing child`: the named process runs without one.
+ * `missing child`: the named process runs without one. `server`: the named node is down, or rejects requests.
  */
-type SharedFault = `shared ${'child' | 'missing child'} ${string}`;
+type SharedFault = `shared ${'child' | 'missing child' | 'server'} ${string}`;
 
 export type FaultId = LaneFault | SharedFault;
 

@@ -48,6 +48,13 @@ export function nodeFaults(nodes: readonly NodeRow[]): FaultId[] {
   return nodes.map(({ id }) => `node ${id}` as const);
 }
 
+/** Of those that are down or reject requests, which no lane can change. */
+export function serverFaults(nodes: readonly NodeRow[]): FaultId[] {
+  return nodes.flatMap((node) =>
+    isSilent(node) || whyNoWrites(node) !== '' ? (`shared server ${node.id}` as const) : [],
+  );
+}
+
 /** A restart or a loss of data is all that keeps it from voting. */
 export function hasLostWrites(node: NodeRow): boolean {
   const { hasRestarted, state, admission, info } = node;

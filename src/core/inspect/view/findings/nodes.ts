@@ -23,6 +23,7 @@ import {
   members,
   repairIfUnsaved,
   restoreNodes,
+  serverFaults,
   type Facts,
 } from './facts.js';
 import {
@@ -223,7 +224,10 @@ function nodeFindings(facts: Facts, blocker: Observation | undefined, options: S
     const fault = `node ${node.id}` as const;
     if (found === null) return [];
     if (blocker?.describes?.includes(fault)) return { ...found, resultOf: { fault } };
-    return { ...found, describes: [fault, ...(found.describes ?? [])] };
+    // Another lane may have lost its quorum to the same server.
+    const [ofServer] = serverFaults([node]);
+    const describes = [fault, ...(found.describes ?? [])];
+    return { ...found, describes, ...(ofServer && { resultOf: { fault: ofServer } }) };
   });
 }
 

@@ -21,6 +21,7 @@ import {
   members,
   nodeFaults,
   restoreNodes,
+  serverFaults,
   type Facts,
 } from './facts.js';
 import { nodesUnreached } from './reach.js';
@@ -57,7 +58,7 @@ export function noQuorum(facts: Facts, options: SummarizeOptions): Observation |
     ),
     ...describeNotAdmitted(out),
   ];
-  const describes = nodeFaults([...silent, ...out.filter(hasLostWrites)]);
+  const describes = [...nodeFaults([...silent, ...out.filter(hasLostWrites)]), ...serverFaults(silent)];
   const enoughWithSilent = admitted.length + silent.length >= quorum;
   // Before anything is recovered: what somebody wrote by hand is undone, and these nodes are as they were.
   const undone = out.flatMap((n) => undoByHand(facts, n));
@@ -127,10 +128,11 @@ function tooFewWrite(facts: Facts, options: SummarizeOptions): Observation | nul
   if (unreached !== null) return unreached;
   const others = nodes.filter((n) => !canVote(n));
   const notes = others.map((node) => mention(nodeFaults([node]), `${node.id}: ${node.note}`));
-  return observed('NO_QUORUM', [noQuorumText(facts), ...notes], idsOf(others), [
+  const found = observed('NO_QUORUM', [noQuorumText(facts), ...notes], idsOf(others), [
     ...others.filter((n) => n.admitted).flatMap((n) => (isNearEnd(n) ? deleteEpoch(n.url, facts.lane) : letWrite(n))),
     ...restoreNodes(others.filter(isSilent), facts, options),
   ]);
+  return { ...found, describes: serverFaults(others) };
 }
 
 function quorumDenied(denied: readonly NodeRow[], facts: Facts, options: SummarizeOptions): Observation {
