@@ -120,8 +120,8 @@ export class Summary {
 }
 
 /**
- * A cause without a finding of its own, such as an absence, is stated by an equally severe one that mentions it. Not by
- * one that also mentions a fault with a finding, because that fault would lose its own entry and its own first step.
+ * Some causes, such as an absence, have no finding of their own. Returns an equally severe finding that mentions the
+ * cause, so that it can come first. It must mention no fault that has a finding, or it would hide that finding's step.
  */
 function findStatingCause({ resultOf, verdict }: Found, all: readonly Found[]): Found[] {
   if (resultOf === undefined) return [];

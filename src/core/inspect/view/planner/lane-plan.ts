@@ -38,7 +38,9 @@ export function planFinding(found: Observation, all: readonly Observation[], lan
   const subject = group?.subject ?? found.subject;
   // Until the operator has chosen a side of a fork, other steps could forget or empty one side.
   const fork = code in START_REPORTS.findings ? undefined : all.find((one) => one.code === 'FORKED');
-  const standbys = all.flatMap((one) => (one.code === 'NO_STANDBY' ? one.next.filter(isRestart) : []));
+  const standbys = all.flatMap((one) =>
+    one.code === 'NO_STANDBY' ? one.next.filter(({ kind }) => kind === 'restart') : [],
+  );
   const steps = (cause ? [cause, found] : [found]).flatMap((one) => planIntents(fork ?? one, standbys, lane));
   const ofCause = cause?.statements.map((one) => mention(faultsOf(cause), one)) ?? [];
   const statements = [...ofCause, ...(group?.statements ?? []), ...found.statements];
@@ -71,7 +73,7 @@ function planIntents(found: Observation, standbys: readonly Intent[], lane: Lane
   const plan = (intents: readonly Intent[]): NextStep[] => intents.flatMap((one) => stepsFor(one, inMaintenance, lane));
   const steps = withStandby(plan(found.next), plan(standbys), lane.facts);
   // Forgetting a store only tidies up after other steps, so those need not wait for the host.
-  const awaited = found.next.filter((intent) => isRestart(intent) || steps.length === 0).flatMap(sequencersOf);
+  const awaited = found.next.filter(({ kind }) => kind === 'restart' || steps.length === 0).flatMap(sequencersOf);
   const postponed = down
     .filter(({ id }) => awaited.includes(id))
     .map((one) => {
@@ -83,10 +85,6 @@ function planIntents(found: Observation, standbys: readonly Intent[], lane: Lane
     found.code === 'NO_LEADER' && found.next[0]?.kind === 'restart' && !steps.some((one) => stageOf(one) === 'start');
   const own = isNeeded ? [...postponed, ...steps] : [...steps, ...postponed];
   return withPreconditions(own, obstaclesTo(found, steps[0], lane));
-}
-
-function isRestart(intent: Intent): boolean {
-  return intent.kind === 'restart';
 }
 
 function sequencersOf(intent: Intent): readonly string[] {
@@ -121,12 +119,12 @@ function stepsFor(intent: Intent, inMaintenance: readonly string[], lane: LaneCo
       return isBlocked ? [] : [essential(advice(text, seq('node replace', flags)))];
     }
     default:
-      return prepareRestart(withoutLostAgain(intent, lane), lane.facts);
+      return prepareRestart(dropFailingAgain(intent, lane), lane.facts);
   }
 }
 
-/** The sentence of a restart names the flags, so it stays. */
-function withoutLostAgain(step: NextStep, lane: LaneContext): NextStep {
+/** Drops a `--again` command that would fail. The step's sentence still names the flags. */
+function dropFailingAgain(step: NextStep, lane: LaneContext): NextStep {
   const id = restartedBy(step);
   if (id === undefined || step.kind !== 'advice' || !lacksLastStart(id, lane)) return step;
   return restartRunning(id, step.text);
