@@ -11,6 +11,7 @@ export interface Block {
   height: number;
   hash: string;
   parent: string;
+  epoch: number;
   data: string;
 }
 

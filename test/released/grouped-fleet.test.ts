@@ -4,10 +4,27 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RELEASES } from '../../scripts/releases.mjs';
 import { eventually } from '../support/patience.js';
 import { root } from '../support/spawn-seq.js';
-import { blocksOf, hasData, placesOf, readData, receiptsOf, unpack, type GroupedFleetData } from './data.js';
+import {
+  blocksOf,
+  hasData,
+  placesOf,
+  readData,
+  receiptsOf,
+  unpack,
+  type Block,
+  type GroupedFleetData,
+} from './data.js';
 import { CORDONED, GROUPED_FLEET, readGroups } from './grouped-fleet.js';
 import { restoreNodes } from './node-dump.js';
 import { PATIENT, routesOf, Stage } from './stage.js';
+
+/** Each store of the new group may have 0 (unknown) as the epoch of a block from before the move. */
+function allowUnknownEpochs(blocks: Block[]) {
+  const newEpoch = blocks.at(-1)!.epoch;
+  return blocks.map((block) =>
+    block.epoch === newEpoch ? block : { ...block, epoch: expect.toBeOneOf([block.epoch, 0]) },
+  );
+}
 
 describe.each(RELEASES.filter((commit) => hasData(commit, GROUPED_FLEET)))('the grouped fleet of %s', (commit) => {
   const data = readData<GroupedFleetData>(commit, GROUPED_FLEET);
@@ -32,7 +49,8 @@ describe.each(RELEASES.filter((commit) => hasData(commit, GROUPED_FLEET)))('the 
       for (const { name, submissions, blocks } of data.lanes) {
         const routes = routesOf(address, name);
         for (const one of submissions) expect(placesOf(await receiptsOf(routes, one))).toEqual(placesOf(one.receipts));
-        await eventually(async () => expect(await blocksOf(routes, blocks.length)).toMatchObject(blocks));
+        const expected = name === 'moved' ? allowUnknownEpochs(blocks) : blocks;
+        await eventually(async () => expect(await blocksOf(routes, blocks.length)).toMatchObject(expected));
       }
       expect(JSON.stringify(lines())).not.toContain('STORE_DAMAGED');
     }
