@@ -1,10 +1,10 @@
-// What does the key index cost with ten million keys, and how long do a rollback and an upgrade take? The previous
-// release runs on the same store, after `seq store downgrade`.
+// What does the key index cost with ten million keys, and how long do a rollback and an upgrade take? Release 0.7.0
+// is the last one with the earlier index. It runs on the same store, after `seq store downgrade`.
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { waitUntil } from '../src/lab/processes.js';
 import { nextKey, sharingSide, using, windowKeys } from './client/product.js';
-import { buildPreviousRelease } from './harness/previous-release.js';
+import { buildRelease } from './harness/previous-release.js';
 import { timed } from './harness/rounds.js';
 import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';
 import type { Build } from './journal/build.js';
@@ -59,7 +59,7 @@ async function measureLargeWindow(on: Measuring, previous: Previous, what: strin
   const options = { processes: 1, lanes, ...(lanes > 0 && FLEET_TIMING) };
   await using(startWithWindow(what, resolve(), keys, options), async (build) => {
     on.say(`${what}: putting in ${keys.toLocaleString('en-US')} keys`);
-    // Fingerprints make all keys alike. Counters give the previous release its smallest table.
+    // Fingerprints make all keys alike. Counters give release 0.7.0 its smallest table.
     await build.fill(keys, counterKeys(), TINY_ITEM);
     if (lanes === 0) await compareWithDefaultWindow(on, build);
     const current = await measureRestart(build, SEQ, lanes);
@@ -103,7 +103,7 @@ export const bench: Bench = {
   limitS: 600,
   fullLimitS: 3000,
   async run(on) {
-    const { version, folder } = await buildPreviousRelease();
+    const { version, folder } = await buildRelease(({ EIGHTH }) => EIGHTH);
     const previous = { version, bin: join(folder, 'bin/run.js') };
     if (on.wants('rollback')) await measureRollback(on, previous);
     if (on.wants('one lane')) await measureLargeWindow(on, previous, 'one lane', 0);

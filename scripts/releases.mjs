@@ -13,8 +13,9 @@ export const FIFTH = 'b4dcdb47';
 export const SIXTH = '313d3c07';
 export const SEVENTH = '2cca595c';
 export const EIGHTH = 'bec69701';
+export const NINTH = '2ba016ed';
 /** Oldest first. A new release is added here, and then recorded: `node scripts/record-release.mjs COMMIT`. */
-export const RELEASES = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH];
+export const RELEASES = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH];
 
 /**
  * The folder of a release. The first call builds it, which takes about half a minute.

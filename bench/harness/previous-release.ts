@@ -12,11 +12,17 @@ interface BuiltRelease {
   folder: string;
 }
 
-export async function buildPreviousRelease(): Promise<BuiltRelease> {
+type Releases = typeof import('../../scripts/releases.mjs');
+
+export function buildPreviousRelease(): Promise<BuiltRelease> {
+  return buildRelease(({ RELEASES }) => RELEASES.at(-1)!);
+}
+
+export async function buildRelease(selectCommit: (releases: Releases) => string): Promise<BuiltRelease> {
   // Not bundled, because it finds the repository by its own path.
   const script = pathToFileURL(resolve('scripts/releases.mjs')).href;
-  const { builtRelease, RELEASES } = (await import(script)) as typeof import('../../scripts/releases.mjs');
-  const folder = builtRelease(RELEASES.at(-1)!);
+  const releases = (await import(script)) as Releases;
+  const folder = releases.builtRelease(selectCommit(releases));
   const { version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as { version: string };
   return { version, folder };
 }

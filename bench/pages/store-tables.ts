@@ -45,7 +45,7 @@ export const STORE_TABLES: Record<string, TableBuilder> = {
       ...BUILDS.map((build) => bench.figure(`${what}, ${build}`)),
     ];
     return [
-      ['with ten million keys', 'this release', 'previous release'],
+      ['with ten million keys', 'this release', '0.7.0'],
       row('Anonymous memory, one lane', 'one lane: memory'),
       row('Anonymous memory, 1,000 lanes', 'many lanes: memory'),
       row('Restart after `kill -9`, one lane', 'one lane: restart'),

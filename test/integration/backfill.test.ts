@@ -1,37 +1,16 @@
 // @module-tag slow
 // A new sequencer on real processes, whose backfill is held half-way (docs/DISK.md, "A sequencer that joins").
-import { once } from 'node:events';
-import { createServer, request } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { EIGHTH, releasedBin } from '../../scripts/releases.mjs';
 import { AgedCluster } from '../support/aged-cluster.js';
 import { digestOfStore, reuseKey, statusAt } from '../support/backfill.js';
+import { startGate } from '../support/feed-gate.js';
 import { eventually } from '../support/patience.js';
 
 const BLOCKS = 6000;
 const KEYED = 4000;
 const HELD_AT = 2000;
-
-/** Answers as a busy peer to feeds below `lowest`, so the backfill waits without a timeout. */
-async function startGate(lowest = HELD_AT) {
-  const gate = { url: '', upstream: '', lowest };
-  const server = createServer((incoming, response) => {
-    const url = new URL(incoming.url!, gate.upstream);
-    const error = { code: 'TOO_MANY_FEEDS', message: 'busy', why: '', next: [], retryable: true };
-    if (Number(url.searchParams.get('from') ?? Infinity) < gate.lowest)
-      return void response.writeHead(503).end(JSON.stringify({ error }));
-    const { method, headers } = incoming;
-    const outgoing = request(url, { method, headers }, (reply) =>
-      reply.pipe(response.writeHead(reply.statusCode!, reply.headers)),
-    );
-    incoming.pipe(outgoing.on('error', () => response.destroy()));
-  });
-  onTestFinished(() => void server.close().closeAllConnections());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  return Object.assign(gate, { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` });
-}
 
 test(
   'a half-filled store leads, misleads no reader, opens in 0.7.0, and ends complete',
@@ -39,7 +18,7 @@ test(
   async () => {
     const cluster = await AgedCluster.create({ blocks: BLOCKS, itemsEvery: KEYED });
     onTestFinished(() => cluster.stop());
-    const gate = await startGate();
+    const gate = await startGate(HELD_AT);
     const startSource = async (bin?: string) => {
       const source = await cluster.startSequencer('a', ['--advertise', gate.url], bin);
       gate.upstream = source.url;

@@ -77,6 +77,16 @@ export interface GroupedFleetData {
   nodes: NodeDump[];
 }
 
+export interface BackfillingStoreData {
+  home: string;
+  /** The flags of both sequencers, without `--store`. */
+  flags: string[];
+  /** Those whose keys are in the de-duplication window. */
+  submissions: Submission[];
+  blocks: Block[];
+  nodes: NodeDump[];
+}
+
 export interface LabData {
   home: string;
   ports: number[];
@@ -106,7 +116,8 @@ export const readData = <T>(commit: string, name: string): T =>
 export function writeData(
   commit: string,
   name: string,
-  data: ClusterData | ApplicationData | RecoveredFleetData | GroupedFleetData | LabData | ConfigData,
+  data:
+    ClusterData | ApplicationData | RecoveredFleetData | GroupedFleetData | BackfillingStoreData | LabData | ConfigData,
 ): void {
   execFileSync('tar', ['-czf', fileOf(commit, `${name}.tar.gz`), '--exclude=.cache', '-C', data.home, '.']);
   writeFileSync(fileOf(commit, `${name}.json`), `${JSON.stringify(data, null, 1)}\n`);

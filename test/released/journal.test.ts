@@ -4,7 +4,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease, EIGHTH, FIFTH, FOURTH, SECOND, SEVENTH, SIXTH, THIRD } from '../../scripts/releases.mjs';
+import { builtRelease, EIGHTH, FIFTH, FOURTH, NINTH, SECOND, SEVENTH, SIXTH, THIRD } from '../../scripts/releases.mjs';
 import { root } from '../support/spawn-seq.js';
 import { answerOf, onStage, PATIENT, routesOf, type Receipt } from './stage.js';
 
@@ -55,7 +55,7 @@ test.each([
   }),
 );
 
-test.each([FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH])(
+test.each([FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH])(
   'the cluster and the store of a killed sequencer → %s leads them as they are',
   (commit) =>
     onStage(async (stage) => {

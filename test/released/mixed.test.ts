@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { builtRelease, EIGHTH, FIFTH, FOURTH, SECOND, SEVENTH, SIXTH, THIRD } from '../../scripts/releases.mjs';
+import { builtRelease, EIGHTH, FIFTH, FOURTH, NINTH, SECOND, SEVENTH, SIXTH, THIRD } from '../../scripts/releases.mjs';
 import { eventually } from '../support/patience.js';
 import { root } from '../support/spawn-seq.js';
 import { blocksOf, receiptsOf } from './data.js';
@@ -106,6 +106,8 @@ test.each([
   { commit: SEVENTH, name: 'a fleet with a roster', lanes: ['orders', 'payments'], init: ['--auto-recover'] },
   { commit: EIGHTH, name: 'one lane with a roster', lanes: [null], init: ['--auto-recover'] },
   { commit: EIGHTH, name: 'a fleet with a roster', lanes: ['orders', 'payments'], init: ['--auto-recover'] },
+  { commit: NINTH, name: 'one lane with a roster', lanes: [null], init: ['--auto-recover'] },
+  { commit: NINTH, name: 'a fleet with a roster', lanes: ['orders', 'payments'], init: ['--auto-recover'] },
 ])('mixed with $commit: $name → they lead in turns, and nothing is lost or doubled', ({ commit, lanes, init }) =>
   onStage(async (stage) => {
     const cluster = clusterOn(stage, commit, lanes);

@@ -3,8 +3,9 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease, FIRST, RELEASES, SEVENTH, SIXTH } from '../../scripts/releases.mjs';
+import { builtRelease, FIRST, NINTH, RELEASES, SEVENTH, SIXTH } from '../../scripts/releases.mjs';
 import { APPLICATIONS, writeApplication } from './application.js';
+import { BACKFILLING_STORE, writeBackfillingStore } from './backfilling-store.js';
 import { blocksOf, CLUSTERS, receiptsOf, writeData, type Block, type ClusterData } from './data.js';
 import { commandsOf, declaredSurface } from './declared-surface.js';
 import { GROUPED_FLEET, writeGroupedFleet } from './grouped-fleet.js';
@@ -92,6 +93,10 @@ test.runIf(RELEASES.indexOf(commit) >= RELEASES.indexOf(SIXTH))(`data: ${RECOVER
 
 test.runIf(RELEASES.indexOf(commit) >= RELEASES.indexOf(SEVENTH))(`data: ${GROUPED_FLEET}`, () =>
   onStage(async (stage) => writeData(commit, GROUPED_FLEET, await writeGroupedFleet(stage, program))),
+);
+
+test.runIf(RELEASES.indexOf(commit) >= RELEASES.indexOf(NINTH))(`data: ${BACKFILLING_STORE}`, () =>
+  onStage(async (stage) => writeData(commit, BACKFILLING_STORE, await writeBackfillingStore(stage, program))),
 );
 
 test('data: lab', () =>

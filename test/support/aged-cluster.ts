@@ -43,7 +43,7 @@ export class AgedCluster {
     process.once('exit', this.cleanUp);
   }
 
-  /** The aged store belongs to the sequencer `a`, which is not started yet. `bin` may be that of release 0.7.0. */
+  /** The aged store belongs to the sequencer `a`, which is not started yet. `bin` may be that of release 0.8.0 or later. */
   static async create(shape: AgedClusterShape, bin: string = CURRENT_BIN): Promise<AgedCluster> {
     const servers = [await startRedis(), await startRedis(), await startRedis()];
     const cluster = new AgedCluster(servers, bin);
@@ -67,8 +67,6 @@ export class AgedCluster {
   private async continueFrom(options: AgedOptions): Promise<void> {
     const store = this.storeOf('a');
     await generateAgedStore(store, options);
-    if (this.bin !== CURRENT_BIN)
-      await this.command(['store', 'downgrade', '--store', store, '--to', '0.7.0'], CURRENT_BIN);
     const recover = ['cluster', 'recover', '--store', store, '--old-server-is-gone', 'r1,r2,r3', '-o', 'json'];
     const plan = JSON.parse(await this.command([...recover, '--dry-run'])) as { data: { digest: string } };
     await this.command([...recover, '--accept-possible-loss', '--confirm', plan.data.digest]);
