@@ -2,6 +2,7 @@
 // What `status` says about a sequencer that runs, but has lost its access to the nodes or its store's directory.
 import { rmSync } from 'node:fs';
 import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { sequencerAsker } from '../../src/cli/compose/ask-sequencer.js';
@@ -14,13 +15,14 @@ import {
   Link,
   redis,
   start,
+  type Nodes,
 } from '../support/live-sequencers.js';
 import { eventually } from '../support/patience.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();
 
-async function status(nodes, env = {}) {
+async function status(nodes: Nodes, env = {}) {
   const args = ['status', ...flagsOf(nodes), '--node-timeout', '2s', '-o', 'json'];
   return JSON.parse((await runSeq(newHome(), args, { env })).stdout).data;
 }
@@ -32,7 +34,7 @@ test('the password of the nodes changes → status has the error of the sequence
   await eventually(async () => expect((await status(nodes)).sequencers).toMatchObject([{ role: 'leader' }]));
   const admin = client(nodes.r1);
   await admin.config('SET', 'requirepass', 'rotated');
-  await admin.client('KILL', 'TYPE', 'normal');
+  await admin.call('CLIENT', 'KILL', 'TYPE', 'normal');
   const env = { SEQ_PASSWORD: 'rotated' };
   await eventually(async () => {
     const { reasonCode, reason, next } = await status(nodes, env);
@@ -71,7 +73,7 @@ test('the only sequencer is paused, and later killed → status advises resuming
   await initialise(nodes);
   const sequencer = await start('a', nodes);
   await eventually(async () => expect(await sequencer.leads()).toBe(true));
-  const firstAdvice = (pattern) =>
+  const firstAdvice = (pattern: RegExp) =>
     eventually(async () => {
       const { reasonCode, advice } = await status(nodes);
       expect([reasonCode, advice[0]]).toEqual(['NO_LEADER', expect.stringMatching(pattern)]);
@@ -83,18 +85,18 @@ test('the only sequencer is paused, and later killed → status advises resuming
 });
 
 test('another program has the address of a silent sequencer → it gets one request, without the token', async () => {
-  const authorizations = [];
+  const authorizations: (string | undefined)[] = [];
   const server = createServer((request, response) => {
     authorizations.push(request.headers.authorization);
     response.writeHead(401).end('no');
   });
-  await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   afterTest(() => server.close());
   const ask = sequencerAsker(
     async () => ({ token: 'secret', tls: {} }),
     () => new AbortController().signal,
   );
-  const url = `http://127.0.0.1:${server.address().port}`;
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   expect([await ask(url, 'x'), await ask(url, 'y'), authorizations]).toEqual([undefined, undefined, [undefined]]);
 });
 
@@ -103,7 +105,7 @@ test('a store is deleted, and the roster changes afterwards → its sequencer ke
   await initialise(nodes, ['--auto-recover']);
   const store = join(newHome(), 'store');
   const sequencer = await start('a', nodes, [], store);
-  const registered = (count) =>
+  const registered = (count: number) =>
     eventually(async () =>
       expect((await status(nodes)).powerCut.why).toMatch(count === 1 ? /only registered/ : /all 2 registered/),
     );

@@ -140,12 +140,12 @@ test('a changed build without a version → every first step restores the earlie
   for (const [id, ids] of [
     ['b', 'b'],
     ['c', 'b and c'],
-  ]) {
+  ] as const) {
     await lane.restart(id, changed);
     await lane.add(1);
     await lane.pass(5000);
-    const [{ next }] = stateFindings(await lane.facts());
-    expect(next[0].text).toContain(`restart ${ids} with the earlier build`);
+    const { next } = stateFindings(await lane.facts())[0]!;
+    expect(next[0]).toMatchObject({ text: expect.stringContaining(`restart ${ids} with the earlier build`) });
     expect(JSON.stringify(next)).not.toContain('child process of a');
   }
 });

@@ -10,7 +10,7 @@ const HOUR_MS = 3_600_000;
 const ignore = () => {};
 
 class Site extends VirtualCluster {
-  async settle(work) {
+  async settle<T>(work: Promise<T>): Promise<T> {
     let isSettled = false;
     void Promise.allSettled([work]).then(() => (isSettled = true));
     await this.until(() => isSettled, 20_000, 'the end of the command');
@@ -38,13 +38,13 @@ class Site extends VirtualCluster {
       }),
     );
     return {
-      nodes, clock, expectedCluster: IDENTITY.cluster,
+      nodes, clock, expectedCluster: IDENTITY.cluster, signal: new AbortController().signal,
       limitMs: 50, timeoutMs: HOUR_MS, random: seededRandom(1), operator: { by: 'test', command: '', host: 'test' },
       reason: '', expect: {}, dryRun: false, confirm: async () => {}, changing, step: ignore, ...more,
     }; // prettier-ignore
   }
 
-  rebuild(wanted, more = {}) {
+  rebuild(wanted: string[], more = {}) {
     return this.settle(askReplacement({ ...this.command(more), wanted, why: 'a test' }));
   }
 
@@ -53,7 +53,7 @@ class Site extends VirtualCluster {
   }
 }
 
-async function start(ids, { readmit = true, nodes = 3 } = {}) {
+async function start(ids: string[], { readmit = true, nodes = 3 } = {}) {
   const site = new Site({ nodes });
   for (const id of ids) {
     site.start(id, undefined, { readmit });

@@ -23,7 +23,6 @@ import { MatrixSummary, openMatrix, type MatrixRow } from '../../src/core/inspec
 import { verifyStreams } from '../../src/core/inspect/stream/verify.js';
 import { oneLane } from '../../src/core/inspect/survey/survey.js';
 import { CHECKS } from '../../src/core/inspect/view/check-answer.js';
-import type { Finding } from '../../src/core/inspect/view/cluster-view.js';
 import { inspectWithProbes } from '../../src/core/inspect/view/inspect.js';
 import { renderOnce } from '../../src/tui/once.js';
 import { LaneSource } from '../../src/tui/sources/lane-source.js';

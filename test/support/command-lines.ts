@@ -7,6 +7,7 @@ import { join, resolve } from 'node:path';
 interface ManifestFlag {
   name: string;
   char?: string;
+  description?: string;
   type: 'boolean' | 'option';
   multiple?: boolean;
   required?: boolean;

@@ -558,12 +558,15 @@ test('a start was refused on empty nodes, which were recovered since → no noti
 test.each([
   [['admitted', 'admitted', 'denied'], true],
   [['admitted', 'denied', 'denied'], false],
-])('the nodes are %j → the first step changes the password of a server: %s', async (memories, changesServer) => {
-  const made = { ...MADE, nodes: memories.map((memory) => ({ ...NODE, memory })) };
-  const nodes = made.nodes.map((one, at) => portOf(one, at, made));
-  const { next } = await inspectCluster({ nodes, limitMs: 100, clock: stillClock });
-  expect(stepTexts(next)[0].includes('on the server of r3')).toBe(changesServer);
-});
+] as const)(
+  'the nodes are %j → the first step changes the password of a server: %s',
+  async (memories, changesServer) => {
+    const made = { ...MADE, nodes: memories.map((memory) => ({ ...NODE, memory })) };
+    const nodes = made.nodes.map((one, at) => portOf(one, at, made));
+    const { next } = await inspectCluster({ nodes, limitMs: 100, clock: stillClock });
+    expect(stepTexts(next)[0]!.includes('on the server of r3')).toBe(changesServer);
+  },
+);
 
 test('both sequencers have stopped → a terminal states it once, and programs get a finding for each store', () => {
   const ids = ['seq-a', 'seq-b'];

@@ -1,11 +1,17 @@
 // How a terminal arranges findings that describe, mention or result from the same faults.
 import { expect, test } from 'vitest';
 import { buildReport } from '../../src/core/inspect/view/cluster-report.js';
+import type { Finding, FindingDetails } from '../../src/core/inspect/view/cluster-view.js';
 import { Summary } from '../../src/core/inspect/view/planner/consequences.js';
 import { addedClauses, findingClauses } from '../../src/core/inspect/view/report-text.js';
 import { mention, reasonText } from '../../src/core/inspect/view/statements.js';
 
-const found = (verdict, code, statements, details = {}) => ({
+const found = (
+  verdict: Finding['verdict'],
+  code: Finding['code'],
+  statements: NonNullable<Finding['statements']>,
+  details: FindingDetails = {},
+): Finding => ({
   verdict,
   code,
   statements,
@@ -14,11 +20,11 @@ const found = (verdict, code, statements, details = {}) => ({
   next: [],
   ...details,
 });
-const unready = (id) => mention([`child ${id}`], `${id} is unready`);
+const unready = (id: string) => mention([`child ${id}`], `${id} is unready`);
 const NO_LEADER = found('CRIT', 'NO_LEADER', ['no leader', unready('a')]);
 const NO_STANDBY = found('WARN', 'NO_STANDBY', ['no standby', unready('a')]);
 const CHILD = found('WARN', 'PRODUCER_FAILED', ['crash'], { describes: ['child a'] });
-const CHILD_OF_B = { ...CHILD, describes: ['child b'] };
+const CHILD_OF_B: Finding = { ...CHILD, describes: ['child b'] };
 const DIVERGED = found('WARN', 'STATE_DIVERGED', ['other state'], { describes: ['child a'] });
 const GROWS = found('WARN', 'RETENTION_LOST', ['over its bound'], {
   resultOf: { fault: 'child a', text: 'it grows' },
@@ -27,13 +33,13 @@ const SHARED_CHILD = found('WARN', 'PRODUCER_FAILED', ['crash'], { describes: ['
 const FLAPPING = found('WARN', 'PRODUCER_FLAPPING', ['failovers', mention(['shared child x'], 'a crash')], {
   resultOf: { fault: 'shared child x', text: 'others flap' },
 });
-const cutOff = (id) =>
+const cutOff = (id: string) =>
   found('CRIT', 'NO_LEADER', [mention([`absence ${id}`], `${id} is cut off`), mention(['cause e'], 'NOAUTH')], {
     subject: { kind: 'group', id },
   });
 
 // prettier-ignore
-test.each([
+test.each<[string, Record<string, Finding[]>, string[]]>([
   ['nothing describes the fault', { x: [NO_LEADER] }, ['x: no leader; a is unready']],
   ['the cause is less urgent', { x: [NO_LEADER, CHILD] }, ['x: no leader; crash']],
   ['the cause comes first', { x: [CHILD, NO_STANDBY, GROWS] }, ['x: crash; as a result, no standby, and it grows']],

@@ -121,14 +121,14 @@ test('a new leader has no child, and the sequencer that has it is down → that 
 
 test('a process lacks its child, and leads one of two lanes → a terminal has one entry', () => {
   const sequencers = [host('a', [CHILD, {}], FLEET), host('b', [CHILD], FLEET)];
-  const [leading, following] = ['a', 'b'].map((id) => {
+  const findingIn = (id: string) => {
     const facts = { lane: id, leader: { id }, sequencers, absent: [] } as unknown as Facts;
     const [found] = HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined });
-    return { ...found, reason: '', next: [] };
-  });
+    return { ...found!, reason: '', next: [] };
+  };
   const { findings, notices } = buildReport([
-    { lane: 'a', findings: [{ ...leading, verdict: 'WARN' }] },
-    { lane: 'b', findings: [], notices: [following] },
+    { lane: 'a', findings: [{ ...findingIn('a'), verdict: 'WARN' }] },
+    { lane: 'b', findings: [], notices: [findingIn('b')] },
   ]);
   expect(notices).toMatchObject([{ code: 'SETTING_DROPPED' }]);
   expect(new Summary([...findings, ...notices]).entries).toMatchObject([{ found: { code: 'CHILD_MISSING' } }]);

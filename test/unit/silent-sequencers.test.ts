@@ -1,9 +1,12 @@
 // What the answer of a silent sequencer proves.
 import { expect, test } from 'vitest';
+import type { SettingsSummary } from '../../src/core/format/settings-summary.js';
 import { askSilentSequencers } from '../../src/core/inspect/view/silent-sequencers.js';
+import type { RemoteStatus } from '../../src/core/nodes/sequencer-routes.js';
 
-const VIEW = { verdict: 'CRIT', cluster: 'c.1', absent: [{ id: 'a', seenMs: 9000, summary: { url: 'http://a' } }] };
-const nodes = (...states) =>
+const summary = { url: 'http://a' } as SettingsSummary;
+const VIEW = { verdict: 'CRIT' as const, cluster: 'c.1', absent: [{ id: 'a', seenMs: 9000, summary }] };
+const nodes = (...states: string[]) =>
   states.map((state, at) => ({ id: `r${at + 1}`, state, why: state === 'refused' ? 'NOAUTH' : '' }));
 const DENIED = { id: 'a', cluster: 'c.1', nodes: nodes('refused', 'refused', 'admitted') };
 
@@ -20,6 +23,8 @@ test.each([
   ['its list of nodes is malformed', { ...DENIED, nodes: [null, 7] }, undefined],
   ['it does not answer', undefined, undefined],
 ])('a silent sequencer is asked, and %s', async (_, status, sign) => {
-  const answers = await askSilentSequencers(VIEW, { lane: '', askSequencer: async () => status });
+  // A reply is not validated, so the rows may be incomplete or malformed.
+  const askSequencer = async () => status as RemoteStatus | 'hangs' | undefined;
+  const answers = await askSilentSequencers(VIEW, { lane: '', askSequencer });
   expect(answers.get('a')).toEqual(sign);
 });
