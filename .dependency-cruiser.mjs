@@ -1,7 +1,7 @@
 // The import rules of src/, built from the tables in scripts/modules.mjs. `npm run modules` checks them.
 import { DEPENDENCIES, PUBLIC_FILES, BASE_MODULES, UNREACHABLE, PACKAGES, wordsOf } from './scripts/modules.mjs';
 
-const DECLARATIONS = '^src/core/format/(declare|json-schema|http/bodies|http/openapi)[.]ts$';
+const DECLARATIONS = '^src/core/format/(schema/declare|schema/json-schema|http/bodies|http/openapi)[.]ts$';
 
 const MODULES = Object.keys(DEPENDENCIES);
 const anyOf = (names) => `(${names.join('|').replaceAll('.', '[.]')})`;

@@ -64,7 +64,7 @@ export default tseslint.config(
     },
   },
   {
-    files: ['src/core/adapters/{store,snapshot,backup}/**/*.ts', 'src/cli/{compose,run}/**/*.ts'],
+    files: ['src/adapters/{store,snapshot,backup}/**/*.ts', 'src/cli/{compose,run}/**/*.ts'],
     rules: {
       'no-restricted-imports': [
         'error',

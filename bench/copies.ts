@@ -2,9 +2,9 @@
 // real processes with the default retention (docs/PROTOCOL.md section 6). The short form has a cap of 1 MiB.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { openStoreReader } from '../src/core/adapters/store/lmdb-reader.js';
-import { keysOf } from '../src/core/format/items.js';
-import { inTurns } from '../src/core/nodes/in-turns.js';
+import { openStoreReader } from '../src/adapters/store/lmdb-reader.js';
+import { keysOf } from '../src/core/format/chain/items.js';
+import { inTurns } from '../src/core/base/in-turns.js';
 import { SequencerClient } from '../src/index.js';
 import { laneNames } from '../src/lab/plan.js';
 import { PrivateCluster } from '../src/lab/private-cluster.js';

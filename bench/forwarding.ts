@@ -2,8 +2,8 @@
 // one-item requests over TLS, in alternating rounds at the leader and at the follower.
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { Agents } from '../src/core/base/http-pool.js';
-import { sendToRoute } from '../src/core/nodes/call-route.js';
+import { Agents } from '../src/core/net/http-pool.js';
+import { sendToRoute } from '../src/core/sequencer-api/call-route.js';
 import { makeCertificates } from '../test/support/certificates.js';
 import { DATA, nextKey } from './client/product.js';
 import { quantile } from './harness/statistics.js';

@@ -3,8 +3,8 @@
 // the goal. Second, one lane that has the servers to itself. Third, bare SETs by as many connections to as many keys:
 // the price that a server and a processor pay for many rarely used things, whoever uses them. One process leads all
 // lanes, without the engine. The cost of a sequencer process, once per lane, is in `startup` (`seq run`, idle).
-import { Connection, send } from '../src/core/adapters/redis/connection.js';
-import { parseNodeUrl } from '../src/core/adapters/redis/url.js';
+import { Connection, send } from '../src/adapters/redis/connection.js';
+import { parseNodeUrl } from '../src/adapters/redis/url.js';
 import { nowAndThen } from './harness/progress.js';
 import { rowOf, spread, type Spread } from './harness/statistics.js';
 import { atMost, type Bench } from './harness/words.js';

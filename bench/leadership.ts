@@ -4,11 +4,11 @@
 // as it came. In the second case, the store has that block already, so nothing is left to settle. In the cold case, the
 // time includes a probe and a read. Releases are outside the measured time.
 import Redlock from 'redlock';
-import { genesisHash } from '../src/core/format/block.js';
-import { usableLeaseMs } from '../src/core/base/config.js';
+import { genesisHash } from '../src/core/format/chain/block.js';
+import { usableLeaseMs } from '../src/core/timings/config.js';
 import { localChain } from '../src/core/lane/local-chain.js';
 import { probe, votesOf } from '../src/core/nodes/probe.js';
-import { systemClock, systemRandom } from '../src/core/nodes/system-clock.js';
+import { systemClock, systemRandom } from '../src/core/base/system-clock.js';
 import { TermDriver, type TermHooks } from '../src/core/lane/lead/term-driver.js';
 import type { Block } from '../src/core/protocol/types.js';
 import { MemoryStore } from '../test/support/memory-store.js';

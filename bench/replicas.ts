@@ -2,12 +2,12 @@
 // default timing and test/support/state-child.mjs. `--only join` or `--only bugs` runs one part.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { RedisNode } from '../src/core/adapters/redis/node.js';
-import { snapshotFolder } from '../src/core/adapters/snapshot/folder.js';
-import { LaneStores } from '../src/core/adapters/store/lane-stores.js';
-import { inTurns } from '../src/core/nodes/in-turns.js';
-import { familyOf } from '../src/core/format/generation.js';
-import { mergePresence } from '../src/core/inspect/view/presence.js';
+import { RedisNode } from '../src/adapters/redis/node.js';
+import { snapshotFolder } from '../src/adapters/snapshot/folder.js';
+import { LaneStores } from '../src/adapters/store/lane-stores.js';
+import { inTurns } from '../src/core/base/in-turns.js';
+import { familyOf } from '../src/core/format/chain/generation.js';
+import { mergePresence } from '../src/core/inspect/view/sequencers/presence.js';
 import { laneNames } from '../src/lab/plan.js';
 import { PrivateCluster, type PrivateClusterOptions } from '../src/lab/private-cluster.js';
 import { ChainMaker, keyed } from '../test/support/blocks.js';

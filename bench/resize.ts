@@ -1,7 +1,7 @@
 // How long does a cluster of three take to become one of five, with 10 MB retained and a client that never pauses, and
 // how long is the longest gap between two commits meanwhile? Real processes, and the command as an operator runs it.
 // Then every acknowledged item must be in the chain exactly once (docs/PROTOCOL.md section 8).
-import { decodeBlockData } from '../src/core/format/items.js';
+import { decodeBlockData } from '../src/core/format/chain/items.js';
 import { PrivateCluster } from '../src/lab/private-cluster.js';
 import { startRedis } from '../test/support/redis-server.js';
 import { quantile, spread } from './harness/statistics.js';

@@ -147,7 +147,7 @@ export async function bundle(outdir) {
     ...COMMON,
     entryPoints: [
       ...[join(src, 'cli/start/main.ts'), ...commands].map((path) => `${path}${ENTRY}`),
-      join(src, 'core/adapters/lock/guard.ts'),
+      join(src, 'adapters/lock/guard.ts'),
     ],
     outdir,
     outbase: src,

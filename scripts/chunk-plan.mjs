@@ -15,10 +15,10 @@ const SHELL = files([
   'cli/cluster/settings',
   'cli/compose/open-cluster',
   'cli/compose/fuel-nodes',
-  'cli/support/suggest',
+  'cli/support/flags/suggest',
 ]);
 
-const REDIS = ['core/adapters/redis/node', 'core/adapters/redis/follow-name'];
+const REDIS = ['adapters/redis/node', 'adapters/redis/follow-name'];
 const SURVEY = [...REDIS, 'core/inspect/survey/scope', 'cli/compose/target'];
 
 /** What the most frequent commands load in an ordinary run. The modules that the same ones reach are a group. */
@@ -29,11 +29,11 @@ const STARTS = [
   ['commands/stream/inspect', ...REDIS],
   ['commands/epoch/show', ...REDIS],
   ['commands/watch', 'tui/session', ...SURVEY],
-  ['commands/run', 'cli/compose/run-host', 'cli/compose/run-machine', 'core/adapters/log/log', ...REDIS],
+  ['commands/run', 'cli/compose/run-host', 'cli/compose/run-machine', 'adapters/log/log', ...REDIS],
 ].map(files);
 
 /** Modules that need one of these are not grouped with modules that do not, which many more commands use. */
-const LARGE_AREAS = ['/core/inspect/', '/core/adapters/redis/'];
+const LARGE_AREAS = ['/core/inspect/', '/src/adapters/redis/'];
 
 /** How much unused source text an entry point accepts to keep one group in one file. Half of it is comments and types. */
 const MAX_EXTRA_BYTES = 350_000;

@@ -8,7 +8,7 @@ import { root } from './paths.mjs';
 export async function wholeScripts(dist) {
   // The program's own expander, so that the package has the bytes that the tests of the sources send.
   const { outputFiles } = await build({
-    entryPoints: [join(root, 'src/core/adapters/redis/lua-files.ts')],
+    entryPoints: [join(root, 'src/adapters/redis/lua-files.ts')],
     bundle: true,
     platform: 'node',
     format: 'esm',

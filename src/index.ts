@@ -32,9 +32,9 @@ export type {
   SubmitOptions,
   SubmitResult,
 } from './client/types.js';
-export { isErrorCode } from './core/base/error-codes.js';
-export type { ErrorCode } from './core/base/error-codes.js';
-export { SeqError } from './core/base/errors.js';
-export type { CommittedBlock, SequencerStatus } from './core/base/public-types.js';
-export type { AddedLane, RemovedLane } from './core/format/lane-change.js';
+export { isErrorCode } from './core/errors/error-codes.js';
+export type { ErrorCode } from './core/errors/error-codes.js';
+export { SeqError } from './core/errors/errors.js';
+export type { CommittedBlock, SequencerStatus } from './core/ports/public-types.js';
+export type { AddedLane, RemovedLane } from './core/format/http/lane-change.js';
 export type { Epoch, Hash, Height } from './core/protocol/types.js';

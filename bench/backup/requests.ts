@@ -5,7 +5,7 @@ import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
-import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
+import { LaneStores } from '../../src/adapters/store/lane-stores.js';
 import { waitUntil } from '../../src/lab/processes.js';
 import { configurationAt } from '../../test/support/backups.js';
 import { ChainMaker, keyed } from '../../test/support/blocks.js';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import { httpCall } from '../../src/core/base/http-call.js';
+import { httpCall } from '../../src/core/net/http-call.js';
 import { placementOrder } from '../../src/core/fleet/placement.js';
 import * as currentLibrary from '../../src/index.js';
 import { freePorts } from '../../src/lab/free-port.js';

@@ -2,10 +2,10 @@
 // and it waits for q of them. Several lanes may share servers, so lanes with different length, size or options can be
 // compared in the same rounds.
 import { Redis } from 'ioredis';
-import { genesisHash, makeBlock } from '../../src/core/format/block.js';
-import { quorumOf } from '../../src/core/base/config.js';
+import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
+import { quorumOf } from '../../src/core/timings/config.js';
 import type { Block, NodeCall } from '../../src/core/protocol/types.js';
-import { RedisNode, type RedisNodeOptions } from '../../src/core/adapters/redis/node.js';
+import { RedisNode, type RedisNodeOptions } from '../../src/adapters/redis/node.js';
 import { startRedis, type RedisServer } from '../../test/support/redis-server.js';
 import { nowAndThen } from '../harness/progress.js';
 

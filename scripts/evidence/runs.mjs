@@ -65,7 +65,8 @@ const countStories = matching(/^(?<stories_passed>\d+) passed, (?<failed>\d+) fa
 
 /** The runs are due again after a change of these paths. */
 export const CHECKED_PATHS = [
-  ...['protocol', 'lane', 'fleet', 'host', 'change', 'adapters'].map((name) => `src/core/${name}`),
+  ...['protocol', 'lane', 'fleet', 'host', 'change'].map((name) => `src/core/${name}`),
+  'src/adapters',
   'lua',
   'package-lock.json',
   'scripts/package-patches.mjs',

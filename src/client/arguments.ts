@@ -2,14 +2,14 @@
 // checked here, and one that cannot be used is refused with USAGE. `null` for an option counts as leaving it out.
 import { AsyncResource } from 'node:async_hooks';
 import { isAnyArrayBuffer, isDate, isUint8Array } from 'node:util/types';
-import { isLaneName, LANE_NAME_RULE } from '../core/base/lane-name.js';
+import { isLaneName, LANE_NAME_RULE } from '../core/text/lane-name.js';
 import { lanePattern } from '../core/fleet/pattern.js';
-import { parseCursor, type Cursor } from '../core/format/cursor.js';
-import { keyProblem } from '../core/format/items.js';
-import { targetOf, type ClientTls } from '../core/base/http-call.js';
-import { caFault, pairFault } from '../core/base/pem.js';
-import type { CommittedBlock } from '../core/base/ports.js';
-import { numberAsMoment } from '../core/base/time-text.js';
+import { parseCursor, type Cursor } from '../core/format/chain/cursor.js';
+import { keyProblem } from '../core/format/chain/items.js';
+import { targetOf, type ClientTls } from '../core/net/http-call.js';
+import { caFault, pairFault } from '../core/net/pem.js';
+import type { CommittedBlock } from '../core/ports/ports.js';
+import { numberAsMoment } from '../core/text/time-text.js';
 import type { Hash, Height } from '../core/protocol/types.js';
 import type { Attempt } from '../core/submit/attempts.js';
 import type { Outgoing } from '../core/submit/call.js';

@@ -1,7 +1,7 @@
 // The client of a cluster for other programs: submit, query, follow, head, status. It speaks HTTP to the sequencers,
 // and knows neither Redis nor the disk. Every failure is a SeqError with a stable code.
-import type { CommittedBlock } from '../core/base/public-types.js';
-import type { AddedLane, RemovedLane } from '../core/format/lane-change.js';
+import type { CommittedBlock } from '../core/ports/public-types.js';
+import type { AddedLane, RemovedLane } from '../core/format/http/lane-change.js';
 import { onAbort } from '../core/submit/on-abort.js';
 import { Sequencers } from '../core/submit/sequencers.js';
 import { Transport } from '../core/submit/transport.js';

@@ -1,12 +1,12 @@
 // Rewrites the advice of an error for callers of the client. The engine's advice is for an operator and names command
 // flags; here the same codes get advice that a program can follow.
-import { advice, isSeq } from '../core/base/steps.js';
-import type { ErrorCode } from '../core/base/error-codes.js';
-import { SeqError } from '../core/base/errors.js';
-import { isLaneName, LANE_NAME_RULE } from '../core/base/lane-name.js';
-import { RAISE_BLOCK_LIMIT } from '../core/base/remedies.js';
-import { BlockTrimmed } from '../core/base/trimmed.js';
-import { TRUST_IT } from '../core/base/http-call.js';
+import { advice, isSeq } from '../core/errors/steps.js';
+import type { ErrorCode } from '../core/errors/error-codes.js';
+import { SeqError } from '../core/errors/errors.js';
+import { isLaneName, LANE_NAME_RULE } from '../core/text/lane-name.js';
+import { RAISE_BLOCK_LIMIT } from '../core/errors/remedies.js';
+import { BlockTrimmed } from '../core/ports/trimmed.js';
+import { TRUST_IT } from '../core/net/http-call.js';
 
 const SAME_KEYS = 'submit the same items again with the same keys; with `firstSentAt`, none is sequenced twice';
 const ONLY_MISSING = 'check the later items of the call too, and submit again only those that are not in the chain';

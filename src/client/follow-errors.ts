@@ -1,7 +1,7 @@
 // The errors that the readers of open and of removed lanes share.
-import { EXIT, SeqError } from '../core/base/errors.js';
-import type { SequencerError } from '../core/base/http-answer.js';
-import { advice } from '../core/base/steps.js';
+import { EXIT, SeqError } from '../core/errors/errors.js';
+import type { SequencerError } from '../core/net/http-answer.js';
+import { advice } from '../core/errors/steps.js';
 import type { Height } from '../core/protocol/types.js';
 import type { Range } from './arguments.js';
 

@@ -1,8 +1,8 @@
 // Turns the verified blocks of many lanes into the events of `followLanes`.
-import { isLaneName } from '../core/base/lane-name.js';
-import { tryParseAge } from '../core/base/time-text.js';
-import { CHECKPOINT_KEY, DONE, parsePosition } from '../core/format/lane-position.js';
-import { parseCheckpoint } from '../core/format/removal-checkpoint.js';
+import { isLaneName } from '../core/text/lane-name.js';
+import { tryParseAge } from '../core/text/time-text.js';
+import { CHECKPOINT_KEY, DONE, parsePosition } from '../core/format/chain/lane-position.js';
+import { parseCheckpoint } from '../core/format/chain/removal-checkpoint.js';
 import { onAbort } from '../core/submit/on-abort.js';
 import { isIterable, itemRangeOf, patternOf } from './arguments.js';
 import { usage, withClientAdvice } from './errors.js';

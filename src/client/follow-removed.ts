@@ -1,12 +1,12 @@
 // Reads the rest of a removed lane from the stores that still hold it. Such a lane has no status and no leader, so each
 // address is tried in turn. The iteration ends normally only at the requested height or at the lane's final height.
-import { SeqError } from '../core/base/errors.js';
-import type { SequencerError } from '../core/base/http-answer.js';
-import type { CommittedBlock } from '../core/base/ports.js';
-import { BlockTrimmed } from '../core/base/trimmed.js';
-import { cursorLost } from '../core/format/cursor.js';
-import { fetchFromPeer } from '../core/nodes/peer-feed.js';
-import { LANE_ADDRESS } from '../core/nodes/sequencer-client.js';
+import { SeqError } from '../core/errors/errors.js';
+import type { SequencerError } from '../core/net/http-answer.js';
+import type { CommittedBlock } from '../core/ports/ports.js';
+import { BlockTrimmed } from '../core/ports/trimmed.js';
+import { cursorLost } from '../core/format/chain/cursor.js';
+import { fetchFromPeer } from '../core/sequencer-api/peer-feed.js';
+import { LANE_ADDRESS } from '../core/sequencer-api/sequencer-client.js';
 import type { Sequencers } from '../core/submit/sequencers.js';
 import type { Range } from './arguments.js';
 import { aboveHead, notForReading } from './follow-errors.js';

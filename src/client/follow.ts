@@ -2,16 +2,16 @@
 // hangs, the client opens another one after the last block, and its first block must link to that block. So a sequencer
 // of another chain is detected at its first block, and none of its blocks reaches the caller.
 import { findTimeStart, isSince, type TimeStart } from '../core/base/time-search.js';
-import { BlockTrimmed } from '../core/base/trimmed.js';
-import { cursorLost, MOST_AHEAD } from '../core/format/cursor.js';
-import { genesisHash } from '../core/format/block.js';
-import { SeqError } from '../core/base/errors.js';
-import { familyOf } from '../core/format/generation.js';
-import type { SequencerError } from '../core/base/http-answer.js';
-import { fetchFromPeer } from '../core/nodes/peer-feed.js';
-import { hostOf } from '../core/nodes/probes.js';
-import type { StatusAnswer } from '../core/nodes/sequencer-client.js';
-import type { CommittedBlock } from '../core/base/ports.js';
+import { BlockTrimmed } from '../core/ports/trimmed.js';
+import { cursorLost, MOST_AHEAD } from '../core/format/chain/cursor.js';
+import { genesisHash } from '../core/format/chain/block.js';
+import { SeqError } from '../core/errors/errors.js';
+import { familyOf } from '../core/format/chain/generation.js';
+import type { SequencerError } from '../core/net/http-answer.js';
+import { fetchFromPeer } from '../core/sequencer-api/peer-feed.js';
+import { hostOf } from '../core/sequencer-api/probes.js';
+import type { StatusAnswer } from '../core/sequencer-api/sequencer-client.js';
+import type { CommittedBlock } from '../core/ports/ports.js';
 import type { Height } from '../core/protocol/types.js';
 import { onAbort } from '../core/submit/on-abort.js';
 import { whyNobody, type Sequencers } from '../core/submit/sequencers.js';

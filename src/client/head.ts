@@ -1,9 +1,9 @@
 // The confirmed head: asks the leader, and waits for one. Calls that wait share one request.
-import { SeqError } from '../core/base/errors.js';
-import { callRoute } from '../core/nodes/call-route.js';
-import { LANE_ADDRESS, type StatusAnswer } from '../core/nodes/sequencer-client.js';
-import { isLessPrivate } from '../core/nodes/forwarding-addresses.js';
-import { hostOf } from '../core/nodes/probes.js';
+import { SeqError } from '../core/errors/errors.js';
+import { callRoute } from '../core/sequencer-api/call-route.js';
+import { LANE_ADDRESS, type StatusAnswer } from '../core/sequencer-api/sequencer-client.js';
+import { isLessPrivate } from '../core/sequencer-api/forwarding-addresses.js';
+import { hostOf } from '../core/sequencer-api/probes.js';
 import type { Fault } from '../core/submit/faults.js';
 import { onAbort } from '../core/submit/on-abort.js';
 import { whyNobody, type Sequencers, type Target } from '../core/submit/sequencers.js';

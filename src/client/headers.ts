@@ -1,6 +1,6 @@
 // Checks the option `headers`. An error never shows a value, because that may be a secret.
-import type { HeaderSource } from '../core/base/gateway.js';
-import { INVALID_IN_HEADER } from '../core/base/http-request.js';
+import type { HeaderSource } from '../core/net/gateway.js';
+import { INVALID_IN_HEADER } from '../core/net/http-request.js';
 import { usage } from './errors.js';
 
 const EXAMPLE = "headers: { 'x-api-key': KEY }, or a synchronous function that returns such an object";

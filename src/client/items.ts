@@ -1,9 +1,9 @@
 // Decodes a block for a program: its items, or the data of a child process.
-import { advice } from '../core/base/steps.js';
-import { cursorText } from '../core/format/cursor.js';
-import { decodeBlockData, itemDigest } from '../core/format/items.js';
-import { SeqError } from '../core/base/errors.js';
-import type { CommittedBlock } from '../core/base/public-types.js';
+import { advice } from '../core/errors/steps.js';
+import { cursorText } from '../core/format/chain/cursor.js';
+import { decodeBlockData, itemDigest } from '../core/format/chain/items.js';
+import { SeqError } from '../core/errors/errors.js';
+import type { CommittedBlock } from '../core/ports/public-types.js';
 import { blockOf } from './arguments.js';
 import type { ChainItem } from './types.js';
 

@@ -1,9 +1,9 @@
 // The calls on one lane, and what the client remembers about that lane between them. client.ts documents the calls.
 import { setMaxListeners } from 'node:events';
-import { isErrorCode } from '../core/base/error-codes.js';
-import { GrowingLimit } from '../core/base/growing-limit.js';
-import type { CommittedBlock } from '../core/base/public-types.js';
-import type { StatusAnswer } from '../core/nodes/sequencer-client.js';
+import { isErrorCode } from '../core/errors/error-codes.js';
+import { GrowingLimit } from '../core/net/growing-limit.js';
+import type { CommittedBlock } from '../core/ports/public-types.js';
+import type { StatusAnswer } from '../core/sequencer-api/sequencer-client.js';
 import type { MemoryShares } from '../core/submit/memory-shares.js';
 import { Querier } from '../core/submit/query.js';
 import type { Sequencers } from '../core/submit/sequencers.js';

@@ -1,5 +1,5 @@
 // What a program gives to `followLanes` and gets from it. Only types.
-import type { ErrorCode } from '../core/base/error-codes.js';
+import type { ErrorCode } from '../core/errors/error-codes.js';
 import type { CallOptions, ChainItem } from './types.js';
 
 export interface FollowLanesOptions extends CallOptions {

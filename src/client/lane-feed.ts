@@ -1,22 +1,22 @@
 // Reads the blocks of many lanes on one connection to any process, and verifies the chain of each. When the feed ends
 // or hangs, it opens another one with the cursors that it has reached.
-import { isErrorCode } from '../core/base/error-codes.js';
-import { EXIT, SeqError, type ExitCode } from '../core/base/errors.js';
-import { sequencerErrorOf, type SequencerError } from '../core/base/http-answer.js';
-import type { CommittedBlock } from '../core/base/ports.js';
-import { blockHash, genesisHash } from '../core/format/block.js';
-import { clusterIdOf, familyOf } from '../core/format/generation.js';
+import { isErrorCode } from '../core/errors/error-codes.js';
+import { EXIT, SeqError, type ExitCode } from '../core/errors/errors.js';
+import { sequencerErrorOf, type SequencerError } from '../core/net/http-answer.js';
+import type { CommittedBlock } from '../core/ports/ports.js';
+import { blockHash, genesisHash } from '../core/format/chain/block.js';
+import { clusterIdOf, familyOf } from '../core/format/chain/generation.js';
 import {
   DONE,
   nextHeightOf,
   parsePosition,
   parseResumePoint,
   type LanePosition,
-} from '../core/format/lane-position.js';
-import { LaneFeedError, readLaneFeed, type FeedLine } from '../core/nodes/lane-feed-stream.js';
-import { decodeBlock } from '../core/nodes/peer-feed.js';
-import { hostOf } from '../core/nodes/probes.js';
-import { LANE_ADDRESS } from '../core/nodes/sequencer-client.js';
+} from '../core/format/chain/lane-position.js';
+import { LaneFeedError, readLaneFeed, type FeedLine } from '../core/sequencer-api/lane-feed-stream.js';
+import { decodeBlock } from '../core/sequencer-api/peer-feed.js';
+import { hostOf } from '../core/sequencer-api/probes.js';
+import { LANE_ADDRESS } from '../core/sequencer-api/sequencer-client.js';
 import type { Sequencers } from '../core/submit/sequencers.js';
 import type { LaneCheckpoint, LaneComplete, LaneNotice, LaneProblem } from './lane-events.js';
 import { Patience, noSequencer } from './retry.js';

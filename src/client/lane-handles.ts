@@ -1,6 +1,6 @@
 // A handle holds only a name. All handles of a name use one session, which keeps their calls in order. The state of
 // idle lanes is dropped beyond a limit, because an application may use a new lane for every match or order.
-import { laneAddress } from '../core/format/process-lane.js';
+import { laneAddress } from '../core/format/heartbeat/process-lane.js';
 import { MemoryShares } from '../core/submit/memory-shares.js';
 import { Sequencers } from '../core/submit/sequencers.js';
 import type { Transport } from '../core/submit/transport.js';

@@ -1,13 +1,13 @@
 // Lists, adds and removes lanes. These requests are idempotent, and any process that would run the lane can serve them,
 // so a call tries the addresses in turn.
-import { isErrorCode } from '../core/base/error-codes.js';
-import { EXIT, SeqError, type ExitCode } from '../core/base/errors.js';
-import { refusedOnTheWay } from '../core/base/http-answer.js';
+import { isErrorCode } from '../core/errors/error-codes.js';
+import { EXIT, SeqError, type ExitCode } from '../core/errors/errors.js';
+import { refusedOnTheWay } from '../core/net/http-answer.js';
 import type { RouteQuery } from '../core/format/http/routes.js';
-import { callRoute, type Reply, type RouteCall } from '../core/nodes/call-route.js';
-import { hostOf, Probes } from '../core/nodes/probes.js';
-import { LANE_ADDRESS } from '../core/nodes/sequencer-client.js';
-import type { RouteValue } from '../core/nodes/sequencer-routes.js';
+import { callRoute, type Reply, type RouteCall } from '../core/sequencer-api/call-route.js';
+import { hostOf, Probes } from '../core/sequencer-api/probes.js';
+import { LANE_ADDRESS } from '../core/sequencer-api/sequencer-client.js';
+import type { RouteValue } from '../core/sequencer-api/sequencer-routes.js';
 import { STATUS_MS, type Sequencers } from '../core/submit/sequencers.js';
 import { forPrograms } from './errors.js';
 import { Patience } from './retry.js';

@@ -1,8 +1,8 @@
 // Retries a call after a jittered pause that doubles, until the limit on time without progress is reached.
 import { backoffMs, jittered } from '../core/protocol/backoff.js';
-import { SeqError } from '../core/base/errors.js';
-import { pause } from '../core/nodes/pause.js';
-import { systemClock, systemRandom } from '../core/nodes/system-clock.js';
+import { SeqError } from '../core/errors/errors.js';
+import { pause } from '../core/base/pause.js';
+import { systemClock, systemRandom } from '../core/base/system-clock.js';
 
 const BACKOFF = { firstMs: 20, mostMs: 1000 };
 

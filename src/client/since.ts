@@ -1,13 +1,13 @@
 // The client searches for `since` itself, with a route that every release serves, so no sequencer can ignore the time.
 import { isDate } from 'node:util/types';
-import { SeqError } from '../core/base/errors.js';
-import type { SequencerError } from '../core/base/http-answer.js';
+import { SeqError } from '../core/errors/errors.js';
+import type { SequencerError } from '../core/net/http-answer.js';
 import type { TimestampSource } from '../core/base/time-search.js';
-import { numberAsMoment, tryParseSince, type Moment } from '../core/base/time-text.js';
-import { callRoute, type RouteCall } from '../core/nodes/call-route.js';
-import { refuseTrimmed } from '../core/nodes/peer-feed.js';
-import { hostOf } from '../core/nodes/probes.js';
-import type { RemoteStatus } from '../core/nodes/sequencer-routes.js';
+import { numberAsMoment, tryParseSince, type Moment } from '../core/text/time-text.js';
+import { callRoute, type RouteCall } from '../core/sequencer-api/call-route.js';
+import { refuseTrimmed } from '../core/sequencer-api/peer-feed.js';
+import { hostOf } from '../core/sequencer-api/probes.js';
+import type { RemoteStatus } from '../core/sequencer-api/sequencer-routes.js';
 import { usage } from './errors.js';
 
 let hasWarned = false;

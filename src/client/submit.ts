@@ -2,8 +2,8 @@
 // may use its buffer again as soon as a call returns, so bytes are copied. Above a size limit they are not copied until
 // they are sent, and a digest makes sure that what is sent then is what was given.
 import { isUtf8 } from 'node:buffer';
-import { itemDigest } from '../core/format/items.js';
-import { SeqError } from '../core/base/errors.js';
+import { itemDigest } from '../core/format/chain/items.js';
+import { SeqError } from '../core/errors/errors.js';
 import { sizeOf } from '../core/submit/batch.js';
 import type { Caller, Outgoing, Progress, Sequenced } from '../core/submit/call.js';
 import { submitStream } from '../core/submit/item-stream.js';

@@ -1,6 +1,6 @@
 // What a program gives to the client and gets from it. Only types.
-import type { ErrorCode } from '../core/base/error-codes.js';
-import type { CommittedBlock, SequencerStatus } from '../core/base/public-types.js';
+import type { ErrorCode } from '../core/errors/error-codes.js';
+import type { CommittedBlock, SequencerStatus } from '../core/ports/public-types.js';
 import type { Epoch, Hash, Height } from '../core/protocol/types.js';
 
 export interface ClientOptions {

@@ -1,17 +1,17 @@
-import { seq } from '../core/base/steps.js';
+import { seq } from '../core/errors/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { confirmChange, givenCommand } from '../cli/support/confirm.js';
+import { confirmChange, givenCommand } from '../cli/support/terminal/confirm.js';
 import { openBenchLane } from '../cli/compose/open-cluster.js';
-import { usageError } from '../cli/support/failure.js';
-import { ACT_FLAGS, durationFlag, positiveFlag, sizeFlag } from '../cli/support/flags.js';
-import { operatorOf } from '../cli/support/operator.js';
+import { usageError } from '../cli/support/terminal/failure.js';
+import { ACT_FLAGS, durationFlag, positiveFlag, sizeFlag } from '../cli/support/flags/flags.js';
+import { operatorOf } from '../cli/support/process/operator.js';
 import { benchEffect, benchPlan, benchResult } from '../cli/present/bench.js';
 import type { ResultOf } from '../cli/present/result.js';
-import { MAX_BLOCK_BYTES } from '../core/base/config.js';
-import { auditChange } from '../core/nodes/audit-record.js';
+import { MAX_BLOCK_BYTES } from '../core/timings/config.js';
+import { auditChange } from '../core/nodes/records/audit-record.js';
 import { LIFE_MS, measureLane } from '../core/bench/bench.js';
 import { limitLeftLanes } from '../core/bench/leftovers.js';
-import { systemClock, systemRandom } from '../core/nodes/system-clock.js';
+import { systemClock, systemRandom } from '../core/base/system-clock.js';
 
 const RETAIN_BLOCKS = 100;
 

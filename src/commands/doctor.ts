@@ -1,21 +1,21 @@
 import { Flags } from '@oclif/core';
-import { DEFAULT_LANE } from '../core/base/default-lane.js';
-import { distinct, isSeq, type NextStep } from '../core/base/steps.js';
+import { DEFAULT_LANE } from '../core/text/default-lane.js';
+import { distinct, isSeq, type NextStep } from '../core/errors/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { stepLine } from '../core/base/step-lines.js';
-import { BUNDLE_FLAG, LANES_FLAG } from '../cli/support/flags.js';
-import { PER_HOST_SETTINGS } from '../cli/support/settings-table.js';
+import { stepLine } from '../core/errors/step-lines.js';
+import { BUNDLE_FLAG, LANES_FLAG } from '../cli/support/flags/flags.js';
+import { PER_HOST_SETTINGS } from '../cli/support/flags/settings-table.js';
 import { onlyDefaultLane, type Scope } from '../core/inspect/survey/scope.js';
 import { checkNode, rulesWithoutNodes, type Cluster } from '../cli/compose/open-cluster.js';
-import { nodeFreeBytes } from '../cli/support/disk-room.js';
+import { nodeFreeBytes } from '../cli/support/process/disk-room.js';
 import { aclResult, doctorResult, type DoctorData } from '../cli/present/cluster/doctor.js';
 import { compareSettings } from '../cli/present/cluster/setting-differences.js';
 import type { ResultOf } from '../cli/present/result.js';
-import { retentionFindings, shortWindowFindings, statusFindings } from '../core/inspect/report/doctor-lanes.js';
-import { diagnose, factsOf } from '../core/inspect/report/doctor.js';
-import type { CheckedNode, DoctorFinding } from '../core/inspect/report/doctor-finding.js';
-import type { NodePort } from '../core/base/ports.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { retentionFindings, shortWindowFindings, statusFindings } from '../core/inspect/doctor/doctor-lanes.js';
+import { diagnose, factsOf } from '../core/inspect/doctor/doctor.js';
+import type { CheckedNode, DoctorFinding } from '../core/inspect/doctor/doctor-finding.js';
+import type { NodePort } from '../core/ports/ports.js';
+import { EXIT, SeqError } from '../core/errors/errors.js';
 import type { NodeProbe } from '../core/nodes/node-probe.js';
 
 export default class Doctor extends SeqCommand<'doctor'> {

@@ -1,12 +1,12 @@
 import { Args } from '@oclif/core';
-import { seq } from '../core/base/steps.js';
-import { SeqError } from '../core/base/errors.js';
-import { masked } from '../core/base/redact.js';
+import { seq } from '../core/errors/steps.js';
+import { SeqError } from '../core/errors/errors.js';
+import { masked } from '../core/text/redact.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { allCodes, explain, inReadingOrder, lookUp, oldCodes, type Explained } from '../cli/codes/codes.js';
-import { completes } from '../cli/support/completes.js';
-import { suggest } from '../cli/support/suggest.js';
+import { completes } from '../cli/support/flags/completes.js';
+import { suggest } from '../cli/support/flags/suggest.js';
 
 export default class Explain extends SeqCommand<'explain'> {
   static override summary = 'Explain an error code, a term or a message';

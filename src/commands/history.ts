@@ -1,14 +1,14 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { secretsOf } from '../cli/support/operator.js';
-import { LANES_FLAG, READ_FLAGS, positiveFlag } from '../cli/support/flags.js';
+import { secretsOf } from '../cli/support/process/operator.js';
+import { LANES_FLAG, READ_FLAGS, positiveFlag } from '../cli/support/flags/flags.js';
 import { historyResult, timelineResult } from '../cli/present/cluster/history.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { CALLER_FLAGS, type CallerAccess } from '../cli/compose/caller.js';
 import { askOptions } from '../cli/compose/target.js';
-import { readHistory } from '../core/inspect/report/history.js';
-import { parseTimeWindow } from '../cli/support/time-window.js';
-import { cleaner } from '../core/base/redact.js';
+import { readHistory } from '../core/inspect/history/history.js';
+import { parseTimeWindow } from '../cli/support/flags/time-window.js';
+import { cleaner } from '../core/text/redact.js';
 
 /** The default of --limit with --since or --until. */
 const TIMELINE_LIMIT = 1000;

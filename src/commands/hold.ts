@@ -1,11 +1,11 @@
 import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../cli/command/change-command.js';
-import { advice } from '../core/base/steps.js';
-import { usageError } from '../cli/support/failure.js';
-import { ACT_FLAGS, durationFlag } from '../cli/support/flags.js';
+import { advice } from '../core/errors/steps.js';
+import { usageError } from '../cli/support/terminal/failure.js';
+import { ACT_FLAGS, durationFlag } from '../cli/support/flags/flags.js';
 import { holdResult } from '../cli/present/cluster/hold.js';
 import type { ResultOf } from '../cli/present/result.js';
-import { holdPromotion } from '../core/change/operate/hold.js';
+import { holdPromotion } from '../core/change/leadership/hold.js';
 
 export default class Hold extends ChangeCommand<'hold'> {
   static override summary = 'Pause failover for a limited time, for example during maintenance';

@@ -4,11 +4,11 @@ import { CALLER_FLAGS, HTTP_FLAG } from '../cli/compose/caller.js';
 import { requireLane } from '../cli/compose/require-lane.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';
-import { usageError } from '../cli/support/failure.js';
-import { durationFlag } from '../cli/support/flags.js';
-import { advice } from '../core/base/steps.js';
-import { parseCursor } from '../core/format/cursor.js';
-import { fieldOf } from '../core/format/json-text.js';
+import { usageError } from '../cli/support/terminal/failure.js';
+import { durationFlag } from '../cli/support/flags/flags.js';
+import { advice } from '../core/errors/steps.js';
+import { parseCursor } from '../core/format/chain/cursor.js';
+import { fieldOf } from '../core/format/json/json-text.js';
 import { Querier } from '../core/submit/query.js';
 import { Sequencers } from '../core/submit/sequencers.js';
 

@@ -6,11 +6,11 @@ import { warnOfAcceptedLoss } from '../cli/compose/stores.js';
 import { presentReplay } from '../cli/present/replay.js';
 import { presentFleetReplay } from '../cli/present/replay-fleet.js';
 import type { ResultOf } from '../cli/present/result.js';
-import { usageError } from '../cli/support/failure.js';
-import { heightFlag } from '../cli/support/flags.js';
-import { settingFlag } from '../cli/support/setting-flags.js';
-import { printable } from '../core/base/printable.js';
-import { blank, seq } from '../core/base/steps.js';
+import { usageError } from '../cli/support/terminal/failure.js';
+import { heightFlag } from '../cli/support/flags/flags.js';
+import { settingFlag } from '../cli/support/flags/setting-flags.js';
+import { printable } from '../core/text/printable.js';
+import { blank, seq } from '../core/errors/steps.js';
 
 const FORM = { ...seq('replay', { store: blank('DIR') }), child: [blank('COMMAND')] };
 

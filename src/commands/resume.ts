@@ -1,10 +1,10 @@
 import { ChangeCommand } from '../cli/command/change-command.js';
-import { ACT_FLAGS } from '../cli/support/flags.js';
+import { ACT_FLAGS } from '../cli/support/flags/flags.js';
 import { withFreezeHint } from '../cli/present/cluster/freeze.js';
 import { resumeResult } from '../cli/present/cluster/hold.js';
 import type { ResultOf } from '../cli/present/result.js';
-import { findFrozenLanes } from '../core/change/operate/frozen-lanes.js';
-import { resumePromotion } from '../core/change/operate/hold.js';
+import { findFrozenLanes } from '../core/change/freeze/frozen-lanes.js';
+import { resumePromotion } from '../core/change/leadership/hold.js';
 
 export default class Resume extends ChangeCommand<'resume'> {
   static override summary = 'End the failover pause that seq hold has set';

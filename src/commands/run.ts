@@ -3,18 +3,18 @@ import { SeqCommand } from '../cli/command/base-command.js';
 import type { Surroundings } from '../cli/cluster/settings.js';
 import type { RepeatedStart } from '../cli/run/again.js';
 import { readOnlyDialect } from '../cli/cluster/errors.js';
-import { toSeqError } from '../cli/support/failure.js';
-import { abandonOutput, stdoutIsLog } from '../cli/support/output.js';
-import { settingFlags } from '../cli/support/setting-flags.js';
-import { RUN_GROUPS, type SettingName } from '../cli/support/settings-table.js';
-import { threadHangs } from '../cli/support/hung-threads.js';
-import { Interrupted, onHangup } from '../cli/support/interrupt.js';
+import { toSeqError } from '../cli/support/terminal/failure.js';
+import { abandonOutput, stdoutIsLog } from '../cli/support/terminal/output.js';
+import { settingFlags } from '../cli/support/flags/setting-flags.js';
+import { RUN_GROUPS, type SettingName } from '../cli/support/flags/settings-table.js';
+import { threadHangs } from '../cli/support/process/hung-threads.js';
+import { Interrupted, onHangup } from '../cli/support/process/interrupt.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { splitDrops } from '../cli/run/again-drops.js';
 import { runSettings } from '../cli/run/settings.js';
 import { setting } from '../cli/config/settings.js';
 import { unknownVariables } from '../cli/config/variables.js';
-import type { StopCode } from '../core/base/events.js';
+import type { StopCode } from '../core/ports/events.js';
 
 export default class Run extends SeqCommand<'run'> {
   static override summary = 'Run a sequencer: follow the leader, and take over when its lease expires';
@@ -100,7 +100,7 @@ export default class Run extends SeqCommand<'run'> {
     });
     if (settings.lanes !== '') Run.graceMs += settings.drainTimeoutMs;
     const [{ openLog }, { runHost }, { thisRunMachine }] = await Promise.all([
-      import('../core/adapters/log/log.js'),
+      import('../adapters/log/log.js'),
       import('../cli/compose/run-host.js'),
       import('../cli/compose/run-machine.js'),
     ]);

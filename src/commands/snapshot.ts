@@ -7,12 +7,12 @@ import { askOptions } from '../cli/compose/target.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { presentSnapshots } from '../cli/present/snapshot.js';
 import { announcedAddresses, checkAddresses } from '../cli/submit/addresses.js';
-import { requireProcessViews } from '../core/change/steer/fleet-state.js';
+import { requireProcessViews } from '../core/change/placement/fleet-state.js';
 import { takeSnapshots } from '../core/change/take-snapshots.js';
 import { lanePattern } from '../core/fleet/pattern.js';
 import { liveProcesses } from '../core/fleet/processes.js';
 import { inspectCluster } from '../core/inspect/view/inspect.js';
-import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
+import { refuseNoAnswer } from '../core/inspect/view/nodes/no-answer.js';
 
 export default class Snapshot extends SeqCommand<'snapshot'> {
   static override summary = "Take a snapshot of the application's state";

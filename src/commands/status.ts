@@ -4,11 +4,11 @@ import type { Cluster } from '../cli/compose/open-cluster.js';
 import type { FuelCluster } from '../cli/compose/fuel-nodes.js';
 import { fleetStatusResult, statusResult } from '../cli/present/cluster/status.js';
 import type { KindedResult, ResultOf } from '../cli/present/result.js';
-import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS } from '../cli/support/flags.js';
+import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS } from '../cli/support/flags/flags.js';
 import { readStatus } from '../core/inspect/report/status.js';
 import type { StartCommands } from '../core/inspect/view/cluster-view.js';
-import type { AskSequencer } from '../core/inspect/view/silent-sequencers.js';
-import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
+import type { AskSequencer } from '../core/inspect/view/sequencers/silent-sequencers.js';
+import { refuseNoAnswer } from '../core/inspect/view/nodes/no-answer.js';
 
 export default class Status extends SeqCommand<'status'> {
   static override summary = 'Show the leader, the committed height, the health of every node, and what to do next';

@@ -1,14 +1,14 @@
 import { Args, Flags } from '@oclif/core';
 import { ChangeCommand } from '../cli/command/change-command.js';
-import { completes } from '../cli/support/completes.js';
-import { usageError } from '../cli/support/failure.js';
-import { seq } from '../core/base/steps.js';
-import { ACT_FLAGS } from '../cli/support/flags.js';
+import { completes } from '../cli/support/flags/completes.js';
+import { usageError } from '../cli/support/terminal/failure.js';
+import { seq } from '../core/errors/steps.js';
+import { ACT_FLAGS } from '../cli/support/flags/flags.js';
 import { freedLocksResult, freeLocksEffect, stepdownEffect, stepdownResult } from '../cli/present/cluster/stepdown.js';
 import type { KindedResult, ResultOf } from '../cli/present/result.js';
 import { startCommands } from '../cli/compose/target.js';
-import { freeLocks } from '../core/change/operate/free-locks.js';
-import { stepDown } from '../core/change/operate/stepdown.js';
+import { freeLocks } from '../core/change/leadership/free-locks.js';
+import { stepDown } from '../core/change/leadership/stepdown.js';
 
 export default class Stepdown extends ChangeCommand<'stepdown'> {
   static override summary = 'Hand leadership over to another sequencer';

@@ -1,9 +1,9 @@
 import { Args, Flags } from '@oclif/core';
-import { amended, SeqError } from '../core/base/errors.js';
-import { isSeq } from '../core/base/steps.js';
+import { amended, SeqError } from '../core/errors/errors.js';
+import { isSeq } from '../core/errors/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { completes } from '../cli/support/completes.js';
-import { durationFlag } from '../cli/support/flags.js';
+import { completes } from '../cli/support/flags/completes.js';
+import { durationFlag } from '../cli/support/flags/flags.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { sequencedNow, submitResult } from '../cli/present/submit.js';
 import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';

@@ -1,6 +1,6 @@
 import { Args, Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { countFlag, heightFlag } from '../cli/support/flags.js';
+import { countFlag, heightFlag } from '../cli/support/flags/flags.js';
 import { CALLER_FLAGS, HTTP_FLAG } from '../cli/compose/caller.js';
 import { requireLane } from '../cli/compose/require-lane.js';
 import { askOptions } from '../cli/compose/target.js';
@@ -9,10 +9,10 @@ import { traceResult } from '../cli/present/trace.js';
 import { announcedAddresses, checkAddresses } from '../cli/submit/addresses.js';
 import { aimTraceSteps, readFrom } from '../cli/submit/http-steps.js';
 import { wantedItem } from '../cli/submit/wanted-item.js';
-import { laneAddresses } from '../core/nodes/sequencer-client.js';
-import { traceItem } from '../core/inspect/report/trace.js';
+import { laneAddresses } from '../core/sequencer-api/sequencer-client.js';
+import { traceItem } from '../core/inspect/trace/trace.js';
 import { inspectCluster } from '../core/inspect/view/inspect.js';
-import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
+import { refuseNoAnswer } from '../core/inspect/view/nodes/no-answer.js';
 
 /** One sequencer has this long to answer. */
 const LIMIT_MS = 3000;

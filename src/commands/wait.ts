@@ -1,14 +1,14 @@
 import { Flags } from '@oclif/core';
-import { DEFAULT_LANE } from '../core/base/default-lane.js';
-import { advice, distinct, isSeq } from '../core/base/steps.js';
+import { DEFAULT_LANE } from '../core/text/default-lane.js';
+import { advice, distinct, isSeq } from '../core/errors/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
-import { completes } from '../cli/support/completes.js';
-import { usageError } from '../cli/support/failure.js';
+import { completes } from '../cli/support/flags/completes.js';
+import { usageError } from '../cli/support/terminal/failure.js';
 import type { ResultOf } from '../cli/present/result.js';
 import type { Scope } from '../core/inspect/survey/scope.js';
-import { LANES_FLAG } from '../cli/support/flags.js';
-import { formatDuration } from '../cli/support/units.js';
-import { systemClock } from '../core/nodes/system-clock.js';
+import { LANES_FLAG } from '../cli/support/flags/flags.js';
+import { formatDuration } from '../cli/support/flags/units.js';
+import { systemClock } from '../core/base/system-clock.js';
 import {
   parseCondition,
   pendingReadmission,
@@ -18,7 +18,7 @@ import {
   readRound,
 } from '../core/inspect/report/wait.js';
 import { readLane } from '../core/inspect/survey/survey.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { EXIT, SeqError } from '../core/errors/errors.js';
 
 const CONDITIONS = ['leader', 'height=H', 'follower=ID', 'healthy', 'restart-safe', 'epoch>E'];
 

@@ -2,8 +2,8 @@
 // seen, not after it was requested. An unknown name is error 66 with the list of names. An action on a dead process is
 // error 76, because it did not have the intended effect.
 import { rmSync } from 'node:fs';
-import { seq } from '../core/base/steps.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { seq } from '../core/errors/steps.js';
+import { EXIT, SeqError } from '../core/errors/errors.js';
 import type { ClusterView } from '../core/inspect/view/cluster-view.js';
 import { pathsOf } from './plan.js';
 import { stopProcess, waitUntil, waitUntilDead } from './processes.js';

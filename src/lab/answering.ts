@@ -1,9 +1,9 @@
 // Is a process of a lab up? Something must answer on its port, and it must be the process that was started. A port is
 // picked before it is bound, so another lab's server may answer there. The server that answers states its pid, and only
 // the pid of our process counts.
-import { advice, seq, shellLine, type NextStep } from '../core/base/steps.js';
-import type { ErrorCode } from '../core/base/error-codes.js';
-import { SeqError } from '../core/base/errors.js';
+import { advice, seq, shellLine, type NextStep } from '../core/errors/steps.js';
+import type { ErrorCode } from '../core/errors/error-codes.js';
+import { SeqError } from '../core/errors/errors.js';
 import { getJson } from './http-get.js';
 import { pathsOf, type Place } from './plan.js';
 import { lastLines, waitUntil } from './processes.js';

@@ -1,8 +1,8 @@
 // What a lab needs to run somebody's application: its child process, and a token that may create lanes.
 import { randomBytes } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
-import { SeqError } from '../core/base/errors.js';
-import { advice } from '../core/base/steps.js';
+import { SeqError } from '../core/errors/errors.js';
+import { advice } from '../core/errors/steps.js';
 import { tokenFileOf, type LabSettings } from './plan.js';
 
 /** Only a lab with a pattern has a token, because the callers of every other lab send none. */

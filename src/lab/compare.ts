@@ -1,7 +1,7 @@
 // Was every line sequenced exactly once, in order, byte for byte? Pure: compares what was sent with what was read and
 // returns the differences with a witness. Repeated lines of the file are counted. A line is lost when it came out fewer
 // times than it went in.
-import { asBuffer } from '../core/format/items.js';
+import { asBuffer } from '../core/format/chain/items.js';
 
 export interface Comparison {
   sent: number;

@@ -2,8 +2,8 @@
 // usually have.
 import { readFileSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { blank, seq } from '../core/base/steps.js';
-import { SeqError } from '../core/base/errors.js';
+import { blank, seq } from '../core/errors/steps.js';
+import { SeqError } from '../core/errors/errors.js';
 import { linesOf } from './compare.js';
 
 export interface DemoFile {

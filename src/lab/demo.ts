@@ -4,14 +4,14 @@
 // The file is sent in three parts. The first half is acknowledged. The second part is given to the leader, which is
 // killed as soon as the part is in its inbox (or its block time has passed). The rest is sent only after the kill, so
 // that the successor always has work of its own.
-import { seq, type NextStep } from '../core/base/steps.js';
-import { decodeBlockData } from '../core/format/items.js';
+import { seq, type NextStep } from '../core/errors/steps.js';
+import { decodeBlockData } from '../core/format/chain/items.js';
 import { submitItems, type SubmitSummary } from '../core/submit/submit.js';
-import { systemClock, systemRandom } from '../core/nodes/system-clock.js';
+import { systemClock, systemRandom } from '../core/base/system-clock.js';
 import { tailBlocks } from '../core/read/tail.js';
 import type { ClusterView } from '../core/inspect/view/cluster-view.js';
-import { SeqError } from '../core/base/errors.js';
-import type { NodePort } from '../core/base/ports.js';
+import { SeqError } from '../core/errors/errors.js';
+import type { NodePort } from '../core/ports/ports.js';
 import { find, labKill, labStart } from './act.js';
 import { compareItems, type Comparison } from './compare.js';
 import type { DemoFile } from './demo-file.js';

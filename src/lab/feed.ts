@@ -1,8 +1,8 @@
 // A sequencer's live feed of committed blocks (`GET /v1/blocks?from=H`), read until stopped, each block with its time
 // of arrival. A feed that ends by itself is an error. A watcher must not take silence for "nothing was committed".
-import type { CommittedBlock } from '../core/base/ports.js';
-import { itemCountOf } from '../core/format/items.js';
-import { fetchFromPeer } from '../core/nodes/peer-feed.js';
+import type { CommittedBlock } from '../core/ports/ports.js';
+import { itemCountOf } from '../core/format/chain/items.js';
+import { fetchFromPeer } from '../core/sequencer-api/peer-feed.js';
 
 export interface FeedBlock {
   height: number;

@@ -2,8 +2,8 @@
 // reasons. A client that reconnects to a dead server's port within that range can get the same port as its source: it
 // would connect to itself and read back its own bytes. And an outgoing connection could take the port meanwhile.
 import { createServer } from 'node:net';
-import { advice } from '../core/base/steps.js';
-import { SeqError } from '../core/base/errors.js';
+import { advice } from '../core/errors/steps.js';
+import { SeqError } from '../core/errors/errors.js';
 
 const LOWEST = 17_000;
 const HIGHEST = 31_999;

@@ -1,7 +1,7 @@
 // Asks a sequencer of the lab, on loopback, for a JSON object.
-import { parseObject } from '../core/base/http-answer.js';
-import { sendToRoute } from '../core/nodes/call-route.js';
-import type { RouteName } from '../core/nodes/sequencer-routes.js';
+import { parseObject } from '../core/net/http-answer.js';
+import { sendToRoute } from '../core/sequencer-api/call-route.js';
+import type { RouteName } from '../core/sequencer-api/sequencer-routes.js';
 
 /** `at`: a port of loopback, or a URL. Undefined unless an object came with status 200 within the limit. */
 export async function getJson(

@@ -3,9 +3,9 @@
 // names a process.
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { seq } from '../core/base/steps.js';
-import { SeqError } from '../core/base/errors.js';
-import { checkTiming, DEFAULT_TIMING } from '../core/base/config.js';
+import { seq } from '../core/errors/steps.js';
+import { SeqError } from '../core/errors/errors.js';
+import { checkTiming, DEFAULT_TIMING } from '../core/timings/config.js';
 import { lanePattern } from '../core/fleet/pattern.js';
 import type { ProcessSpec } from './processes.js';
 import type { Persistence } from './redis-server.js';

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { httpCall } from '../core/base/http-call.js';
+import { httpCall } from '../core/net/http-call.js';
 import { NUMERIC_SETTINGS } from '../core/protocol/lane-settings.js';
 import { isPortTaken, START_LIMIT_MS, waitUntilAnswering } from './answering.js';
 import { freePorts } from './free-port.js';

@@ -3,8 +3,8 @@
 // "dead" and is never signalled. Linux reads /proc (many containers have no `ps`); other systems ask `ps`.
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { advice } from '../core/base/steps.js';
-import { SeqError } from '../core/base/errors.js';
+import { advice } from '../core/errors/steps.js';
+import { SeqError } from '../core/errors/errors.js';
 import { bootId, statOf } from '../core/base/processes.js';
 
 /**

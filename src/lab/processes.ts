@@ -5,8 +5,8 @@ import { spawn } from 'node:child_process';
 import { closeSync, fstatSync, mkdirSync, openSync, readSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { blank, program, seq } from '../core/base/steps.js';
-import { SeqError } from '../core/base/errors.js';
+import { blank, program, seq } from '../core/errors/steps.js';
+import { SeqError } from '../core/errors/errors.js';
 import { signalIfOurs, startTokenOf, stateOf, type ProcessIdentity } from './process-identity.js';
 
 export interface ProcessSpec {

@@ -4,8 +4,8 @@
 import { accessSync, constants, statSync } from 'node:fs';
 import { connect } from 'node:net';
 import { delimiter, join } from 'node:path';
-import { advice } from '../core/base/steps.js';
-import { SeqError } from '../core/base/errors.js';
+import { advice } from '../core/errors/steps.js';
+import { SeqError } from '../core/errors/errors.js';
 
 /** Which part of a node's data outlives the process. */
 export type Persistence = 'none' | 'everysec' | 'always';

@@ -1,8 +1,8 @@
 // Runs this program's own commands as processes, as an operator would. So the lab shows what the commands really do.
 // stdout and stderr are kept whole up to 64 MiB. At the limit the child is ended with SIGKILL, with an error.
 import { spawn } from 'node:child_process';
-import { advice, program, shellLine } from '../core/base/steps.js';
-import { SeqError } from '../core/base/errors.js';
+import { advice, program, shellLine } from '../core/errors/steps.js';
+import { SeqError } from '../core/errors/errors.js';
 import { SELF } from './plan.js';
 
 export interface Ended {

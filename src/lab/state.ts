@@ -13,13 +13,13 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { advice, seq } from '../core/base/steps.js';
-import { SeqError } from '../core/base/errors.js';
-import { USE_NEWER_RELEASE } from '../core/format/newer.js';
+import { advice, seq } from '../core/errors/steps.js';
+import { SeqError } from '../core/errors/errors.js';
+import { USE_NEWER_RELEASE } from '../core/format/versions/newer.js';
 import { makeFolder, stateHome } from '../core/base/home.js';
 import type { LabSettings, Place } from './plan.js';
 import { startTokenOf, stateOf, type ProcessIdentity } from './process-identity.js';
-import { parseObject } from '../core/base/http-answer.js';
+import { parseObject } from '../core/net/http-answer.js';
 
 export interface ProcessRecord extends Place {
   /** Null until the process was started for the first time. */

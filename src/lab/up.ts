@@ -4,8 +4,8 @@
 // somebody; it stays dead until `lab start`. A kept lab, and one of which nothing lives any more, is like one after a
 // power cut: all of it is started, and a recovery gives it a new generation before anything is written.
 import { isDeepStrictEqual } from 'node:util';
-import { advice, seq } from '../core/base/steps.js';
-import { amended, SeqError } from '../core/base/errors.js';
+import { advice, seq } from '../core/errors/steps.js';
+import { amended, SeqError } from '../core/errors/errors.js';
 import { makeFolder } from '../core/base/home.js';
 import { isPortTaken } from './answering.js';
 import { ensureTokenFile } from './application.js';

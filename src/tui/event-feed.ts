@@ -1,6 +1,6 @@
 // The events of `seq watch` as data for scripts (`seq events`). The first ones tell the present state, and each later
 // one is a difference between two probes. So a state that begins and ends between two probes is not seen.
-import type { Verdict } from '../core/base/verdicts.js';
+import type { Verdict } from '../core/errors/verdicts.js';
 import type { ClusterView } from '../core/inspect/view/cluster-view.js';
 import type { LaneRow, NodeShare, Overview } from '../core/inspect/survey/overview.js';
 import { levelOf, type Change } from './model/lane-events.js';

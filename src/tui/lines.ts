@@ -1,6 +1,6 @@
 // The watch as lines that are only appended, for screen readers and for terminals without cursor movement.
-import { stepTexts } from '../core/base/step-lines.js';
-import { isWorse } from '../core/base/verdicts.js';
+import { stepTexts } from '../core/errors/step-lines.js';
+import { isWorse } from '../core/errors/verdicts.js';
 import type { Reading } from './model/reading.js';
 import { leaderText, marginText, summaryLines } from './model/summary.js';
 import { eachReading, type Pace, type Source } from './sources/source.js';

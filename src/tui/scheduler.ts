@@ -1,6 +1,6 @@
 // Decides when each source is read, and opens and closes lanes and the fleet as the operator enters and leaves them.
-import type { Clock } from '../core/base/ports.js';
-import { pause } from '../core/nodes/pause.js';
+import type { Clock } from '../core/ports/ports.js';
+import { pause } from '../core/base/pause.js';
 import { staleAgeMs, type Reading } from './model/reading.js';
 import { currentPage, type Scope } from './model/state.js';
 import { DEFAULT_INTERVAL_MS, type ReadRequest, type Source } from './sources/source.js';

@@ -1,5 +1,5 @@
 // The live screen. It connects the store, the sources, the terminal and the React tree.
-import { isWorse } from '../core/base/verdicts.js';
+import { isWorse } from '../core/errors/verdicts.js';
 import { App } from './app.js';
 import type { Effects } from './hooks/use-watch.js';
 import type { RunAction } from './model/action.js';

@@ -1,5 +1,5 @@
 // Holds the state outside React, so that sources can update it and components can subscribe to it.
-import type { Clock } from '../core/base/ports.js';
+import type { Clock } from '../core/ports/ports.js';
 import { initialState, reduce, type WatchAction, type WatchSetup, type WatchState } from './model/state.js';
 
 export class Store {

@@ -2,7 +2,7 @@
 // are removed. All text from nodes and sequencers passes through here before it reaches the screen, so that no name can
 // move the cursor.
 import stringWidth from 'string-width';
-import { blanked } from '../core/base/printable.js';
+import { blanked } from '../core/text/printable.js';
 
 const PLAIN = /^[\x20-\x7e]*$/;
 const graphemes = new Intl.Segmenter('en', { granularity: 'grapheme' });

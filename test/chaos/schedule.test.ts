@@ -1,6 +1,6 @@
 // Does the chaos scheduler draw everything from the seed, and does it never let a quorum forget?
 import { describe, expect, test } from 'vitest';
-import type { NodePort } from '../../src/core/base/ports.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import { IntactNodes } from '../../src/lab/chaos/intact-nodes.js';
 import { rounds, type Round } from '../../src/lab/chaos/schedule.js';
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { condaTool } from '../../scripts/conda-tools.mjs';
 import { environment, newHome, root, runSeq } from '../support/spawn-seq.js';
-import { wholeScript } from '../../src/core/adapters/redis/lua-files.js';
+import { wholeScript } from '../../src/adapters/redis/lua-files.js';
 
 const SCRIPTS = readdirSync(join(root, 'lua')).flatMap((file) => /^(.*)\.lua$/.exec(file)?.[1] ?? []);
 

@@ -3,7 +3,7 @@
 // that can be seen of the node must be equal, so that what the model and the simulator prove holds for Lua. A
 // difference is cut down to few acts and printed. SEQ_SEED=… repeats one sequence, SEQ_SEQUENCES=… sets how many.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { NodePort } from '../../src/core/base/ports.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import type { Mutant } from '../support/memory-node.js';
 import { line, LIMIT_MS, picture } from './plain.js';
 import { randomActs, type Act } from './random-calls.js';

@@ -1,7 +1,7 @@
 // The scripts of `seq lock`, on the in-memory node of the model and on a real redis-server: both must answer alike.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import type { NodePort } from '../../src/core/base/ports.js';
-import { genesisHash } from '../../src/core/format/block.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
+import { genesisHash } from '../../src/core/format/chain/block.js';
 import type { LocksView, LockStep, NodeCall, NodeReply } from '../../src/core/protocol/types.js';
 import { LIMIT_MS } from './plain.js';
 import { memorySubject, redisSubject, type Subject } from './subject.js';

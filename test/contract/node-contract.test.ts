@@ -1,8 +1,8 @@
 // The NodePort contract, row by row, on the in-memory node and on a real redis-server: call → reply. docs/PROTOCOL.md
 // sections 4 and 8.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { genesisHash, makeBlock } from '../../src/core/format/block.js';
-import type { NodePort } from '../../src/core/base/ports.js';
+import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import type { Block, NodeCall, NodeView, WriteMode } from '../../src/core/protocol/types.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { line, LIMIT_MS, plain } from './plain.js';

@@ -1,6 +1,6 @@
 // Replies and views without what two servers may rightly differ in: times, run ids, challenges, the wording of a
 // diagnosis, the server's INFO and memory.
-import type { NodePort } from '../../src/core/base/ports.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import type { NodeReply } from '../../src/core/protocol/types.js';
 
 export const LIMIT_MS = 60_000;

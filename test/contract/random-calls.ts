@@ -1,7 +1,7 @@
 // Seeded random sequences of calls and mishaps for the differential test: mostly plausible (two or three terms, a
 // small tree of blocks, epochs and heights near the node's own), now and then absurd. What is near, a shadow node in
 // memory tells: a sequence depends on its seed alone, never on what the two nodes under test answered.
-import { genesisHash, makeBlock } from '../../src/core/format/block.js';
+import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
 import type { Block, NodeCall } from '../../src/core/protocol/types.js';
 import { applyCall, emptyNodeState, memoryIdentity } from '../support/memory-node.js';
 import { afflict, IDENTITY, NODE_ID, type Mishap } from './subject.js';

@@ -1,7 +1,7 @@
 // recover_node on the in-memory node and on a real redis-server: the next generation over a node of the old one, only
 // as the plan saw it. docs/PROTOCOL.md sections 4 and 8.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { genesisHash, makeBlock } from '../../src/core/format/block.js';
+import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
 import { recoveryExpectation, type HeadFacts, type NodeCall, type NodeView } from '../../src/core/protocol/types.js';
 import { line, LIMIT_MS } from './plain.js';
 import { IDENTITY, KINDS, NODE_ID, subjectOf, type Subject } from './subject.js';

@@ -1,6 +1,6 @@
 // `post_roster` on the in-memory node of the simulator and on a real redis-server: both must answer alike.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import type { NodePort } from '../../src/core/base/ports.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import type { NodeCall } from '../../src/core/protocol/types.js';
 import { LIMIT_MS } from './plain.js';
 import { memorySubject, redisSubject, type Subject } from './subject.js';

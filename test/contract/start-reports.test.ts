@@ -1,6 +1,6 @@
 // `report_start` and `discard_unused` on the in-memory node and on a real redis-server: both must respond alike.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import type { NodePort } from '../../src/core/base/ports.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import type { NodeCall } from '../../src/core/protocol/types.js';
 import { LIMIT_MS } from './plain.js';
 import { memorySubject, redisSubject, type Subject } from './subject.js';

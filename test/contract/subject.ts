@@ -1,9 +1,9 @@
 // What the contract suite runs on: one node, in memory or a real redis-server, with the same hands on its data. Both
 // must answer alike.
 import { Redis } from 'ioredis';
-import { keysOf } from '../../src/core/adapters/redis/keys.js';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
-import type { ClusterIdentity, NodePort } from '../../src/core/base/ports.js';
+import { keysOf } from '../../src/adapters/redis/keys.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
+import type { ClusterIdentity, NodePort } from '../../src/core/ports/ports.js';
 import { MemoryNode, MemoryServer, wipe, type MemoryNodeState, type Mutant } from '../support/memory-node.js';
 import { startRedis } from '../support/redis-server.js';
 

@@ -1,6 +1,6 @@
 // `note_summary` on the in-memory node of the simulator and on a real redis-server: both must answer alike.
 import { expect, onTestFinished, test } from 'vitest';
-import { summariesIn, summaryCall, summaryOf } from '../../src/core/format/settings-summary.js';
+import { summariesIn, summaryCall, summaryOf } from '../../src/core/format/node-records/settings-summary.js';
 import { LIMIT_MS } from './plain.js';
 import { memorySubject, redisSubject } from './subject.js';
 

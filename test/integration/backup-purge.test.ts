@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
-import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
-import { requireCatalog } from '../../src/core/backup/catalog.js';
-import { BackupWriter } from '../../src/core/backup/save.js';
+import { openStoreFolder } from '../../src/adapters/store/lmdb-reader.js';
+import { requireCatalog } from '../../src/core/backup/catalog/catalog.js';
+import { BackupWriter } from '../../src/core/backup/save/save.js';
 import type { BackupSource } from '../../src/core/backup/source.js';
-import type { Tombstone } from '../../src/core/base/tombstones.js';
+import type { Tombstone } from '../../src/core/ports/tombstones.js';
 import { configurationText } from '../../src/core/protocol/configuration.js';
 import {
   Lanes,

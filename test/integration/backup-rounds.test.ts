@@ -7,13 +7,13 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
 import { backupChain } from '../../src/cli/compose/backups.js';
 import { presentVerified } from '../../src/cli/present/backup.js';
-import { requireCatalog } from '../../src/core/backup/catalog.js';
-import { BackupWriter, type WriterOptions } from '../../src/core/backup/save.js';
+import { requireCatalog } from '../../src/core/backup/catalog/catalog.js';
+import { BackupWriter, type WriterOptions } from '../../src/core/backup/save/save.js';
 import type { SourceChain } from '../../src/core/backup/source.js';
 import { targetFailed, type BackupTarget } from '../../src/core/backup/target.js';
-import { snapshotFolder } from '../../src/core/adapters/snapshot/folder.js';
-import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
-import type { CommittedBlock } from '../../src/core/base/ports.js';
+import { snapshotFolder } from '../../src/adapters/snapshot/folder.js';
+import { openStoreFolder } from '../../src/adapters/store/lmdb-reader.js';
+import type { CommittedBlock } from '../../src/core/ports/ports.js';
 import { Lanes, damagesIn, memoryTarget, prune, rangesIn, watcher } from '../support/backups.js';
 import { openStore } from '../support/open-store.js';
 

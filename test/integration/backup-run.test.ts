@@ -3,8 +3,8 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { readCatalog } from '../../src/core/backup/catalog.js';
-import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
+import { readCatalog } from '../../src/core/backup/catalog/catalog.js';
+import { folderTarget } from '../../src/adapters/backup/folder-target.js';
 import {
   endAllAfterEach,
   flagsOf,

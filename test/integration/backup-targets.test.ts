@@ -7,11 +7,11 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
-import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
-import { s3Settings } from '../../src/core/adapters/backup/s3-settings.js';
-import { openS3Target } from '../../src/core/adapters/backup/s3-target.js';
+import { folderTarget } from '../../src/adapters/backup/folder-target.js';
+import { s3Settings } from '../../src/adapters/backup/s3-settings.js';
+import { openS3Target } from '../../src/adapters/backup/s3-target.js';
 import { holdsAny, type BackupTarget } from '../../src/core/backup/target.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
 import { watcher } from '../support/backups.js';
 
 let dir: string;

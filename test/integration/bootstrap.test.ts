@@ -1,12 +1,12 @@
 // @module-tag slow
 // `seq cluster init`: all or nothing, on real servers and on the in-memory node (docs/PROTOCOL.md section 8).
 import { afterEach, describe, expect, test } from 'vitest';
-import { bootstrap, sizeWarnings } from '../../src/core/change/operate/bootstrap.js';
-import { systemClock, systemRandom } from '../../src/core/nodes/system-clock.js';
-import type { SeqError } from '../../src/core/base/errors.js';
-import type { NodePort } from '../../src/core/base/ports.js';
+import { bootstrap, sizeWarnings } from '../../src/core/change/init/bootstrap.js';
+import { systemClock, systemRandom } from '../../src/core/base/system-clock.js';
+import type { SeqError } from '../../src/core/errors/errors.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import type { NodeCall, NodeView } from '../../src/core/protocol/types.js';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { MemoryNode, MemoryServer } from '../support/memory-node.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';

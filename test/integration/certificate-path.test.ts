@@ -2,8 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { TlsSettings } from '../../src/core/adapters/redis/client-options.js';
-import { nodeCertificates } from '../../src/core/adapters/redis/node-certificates.js';
+import type { TlsSettings } from '../../src/adapters/redis/client-options.js';
+import { nodeCertificates } from '../../src/adapters/redis/node-certificates.js';
 import { launchServer, onFreePort } from '../support/redis-server.js';
 import { Authority } from '../support/rotating/pki.js';
 import { newHome } from '../support/spawn-seq.js';

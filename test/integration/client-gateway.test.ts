@@ -2,7 +2,7 @@
 // The client behind an API gateway: its headers, and rate limits.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Gateway } from '../../src/core/base/gateway.js';
+import { Gateway } from '../../src/core/net/gateway.js';
 import { SequencerClient, type ClientOptions } from '../../src/index.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { pushItems, serveLanes } from '../support/http-callers.js';

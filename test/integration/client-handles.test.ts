@@ -4,7 +4,7 @@ import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { LaneHandles } from '../../src/client/lane-handles.js';
-import { SeqError } from '../../src/core/base/errors.js';
+import { SeqError } from '../../src/core/errors/errors.js';
 import type { LaneCatalog, LaneDirectory } from '../../src/core/host/directory.js';
 import { Transport } from '../../src/core/submit/transport.js';
 import { SequencerClient, type ClientOptions, type LaneHandle } from '../../src/index.js';

@@ -1,9 +1,9 @@
 // @module-tag slow
 // Callers that know only the address of one process of a fleet, while it is drained, restarts or closes their lane.
 import { afterEach, expect, test } from 'vitest';
-import { movedTo } from '../../src/core/nodes/forwarding-addresses.js';
+import { movedTo } from '../../src/core/sequencer-api/forwarding-addresses.js';
 import type { LaneDirectory } from '../../src/core/host/directory.js';
-import { startHttpServer } from '../../src/core/adapters/serve/server.js';
+import { startHttpServer } from '../../src/adapters/http-server/server.js';
 import { peerArchive } from '../../src/core/read/tail-peer.js';
 import { SequencerClient } from '../../src/index.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';

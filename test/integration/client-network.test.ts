@@ -3,9 +3,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterEach, expect, test, vi } from 'vitest';
 import { sequencersOf } from '../../src/cli/submit/addresses.js';
-import type { NodePort } from '../../src/core/base/ports.js';
-import { httpCall } from '../../src/core/base/http-call.js';
-import { Probes } from '../../src/core/nodes/probes.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
+import { httpCall } from '../../src/core/net/http-call.js';
+import { Probes } from '../../src/core/sequencer-api/probes.js';
 import { Batcher } from '../../src/core/submit/batch.js';
 import { Sequencers } from '../../src/core/submit/sequencers.js';
 import { Session } from '../../src/core/submit/session.js';

@@ -3,8 +3,8 @@
 // costs the others. Then the contract under plain JavaScript.
 import { getEventListeners } from 'node:events';
 import { afterEach, describe, expect, test } from 'vitest';
-import { encodeItems } from '../../src/core/format/items.js';
-import type { BatchOrder, Item, SubmitOutcome } from '../../src/core/base/ports.js';
+import { encodeItems } from '../../src/core/format/chain/items.js';
+import type { BatchOrder, Item, SubmitOutcome } from '../../src/core/ports/ports.js';
 import { childDataOf, itemsOf, SeqError, SequencerClient, type ClientOptions } from '../../src/index.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { startHttpProxy } from '../support/http-proxy.js';

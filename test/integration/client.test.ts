@@ -3,8 +3,8 @@
 import { createServer, type RequestListener } from 'node:http';
 import { once } from 'node:events';
 import { afterEach, describe, expect, test } from 'vitest';
-import { encodeExec, encodeItems, itemDigest } from '../../src/core/format/items.js';
-import type { CommittedBlock, SubmitOutcome } from '../../src/core/base/ports.js';
+import { encodeExec, encodeItems, itemDigest } from '../../src/core/format/chain/items.js';
+import type { CommittedBlock, SubmitOutcome } from '../../src/core/ports/ports.js';
 import { startHttpServer, type HttpServer } from '../support/http-server.js';
 import { SeqError, SequencerClient, type ClientOptions } from '../../src/index.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';

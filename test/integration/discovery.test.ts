@@ -3,8 +3,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { openCluster } from '../../src/cli/compose/open-cluster.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';

@@ -3,15 +3,15 @@
 // row.
 import { Redis } from 'ioredis';
 import { describe, expect, it, test } from 'vitest';
-import { stepTexts } from '../../src/core/base/step-lines.js';
-import { diagnose } from '../../src/core/inspect/report/doctor.js';
-import type { CheckedNode } from '../../src/core/inspect/report/doctor-finding.js';
-import type { NodeCheckup } from '../../src/core/base/ports.js';
+import { stepTexts } from '../../src/core/errors/step-lines.js';
+import { diagnose } from '../../src/core/inspect/doctor/doctor.js';
+import type { CheckedNode } from '../../src/core/inspect/doctor/doctor-finding.js';
+import type { NodeCheckup } from '../../src/core/ports/ports.js';
 import type { NodeView, Presence } from '../../src/core/protocol/types.js';
 import { startRedis } from '../support/redis-server.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
-import { PASSWORD_ADVICE } from '../../src/core/inspect/view/no-answer.js';
+import { PASSWORD_ADVICE } from '../../src/core/inspect/view/nodes/no-answer.js';
 
 const OPTIONS = {
   nodeTimeoutMs: 100,

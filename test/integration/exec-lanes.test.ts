@@ -2,12 +2,12 @@
 // Exec protocol 2: one real child for several lanes. Time is virtual, so a deadline passes only where a test says so.
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
-import { decodeBlockData } from '../../src/core/format/items.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
-import type { Producer } from '../../src/core/base/ports.js';
-import { childSpawner } from '../../src/core/adapters/produce/child-process.js';
-import { ChildHost } from '../../src/core/produce/child-host.js';
-import { execProducer } from '../../src/core/produce/exec.js';
+import { decodeBlockData } from '../../src/core/format/chain/items.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
+import type { Producer } from '../../src/core/ports/ports.js';
+import { childSpawner } from '../../src/adapters/child/child-process.js';
+import { ChildHost } from '../../src/core/child/child-host.js';
+import { execProducer } from '../../src/core/child/exec.js';
 import { ChainMaker } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';

@@ -3,10 +3,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { keysOf } from '../../src/core/adapters/redis/keys.js';
-import { RedisNode, type RedisNodeOptions } from '../../src/core/adapters/redis/node.js';
-import { LinePool } from '../../src/core/adapters/redis/shared/lines.js';
-import { resolver } from '../../src/core/base/resolver.js';
+import { keysOf } from '../../src/adapters/redis/keys.js';
+import { RedisNode, type RedisNodeOptions } from '../../src/adapters/redis/node.js';
+import { LinePool } from '../../src/adapters/redis/shared/lines.js';
+import { resolver } from '../../src/core/net/resolver.js';
 import { LIMIT } from '../lua/fixture.js';
 import { afterTest, client, endAllAfterEach, redis } from '../support/live-sequencers.js';
 import { eventually } from '../support/patience.js';

@@ -1,7 +1,7 @@
 // @module-tag slow
 // A cluster that version 0.1.0 made knows no configuration. Who says which nodes it has? On real servers and processes.
 import { expect, test } from 'vitest';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import {

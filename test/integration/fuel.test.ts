@@ -4,10 +4,10 @@
 // (docs/FUEL.md).
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { FuelNode } from '../../src/core/adapters/redis/fuel/fuel-node.js';
+import { FuelNode } from '../../src/adapters/redis/fuel/fuel-node.js';
 import { gather } from '../../src/core/fuel/gather.js';
 import { probeAll } from '../../src/core/fuel/probe.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';

@@ -2,8 +2,8 @@
 // Somebody between the client and the sequencer: a proxy, a balancer, a login page. Only a sequencer's own JSON is its
 // word. Everything else is named as what it is, with its status and its first words, and decides nothing.
 import { afterEach, describe, expect, test } from 'vitest';
-import { fetchFromPeer } from '../../src/core/nodes/peer-feed.js';
-import { askStatus } from '../../src/core/nodes/sequencer-client.js';
+import { fetchFromPeer } from '../../src/core/sequencer-api/peer-feed.js';
+import { askStatus } from '../../src/core/sequencer-api/sequencer-client.js';
 import { startHttpServer, type HttpServer } from '../support/http-server.js';
 import { peerArchive } from '../../src/core/read/tail-peer.js';
 import { submitItems, type SubmitOptions } from '../../src/core/submit/submit.js';

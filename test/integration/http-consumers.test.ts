@@ -2,8 +2,8 @@
 // Many consumers on one server: they leave feeds and connections to replication, and their memory is bounded.
 import { get, type IncomingMessage } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { httpPeers } from '../../src/core/adapters/serve/http-peers.js';
-import { encodeItems } from '../../src/core/format/items.js';
+import { httpPeers } from '../../src/adapters/peer-client/http-peers.js';
+import { encodeItems } from '../../src/core/format/chain/items.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { linesOf, openFeed, pushItems, serveLanes } from '../support/http-callers.js';
 import { until } from '../support/patience.js';

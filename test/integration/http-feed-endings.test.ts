@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { finished } from 'node:stream/promises';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { HttpToken } from '../../src/core/adapters/serve/tokens.js';
+import type { HttpToken } from '../../src/adapters/http-server/auth/tokens.js';
 import { EC_KEY, makeAuthority, makeCertificate } from '../support/certificates.js';
 import { laneNamed, linesOf, pushItems, serveLanes } from '../support/http-callers.js';
 import { until } from '../support/patience.js';

@@ -6,7 +6,7 @@ import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { httpCall, type ClientTls } from '../../src/core/base/http-call.js';
+import { httpCall, type ClientTls } from '../../src/core/net/http-call.js';
 import { SequencerClient } from '../../src/index.js';
 import { makeAuthority, makeCertificates } from '../support/certificates.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';

@@ -2,10 +2,10 @@
 // GET /v1/items over real sockets: the lines, where a feed begins, how it ends, and an EventSource that is not ours.
 import { EventSource } from 'eventsource';
 import { expect, onTestFinished, test } from 'vitest';
-import { BLOCK_FEED, blockLine } from '../../src/core/adapters/serve/feed.js';
-import { AS_EVENTS, itemFeed } from '../../src/core/adapters/serve/item-feed.js';
-import { cursorText } from '../../src/core/format/cursor.js';
-import { encodeExec, encodeItems, itemDigest } from '../../src/core/format/items.js';
+import { BLOCK_FEED, blockLine } from '../../src/adapters/http-server/feed/feed.js';
+import { AS_EVENTS, itemFeed } from '../../src/adapters/http-server/feed/item-feed.js';
+import { cursorText } from '../../src/core/format/chain/cursor.js';
+import { encodeExec, encodeItems, itemDigest } from '../../src/core/format/chain/items.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { laneNamed, linesOf, openFeed, pushItems, serveLanes } from '../support/http-callers.js';
 import { directoryOf } from '../support/http-server.js';

@@ -1,7 +1,7 @@
 // @module-tag slow
 // One HTTP server in front of several lanes: each has its own limits, and none can take the share of the others.
 import { afterEach, expect, test } from 'vitest';
-import { startHttpServer, type HttpServerOptions } from '../../src/core/adapters/serve/server.js';
+import { startHttpServer, type HttpServerOptions } from '../../src/adapters/http-server/server.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { fetch } from '../support/openapi.js';
 import { directoryOf } from '../support/http-server.js';

@@ -1,6 +1,6 @@
 // What the submit route adds to the inbox's refusals. test/scenarios/overload.test.ts has the refusals themselves.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Item } from '../../src/core/base/ports.js';
+import type { Item } from '../../src/core/ports/ports.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { startHttpServer } from '../support/http-server.js';
 

@@ -2,10 +2,10 @@
 // What each route does with a valid, an empty, a malformed, a repeated and an unknown parameter. Released callers rely
 // on the lenient rows too, so a row may change only from an error to a success.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startHttpServer, type HttpServer } from '../../src/core/adapters/serve/server.js';
-import type { SequencerApi } from '../../src/core/base/ports.js';
+import { startHttpServer, type HttpServer } from '../../src/adapters/http-server/server.js';
+import type { SequencerApi } from '../../src/core/ports/ports.js';
 import type { LaneEntry } from '../../src/core/fleet/entries.js';
-import { cursorText } from '../../src/core/format/cursor.js';
+import { cursorText } from '../../src/core/format/chain/cursor.js';
 import type { LaneDirectory } from '../../src/core/host/directory.js';
 import { laneNamed, linesOf, pushItems } from '../support/http-callers.js';
 import { directoryOf } from '../support/http-server.js';

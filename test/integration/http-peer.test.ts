@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import { afterEach, describe, expect, test } from 'vitest';
-import { genesisHash, makeBlock } from '../../src/core/format/block.js';
-import { fetchFromPeer, type PeerRange } from '../../src/core/nodes/peer-feed.js';
-import type { CommittedBlock } from '../../src/core/base/ports.js';
-import { blockLine } from '../../src/core/adapters/serve/feed.js';
+import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
+import { fetchFromPeer, type PeerRange } from '../../src/core/sequencer-api/peer-feed.js';
+import type { CommittedBlock } from '../../src/core/ports/ports.js';
+import { blockLine } from '../../src/adapters/http-server/feed/feed.js';
 import { startHttpServer } from '../support/http-server.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 

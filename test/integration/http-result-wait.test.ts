@@ -1,6 +1,6 @@
 // A relay, a follower and their leader share one deadline for the results of a submission.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { StateMachine } from '../../src/core/base/state-machine.js';
+import type { StateMachine } from '../../src/core/ports/state-machine.js';
 import { laneNamed, serveLanes } from '../support/http-callers.js';
 
 test.each<[string, Record<string, string>, number[]]>([

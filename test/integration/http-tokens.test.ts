@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { TokenFile } from '../../src/core/adapters/serve/tokens.js';
+import { TokenFile } from '../../src/adapters/http-server/auth/tokens.js';
 import { ROUTES } from '../../src/core/format/http/routes.js';
 import { laneNamed, linesOf, openFeed, pushItems, serveLanes } from '../support/http-callers.js';
 import { fetch } from '../support/openapi.js';

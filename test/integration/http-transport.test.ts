@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { httpCall, type HttpCall } from '../../src/core/base/http-call.js';
-import { MalformedResponse, ResponseParser } from '../../src/core/base/http-parser.js';
-import { Agents } from '../../src/core/base/http-pool.js';
-import { HttpStream } from '../../src/core/base/http-stream.js';
+import { httpCall, type HttpCall } from '../../src/core/net/http-call.js';
+import { MalformedResponse, ResponseParser } from '../../src/core/net/http-parser.js';
+import { Agents } from '../../src/core/net/http-pool.js';
+import { HttpStream } from '../../src/core/net/http-stream.js';
 import { until } from '../support/patience.js';
 
 const OK = 'HTTP/1.1 200 OK\r\n';

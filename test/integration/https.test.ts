@@ -5,7 +5,7 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { httpCall, type ClientTls, type HttpAnswer } from '../../src/core/base/http-call.js';
+import { httpCall, type ClientTls, type HttpAnswer } from '../../src/core/net/http-call.js';
 import { makeAuthority, makeCertificate, makeCertificates } from '../support/certificates.js';
 import { eventually, STANDSTILL_MS } from '../support/patience.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';

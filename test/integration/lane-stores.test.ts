@@ -4,10 +4,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { genesisHash, makeBlock } from '../../src/core/format/block.js';
-import { encodeItems } from '../../src/core/format/items.js';
-import type { ChainStore, CommittedBlock } from '../../src/core/base/ports.js';
-import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
+import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
+import { encodeItems } from '../../src/core/format/chain/items.js';
+import type { ChainStore, CommittedBlock } from '../../src/core/ports/ports.js';
+import { LaneStores } from '../../src/adapters/store/lane-stores.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 
 let base: string;

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
+import { LaneStores } from '../../src/adapters/store/lane-stores.js';
 import { hangDisk, mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
 import { startLab, type Lab } from '../support/lab.js';
 import { eventually } from '../support/patience.js';

@@ -2,9 +2,9 @@
 // A leader that refuses a request says so to the command that waits for it, at once. Each command here would wait for an
 // hour otherwise. On real servers.
 import { expect, test } from 'vitest';
-import { answerRequest } from '../../src/core/nodes/requests.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { answerRequest } from '../../src/core/nodes/records/requests.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import { afterTest, endAllAfterEach, flagsOf, initialise, redis, start, view } from '../support/live-sequencers.js';
 import { until } from '../support/patience.js';

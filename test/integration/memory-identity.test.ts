@@ -4,7 +4,7 @@
 // nobody. On real servers and processes.
 import { expect, test } from 'vitest';
 import type { NodeView } from '../../src/core/protocol/types.js';
-import type { RedisNode } from '../../src/core/adapters/redis/node.js';
+import type { RedisNode } from '../../src/adapters/redis/node.js';
 import { chain, lead, LIMIT, openNode, write } from '../lua/fixture.js';
 import {
   afterTest,

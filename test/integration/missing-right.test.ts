@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
-import { keysOf } from '../../src/core/adapters/redis/keys.js';
-import { harmlessCalls, rightsOf } from '../../src/core/adapters/redis/rights.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
+import { keysOf } from '../../src/adapters/redis/keys.js';
+import { harmlessCalls, rightsOf } from '../../src/adapters/redis/rights.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { newHome, runSeq, type Ran } from '../support/spawn-seq.js';
 

@@ -3,7 +3,7 @@
 // while the leader goes on, the old one is out for good, every sequencer that runs knows the new address, and what
 // would leave too few nodes is refused.
 import { describe, expect, it } from 'vitest';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { clusterOf, meddle } from '../support/node-hands.js';
 import { QUICK, withLab, type Lab } from '../support/lab.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';

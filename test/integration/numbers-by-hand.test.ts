@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import type { Redis } from 'ioredis';
 import { afterAll, expect, test } from 'vitest';
-import { blockHash } from '../../src/core/format/block.js';
+import { blockHash } from '../../src/core/format/chain/block.js';
 import {
   afterTest,
   client,

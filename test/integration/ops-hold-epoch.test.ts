@@ -2,7 +2,7 @@
 // Hold, resume and the epochs, against a real cluster: read back from a quorum, recorded, refused before anything is
 // done (cases 30, 39).
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { startLab, type Lab } from '../support/lab.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';

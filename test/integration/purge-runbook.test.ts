@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
+import { openStoreFolder } from '../../src/adapters/store/lmdb-reader.js';
 import { shellWords } from '../support/command-lines.js';
 import { afterTest, endAllAfterEach, flagsOf, redis } from '../support/live-sequencers.js';
 import { eventually, until } from '../support/patience.js';

@@ -3,10 +3,10 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { SequencerClient } from '../../src/client/client.js';
 import type { FollowItemsOptions } from '../../src/client/types.js';
-import { toOutgoing } from '../../src/core/adapters/serve/relay/message.js';
-import { RequestParameters } from '../../src/core/adapters/serve/request-parameters.js';
-import { cursorText } from '../../src/core/format/cursor.js';
-import { encodeItems } from '../../src/core/format/items.js';
+import { toOutgoing } from '../../src/adapters/http-server/relay/message.js';
+import { RequestParameters } from '../../src/adapters/http-server/request-parameters.js';
+import { cursorText } from '../../src/core/format/chain/cursor.js';
+import { encodeItems } from '../../src/core/format/chain/items.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { laneNamed, linesOf, openFeed, pushItems, serveLanes } from '../support/http-callers.js';
 import { directoryOf } from '../support/http-server.js';

@@ -2,10 +2,10 @@
 // After a power cut, every store has a different damaged block. The cluster recovers with every receipt, and the stores
 // repair each other.
 import { expect, onTestFinished, test } from 'vitest';
-import { laneFile, lanesPath, openEnvironment } from '../../src/core/adapters/store/environment.js';
-import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
-import { openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
-import { heightKey } from '../../src/core/adapters/store/records.js';
+import { laneFile, lanesPath, openEnvironment } from '../../src/adapters/store/lmdb/environment.js';
+import { LaneStores } from '../../src/adapters/store/lane-stores.js';
+import { openStoreReader } from '../../src/adapters/store/lmdb-reader.js';
+import { heightKey } from '../../src/adapters/store/records/records.js';
 import { SequencerClient } from '../../src/index.js';
 import { laneNames } from '../../src/lab/plan.js';
 import { withLab, type Lab } from '../support/lab.js';

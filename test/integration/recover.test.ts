@@ -6,7 +6,7 @@ import { readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { recoveryExpectation } from '../../src/core/protocol/types.js';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { untilHeartbeatsArrive, untilHeartbeatsExpire } from '../support/heartbeats.js';
 import { clusterOf, meddle, probe, untilAdmitted, untilIdentical } from '../support/node-hands.js';
 import { readStreams, withLab, type Lab } from '../support/lab.js';

@@ -4,7 +4,7 @@
 // operators at once; nothing is ever written but by that term.
 import type { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
-import { makeBlock } from '../../src/core/format/block.js';
+import { makeBlock } from '../../src/core/format/chain/block.js';
 import { clusterOf, probe, meddle, untilIdentical } from '../support/node-hands.js';
 import { withLab, type Lab } from '../support/lab.js';
 import { schemaProblems } from '../support/schemas.js';

@@ -4,9 +4,9 @@
 import fc from 'fast-check';
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { systemClock, systemRandom } from '../../src/core/nodes/system-clock.js';
-import { bootstrap } from '../../src/core/change/operate/bootstrap.js';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { systemClock, systemRandom } from '../../src/core/base/system-clock.js';
+import { bootstrap } from '../../src/core/change/init/bootstrap.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { applyRepair, plannedRepair, type RepairOptions } from '../../src/core/change/repair/repair.js';
 import { plainClient } from '../lua/fixture.js';
 import { ChainWriter } from '../support/chain-writer.js';

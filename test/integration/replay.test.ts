@@ -3,10 +3,10 @@
 import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { snapshotFolder } from '../../src/core/adapters/snapshot/folder.js';
-import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
-import { encodeExec, itemDigest } from '../../src/core/format/items.js';
-import { hashResults } from '../../src/core/format/state-history.js';
+import { snapshotFolder } from '../../src/adapters/snapshot/folder.js';
+import { LaneStores } from '../../src/adapters/store/lane-stores.js';
+import { encodeExec, itemDigest } from '../../src/core/format/chain/items.js';
+import { hashResults } from '../../src/core/format/chain/state-history.js';
 import { ChainMaker, text } from '../support/blocks.js';
 import { openStore } from '../support/open-store.js';
 import { schemaProblems } from '../support/schemas.js';

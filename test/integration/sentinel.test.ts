@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Entry, NodeView } from '../../src/core/protocol/types.js';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { differences } from '../support/lab.js';
 import { until } from '../support/patience.js';
 import { launchServer, onFreePort, startRedis, type RedisServer } from '../support/redis-server.js';

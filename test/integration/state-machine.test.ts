@@ -2,15 +2,15 @@
 // The child of `seq run --apply` as a real process: what it is told, and what becomes of its results and answers.
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
-import { applyProducer } from '../../src/core/produce/apply.js';
-import { childSpawner } from '../../src/core/adapters/produce/child-process.js';
-import { ChildHost } from '../../src/core/produce/child-host.js';
-import type { MachineOptions } from '../../src/core/produce/child-machine.js';
-import type { Producer } from '../../src/core/base/ports.js';
-import type { ResultCode } from '../../src/core/base/state-machine.js';
-import { makeBlock } from '../../src/core/format/block.js';
-import { encodeExec, encodeItems } from '../../src/core/format/items.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
+import { applyProducer } from '../../src/core/child/apply.js';
+import { childSpawner } from '../../src/adapters/child/child-process.js';
+import { ChildHost } from '../../src/core/child/child-host.js';
+import type { MachineOptions } from '../../src/core/child/child-machine.js';
+import type { Producer } from '../../src/core/ports/ports.js';
+import type { ResultCode } from '../../src/core/ports/state-machine.js';
+import { makeBlock } from '../../src/core/format/chain/block.js';
+import { encodeExec, encodeItems } from '../../src/core/format/chain/items.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
 import { MemoryStore } from '../support/memory-store.js';
 import { eventually } from '../support/patience.js';
 

@@ -3,8 +3,8 @@
 // (docs/PROTOCOL.md section 9, case 31).
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { schemaProblems } from '../support/schema.js';

@@ -5,13 +5,13 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { META, type RecordDamage } from '../../src/core/adapters/store/chain-file.js';
-import { lanesPath, openEnvironment } from '../../src/core/adapters/store/environment.js';
-import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
-import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
-import type { LmdbStore } from '../../src/core/adapters/store/lmdb-store.js';
-import { CHECKSUM_BYTES } from '../../src/core/adapters/store/record-checksum.js';
-import { heightKey } from '../../src/core/adapters/store/records.js';
+import { META, type RecordDamage } from '../../src/adapters/store/chain-file.js';
+import { lanesPath, openEnvironment } from '../../src/adapters/store/lmdb/environment.js';
+import { LaneStores } from '../../src/adapters/store/lane-stores.js';
+import { openStoreFolder } from '../../src/adapters/store/lmdb-reader.js';
+import type { LmdbStore } from '../../src/adapters/store/lmdb-store.js';
+import { CHECKSUM_BYTES } from '../../src/adapters/store/records/record-checksum.js';
+import { heightKey } from '../../src/adapters/store/records/records.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 import { ChainMaker } from '../support/blocks.js';
 

@@ -7,12 +7,12 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync,
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { isMarker, readAbout } from '../../src/core/adapters/store/chain-file.js';
-import { laneFile, openEnvironment, wholeFile } from '../../src/core/adapters/store/environment.js';
-import { isLegacyTableCurrent } from '../../src/core/adapters/store/keys/legacy-table.js';
-import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
-import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
-import { downgrade } from '../../src/core/adapters/store/migrate.js';
+import { isMarker, readAbout } from '../../src/adapters/store/chain-file.js';
+import { laneFile, openEnvironment, wholeFile } from '../../src/adapters/store/lmdb/environment.js';
+import { isLegacyTableCurrent } from '../../src/adapters/store/keys/legacy-table.js';
+import { LaneStores } from '../../src/adapters/store/lane-stores.js';
+import { openStoreFolder } from '../../src/adapters/store/lmdb-reader.js';
+import { downgrade } from '../../src/adapters/store/migration/migrate.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
 import { openStore } from '../support/open-store.js';

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
+import { LaneStores } from '../../src/adapters/store/lane-stores.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
 import { openStore } from '../support/open-store.js';

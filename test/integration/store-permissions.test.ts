@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
-import { restoreStore } from '../../src/core/adapters/store/restore.js';
+import { LaneStores } from '../../src/adapters/store/lane-stores.js';
+import { restoreStore } from '../../src/adapters/store/restore.js';
 
 const CREATE = {
   async run(dir: string): Promise<void> {

@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { open } from 'lmdb';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
-import { PageReader, type KeyRange } from '../../src/core/adapters/store/page-reader.js';
+import { openStoreReader } from '../../src/adapters/store/lmdb-reader.js';
+import { PageReader, type KeyRange } from '../../src/adapters/store/lmdb/page-reader.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { openStore } from '../support/open-store.js';
 

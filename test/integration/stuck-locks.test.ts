@@ -5,9 +5,9 @@
 import { rmSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Redis } from 'ioredis';
-import { freeLocks, type FreeLocksOptions } from '../../src/core/change/operate/free-locks.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { freeLocks, type FreeLocksOptions } from '../../src/core/change/leadership/free-locks.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { schemaProblems } from '../support/schema.js';

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync, appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { SubmitOutcome } from '../../src/core/base/ports.js';
+import type { SubmitOutcome } from '../../src/core/ports/ports.js';
 import { startHttpServer, type HttpServer } from '../support/http-server.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { until } from '../support/patience.js';

@@ -12,7 +12,7 @@ import { identifySource, keyPrefixOf, readSource } from '../../src/core/submit/s
 import { readState, statePath, writeState } from '../../src/core/submit/state-files.js';
 import type { Checkpoint } from '../../src/core/submit/checkpoint.js';
 import { submitItems, type SubmitOptions, type SubmitPlan } from '../../src/core/submit/submit.js';
-import type { SubmitOutcome } from '../../src/core/base/ports.js';
+import type { SubmitOutcome } from '../../src/core/ports/ports.js';
 import { startHttpServer, type HttpServer } from '../support/http-server.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { until } from '../support/patience.js';

@@ -1,10 +1,10 @@
 // Which blocks does a lane copy from its other default store, and which does it leave there? Real store files.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { takeOverChain } from '../../src/core/adapters/store/take-over-chain.js';
-import { genesisHash, makeBlock } from '../../src/core/format/block.js';
-import type { SeqLog } from '../../src/core/adapters/log/log.js';
-import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
+import { takeOverChain } from '../../src/adapters/store/migration/take-over-chain.js';
+import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
+import type { SeqLog } from '../../src/adapters/log/log.js';
+import { LaneStores } from '../../src/adapters/store/lane-stores.js';
 import { newHome } from '../support/spawn-seq.js';
 
 const ABOUT = { cluster: 'c0ffee00c0ffee00', lane: 'x', generation: 2 };

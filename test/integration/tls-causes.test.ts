@@ -8,9 +8,9 @@ import { createServer, type TlsOptions } from 'node:tls';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { TlsSettings } from '../../src/core/adapters/redis/client-options.js';
-import { Connection } from '../../src/core/adapters/redis/connection.js';
-import { parseNodeUrl } from '../../src/core/adapters/redis/url.js';
+import type { TlsSettings } from '../../src/adapters/redis/client-options.js';
+import { Connection } from '../../src/adapters/redis/connection.js';
+import { parseNodeUrl } from '../../src/adapters/redis/url.js';
 import { makeAuthority, makeCertificate, makeCertificates } from '../support/certificates.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 

@@ -3,7 +3,7 @@
 // and not when it takes the address of a member. It is refused by name, and is not called unreachable.
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { serverWithout, startRedis, type RedisOptions, type RedisServer } from '../support/redis-server.js';
 import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';

@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
 import { kill, readProc } from '../../src/core/base/processes.js';
 import { declarationOf } from '../../src/core/inspect/view/findings/registry.js';
-import { loadText } from '../../src/core/inspect/view/lane-load.js';
+import { loadText } from '../../src/core/inspect/view/sequencers/lane-load.js';
 import { hangDisk, mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
 import { laneNames } from '../../src/lab/plan.js';
 import { startTcpProxy, type TcpProxy } from '../../src/lab/tcp-proxy.js';

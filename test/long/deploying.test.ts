@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { httpCall } from '../../src/core/base/http-call.js';
-import { Agents } from '../../src/core/base/http-pool.js';
+import { httpCall } from '../../src/core/net/http-call.js';
+import { Agents } from '../../src/core/net/http-pool.js';
 import { DebianHosts, mayDeploy, output } from '../support/debian-hosts.js';
 import { eventually } from '../support/patience.js';
 import { bin, environment, newHome, root } from '../support/spawn-seq.js';

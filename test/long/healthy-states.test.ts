@@ -2,9 +2,9 @@
 // `-t` selects a state. Run it on an otherwise idle machine: on a saturated one, such a finding may be true.
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { DEFAULT_TIMING } from '../../src/core/base/config.js';
+import { DEFAULT_TIMING } from '../../src/core/timings/config.js';
 import { declarationOf } from '../../src/core/inspect/view/findings/registry.js';
-import { loadText } from '../../src/core/inspect/view/lane-load.js';
+import { loadText } from '../../src/core/inspect/view/sequencers/lane-load.js';
 import { withLab, type Lab, type LabOptions } from '../support/lab.js';
 import { loadStatus, startOpenLoad, type OpenLoad } from '../support/slowness.js';
 import { until } from '../support/patience.js';

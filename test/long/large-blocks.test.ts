@@ -5,7 +5,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { largestItem } from '../../src/core/format/items.js';
+import { largestItem } from '../../src/core/format/chain/items.js';
 import { clusterOf, probe, untilAdmitted, untilIdentical } from '../support/node-hands.js';
 import { readStreams, withLab } from '../support/lab.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';

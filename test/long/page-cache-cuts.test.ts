@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { journalPath } from '../../src/core/adapters/store/journal/checkpoint.js';
+import { journalPath } from '../../src/adapters/store/journal/checkpoint.js';
 import { mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
 import type { Lab } from '../support/lab.js';
 import { losePageCache } from '../support/page-cache-cuts.js';

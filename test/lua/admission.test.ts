@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis';
 import { afterEach, describe, expect, test } from 'vitest';
-import type { RedisNode } from '../../src/core/adapters/redis/node.js';
+import type { RedisNode } from '../../src/adapters/redis/node.js';
 import type { Block, NodeCall } from '../../src/core/protocol/types.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import {

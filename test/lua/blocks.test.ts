@@ -1,7 +1,7 @@
-import { makeBlock } from '../../src/core/format/block.js';
+import { makeBlock } from '../../src/core/format/chain/block.js';
 import type { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
-import type { RedisNode } from '../../src/core/adapters/redis/node.js';
+import type { RedisNode } from '../../src/adapters/redis/node.js';
 import type { Block, NodeCall } from '../../src/core/protocol/types.js';
 import {
   A,

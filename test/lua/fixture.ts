@@ -2,9 +2,9 @@
 // all data. `withoutShortcuts` makes all of them go the plain way (plain-way.test.ts).
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach } from 'vitest';
-import { genesisHash, makeBlock } from '../../src/core/format/block.js';
+import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
 import type { Block, NodeCall, NodeReply, ReplyTo } from '../../src/core/protocol/types.js';
-import { RedisNode, type RedisNodeOptions } from '../../src/core/adapters/redis/node.js';
+import { RedisNode, type RedisNodeOptions } from '../../src/adapters/redis/node.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { adminLogin } from '../support/acl-rule.js';
 

@@ -3,12 +3,12 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { keysOf } from '../../src/core/adapters/redis/keys.js';
-import type { RedisNode } from '../../src/core/adapters/redis/node.js';
-import { LinePool } from '../../src/core/adapters/redis/shared/lines.js';
-import { genesisHash, makeBlock } from '../../src/core/format/block.js';
-import { RosterPosts } from '../../src/core/nodes/roster-posts.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
+import { keysOf } from '../../src/adapters/redis/keys.js';
+import type { RedisNode } from '../../src/adapters/redis/node.js';
+import { LinePool } from '../../src/adapters/redis/shared/lines.js';
+import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
+import { RosterPosts } from '../../src/core/nodes/records/roster-posts.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { A, IDENTITY, LIMIT, must, nodeOf, plainClient } from './fixture.js';

@@ -2,9 +2,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { parseReply } from '../../src/core/adapters/redis/replies.js';
-import { luaDirectory, wholeScript } from '../../src/core/adapters/redis/lua-files.js';
-import { SCRIPTS } from '../../src/core/adapters/redis/scripts.js';
+import { parseReply } from '../../src/adapters/redis/replies.js';
+import { luaDirectory, wholeScript } from '../../src/adapters/redis/lua-files.js';
+import { SCRIPTS } from '../../src/adapters/redis/scripts.js';
 
 const dir = luaDirectory();
 const names = Object.keys(SCRIPTS) as (keyof typeof SCRIPTS)[];

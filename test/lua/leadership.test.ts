@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis';
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { RedisNode } from '../../src/core/adapters/redis/node.js';
+import type { RedisNode } from '../../src/adapters/redis/node.js';
 import type { NodeCall } from '../../src/core/protocol/types.js';
 import {
   A,

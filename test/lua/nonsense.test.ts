@@ -2,7 +2,7 @@
 // 2^53).
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { RedisNode } from '../../src/core/adapters/redis/node.js';
+import type { RedisNode } from '../../src/adapters/redis/node.js';
 import { MAX_NUMBER, type Block, type NodeCall } from '../../src/core/protocol/types.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { A, chain, GENESIS, lead, LIMIT, must, openNode, picture, plainClient, TTL, write } from './fixture.js';

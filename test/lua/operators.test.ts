@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis';
 import { describe, expect, test } from 'vitest';
-import type { RedisNode } from '../../src/core/adapters/redis/node.js';
+import type { RedisNode } from '../../src/adapters/redis/node.js';
 import type { Expectation, NodeCall, Presence } from '../../src/core/protocol/types.js';
 import { A, bootstrap, lead, LIMIT, must, nodeOf, picture, refusedUnchanged, TTL, withOneServer } from './fixture.js';
 

@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
-import type { RedisNode } from '../../src/core/adapters/redis/node.js';
+import type { RedisNode } from '../../src/adapters/redis/node.js';
 import type { Block, NodeCall } from '../../src/core/protocol/types.js';
 import { redisMajor, startRedis, type RedisServer } from '../support/redis-server.js';
 import {

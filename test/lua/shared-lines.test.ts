@@ -2,10 +2,10 @@
 // at most six connections however many lanes there are.
 import type { Redis } from 'ioredis';
 import { afterAll, afterEach, onTestFinished, beforeAll, beforeEach, expect, test } from 'vitest';
-import { genesisHash, makeBlock } from '../../src/core/format/block.js';
-import { PROCESS_LANE } from '../../src/core/format/process-lane.js';
-import type { RedisNode } from '../../src/core/adapters/redis/node.js';
-import { LinePool } from '../../src/core/adapters/redis/shared/lines.js';
+import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
+import { PROCESS_LANE } from '../../src/core/format/heartbeat/process-lane.js';
+import type { RedisNode } from '../../src/adapters/redis/node.js';
+import { LinePool } from '../../src/adapters/redis/shared/lines.js';
 import { leaseState, type Block } from '../../src/core/protocol/types.js';
 import { until } from '../support/patience.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';

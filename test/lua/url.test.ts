@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseNodeUrl } from '../../src/core/adapters/redis/url.js';
+import { parseNodeUrl } from '../../src/adapters/redis/url.js';
 
 describe('node url', () => {
   test.each([

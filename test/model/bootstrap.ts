@@ -5,7 +5,7 @@
 // - Only one nonce ever admits nodes, and only after every node has shown it.
 // - A run that reports success is right: every node is admitted or taken over by the leader.
 // - A bootstrap never changes a node again that a leader has begun to use.
-import { bootstrap } from '../../src/core/change/operate/bootstrap.js';
+import { bootstrap } from '../../src/core/change/init/bootstrap.js';
 import type { NodeCall } from '../../src/core/protocol/types.js';
 import { applyCall, emptyNodeState, type MemoryNodeState } from '../support/memory-node.js';
 import { NODE_IDS, type ProcessConfig, type World } from './processes.js';

@@ -1,7 +1,13 @@
 // Can a drill's store be told from one of production (docs/PROTOCOL.md section 8, I17)? The search is exhaustive over
 // short histories of both clusters. After each step, every store that either has ever had meets production's servers.
 import { expect, test } from 'vitest';
-import { beganElsewhere, lineageOf, withWitnesses, type Lineage, type Servers } from '../../src/core/nodes/lineage.js';
+import {
+  beganElsewhere,
+  lineageOf,
+  withWitnesses,
+  type Lineage,
+  type Servers,
+} from '../../src/core/nodes/records/lineage.js';
 import { configurationText, DEFAULT_AGREED, firstConfiguration } from '../../src/core/protocol/configuration.js';
 import { losslessFromText } from '../../src/core/protocol/fork.js';
 import { beganText } from '../../src/core/protocol/provenance.js';

@@ -1,11 +1,11 @@
 // The model of `seq lock`: the shipped lease and a real sequencer on the in-memory nodes, in virtual time. A seed draws
 // what each contender can reach, delays, deaths, restarts of nodes and changes of the members. The checks are I14 and
 // I15 (docs/PROTOCOL.md section 13), and that a lock is granted again once the faults are over.
-import type { Clock, NodePort, Random } from '../../src/core/base/ports.js';
+import type { Clock, NodePort, Random } from '../../src/core/ports/ports.js';
 import { acquire, Lease } from '../../src/core/lock/lease.js';
 import { LockNodes } from '../../src/core/lock/lock-nodes.js';
-import { keepLocks } from '../../src/core/nodes/keep-locks.js';
-import { pause } from '../../src/core/nodes/pause.js';
+import { keepLocks } from '../../src/core/nodes/records/keep-locks.js';
+import { pause } from '../../src/core/base/pause.js';
 import { newest, type Configuration } from '../../src/core/protocol/configuration.js';
 import { LONGEST_LOCK_MS } from '../../src/core/protocol/lock.js';
 import type { NodeCall } from '../../src/core/protocol/types.js';

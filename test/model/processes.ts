@@ -6,7 +6,7 @@
 // process is.
 // An open request may run and be answered. Or its answer is `unknown`, and it may run once at any later time, or never.
 // A process that dies is one that gets no more moves.
-import type { BackfillBatch, Clock, NodePort, Random } from '../../src/core/base/ports.js';
+import type { BackfillBatch, Clock, NodePort, Random } from '../../src/core/ports/ports.js';
 import type { NodeCall, NodeReply } from '../../src/core/protocol/types.js';
 import { applyCall, applyRead, cloneNodeState, emptyNodeState, type MemoryNodeState } from '../support/memory-node.js';
 import { FingerprintSet, Hasher } from './fingerprints.js';

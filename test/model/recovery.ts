@@ -5,11 +5,11 @@
 // - Everything that a quorum of one generation ever showed has one block at each height.
 // - Calls of the old generation change nothing on a node of the new one.
 // - A run that reports a recovered cluster is right.
-import { given } from '../../src/core/base/steps.js';
+import { given } from '../../src/core/errors/steps.js';
 import { gather } from '../../src/core/change/recovery/gather.js';
 import { decideRecovery } from '../../src/core/change/recovery/plan.js';
 import { carryOut } from '../../src/core/change/recovery/recover.js';
-import { makeBlock } from '../../src/core/format/block.js';
+import { makeBlock } from '../../src/core/format/chain/block.js';
 import { recoveryExpectation, type NodeCall } from '../../src/core/protocol/types.js';
 import { quorumOf } from '../../src/core/protocol/quorum.js';
 import { newNodeState, type MemoryNodeState } from '../support/memory-node.js';

@@ -12,7 +12,7 @@ export type Rules = Pick<
   typeof shipped,
   'merged' | 'isMember' | 'hasJoined' | 'mayLead' | 'answering' | 'answersTo' | 'recovererOf' | 'replacedByCopies'
 > & {
-  /** What the host does around the rules (host/recovery). A mutant leaves one out. */
+  /** What the host does around the rules (host/auto-recovery). A mutant leaves one out. */
   syncsAnswer: boolean;
   copyIsNew: boolean;
   returnIsJoining: boolean;

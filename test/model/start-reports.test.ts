@@ -1,10 +1,10 @@
 // I18 in every interleaving: the real `cluster init`, first-term check and removal of an unused cluster, on in-memory
 // nodes, with lost and late calls (processes.ts).
 import { expect, test } from 'vitest';
-import { given } from '../../src/core/base/steps.js';
-import { bootstrap } from '../../src/core/change/operate/bootstrap.js';
+import { given } from '../../src/core/errors/steps.js';
+import { bootstrap } from '../../src/core/change/init/bootstrap.js';
 import { UnusedCluster } from '../../src/core/change/recovery/unused-cluster.js';
-import { findFirstTermBlockers, readViews } from '../../src/core/nodes/mistaken-init.js';
+import { findFirstTermBlockers, readViews } from '../../src/core/nodes/discovery/mistaken-init.js';
 import type { NodeCall } from '../../src/core/protocol/types.js';
 import { applyCall, emptyNodeState, newNodeState, type MemoryNodeState } from '../support/memory-node.js';
 import { reportCall } from '../support/start-reports.js';

@@ -9,11 +9,11 @@ import { Parser, type Command } from '@oclif/core';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { askedFormat } from '../../src/cli/command/asked-format.js';
-import { toSeqError } from '../../src/cli/support/failure.js';
-import { GLOBAL_FLAGS } from '../../src/cli/support/flags.js';
+import { toSeqError } from '../../src/cli/support/terminal/failure.js';
+import { GLOBAL_FLAGS } from '../../src/cli/support/flags/flags.js';
 import { unknownCommand } from '../../src/cli/start/unknown-command.js';
 import { renderError } from '../../src/cli/present/error-text.js';
-import { EXIT } from '../../src/core/base/errors.js';
+import { EXIT } from '../../src/core/errors/errors.js';
 import { commands, type ManifestCommand } from '../support/command-lines.js';
 
 const SECRET = 'sesame42';

@@ -10,12 +10,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
-import { BundleFile } from '../../src/core/adapters/bundle/file.js';
-import { admitPlan, urlOfPlan } from '../../src/core/nodes/requests.js';
+import { BundleFile } from '../../src/adapters/bundle/file.js';
+import { admitPlan, urlOfPlan } from '../../src/core/nodes/records/requests.js';
 import { readOrder } from '../../src/core/lane/lead/repair-order.js';
 import { readItems } from '../../src/core/submit/item-reader.js';
 import { readState as readSubmission } from '../../src/core/submit/state-files.js';
-import { SeqError } from '../../src/core/base/errors.js';
+import { SeqError } from '../../src/core/errors/errors.js';
 import { readState as readLab } from '../../src/lab/state.js';
 import { rowsOf } from '../../src/lab/status.js';
 

@@ -13,17 +13,17 @@ import {
   keyNamesOf,
   keyProblem,
   keysOf,
-} from '../../src/core/format/items.js';
-import { fetchFromPeer } from '../../src/core/nodes/peer-feed.js';
-import { chooseSequencer } from '../../src/core/nodes/sequencer-client.js';
-import { SeqError } from '../../src/core/base/errors.js';
-import { BodyReader } from '../../src/core/adapters/serve/body.js';
+} from '../../src/core/format/chain/items.js';
+import { fetchFromPeer } from '../../src/core/sequencer-api/peer-feed.js';
+import { chooseSequencer } from '../../src/core/sequencer-api/sequencer-client.js';
+import { SeqError } from '../../src/core/errors/errors.js';
+import { BodyReader } from '../../src/adapters/http-server/limits/body.js';
 import { HttpError } from '../../src/core/routing/envelope.js';
-import { blockLine } from '../../src/core/adapters/serve/feed.js';
-import { httpLimits } from '../../src/core/adapters/serve/limits.js';
+import { blockLine } from '../../src/adapters/http-server/feed/feed.js';
+import { httpLimits } from '../../src/adapters/http-server/limits/limits.js';
 import { startHttpServer, type HttpServer } from '../support/http-server.js';
-import { atOnce } from '../../src/core/base/interruptible.js';
-import { parseLines, parseSingle } from '../../src/core/adapters/serve/submission.js';
+import { atOnce } from '../../src/core/ports/interruptible.js';
+import { parseLines, parseSingle } from '../../src/adapters/http-server/submit/submission.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 

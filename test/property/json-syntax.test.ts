@@ -2,9 +2,9 @@
 import '../support/fuzz-seed.js';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { CutAnswer, parseLine } from '../../src/core/produce/child-line.js';
-import { atOnce } from '../../src/core/base/interruptible.js';
-import { syntaxFaultOf } from '../../src/core/format/json-syntax.js';
+import { CutAnswer, parseLine } from '../../src/core/child/child-line.js';
+import { atOnce } from '../../src/core/ports/interruptible.js';
+import { syntaxFaultOf } from '../../src/core/format/json/json-syntax.js';
 
 function parses(text: string): boolean {
   try {

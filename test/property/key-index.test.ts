@@ -7,17 +7,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { laneFile, type Environment } from '../../src/core/adapters/store/environment.js';
-import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
-import type { LmdbStore } from '../../src/core/adapters/store/lmdb-store.js';
-import { downgrade } from '../../src/core/adapters/store/migrate.js';
-import { itemDigest } from '../../src/core/format/items.js';
+import { laneFile, type Environment } from '../../src/adapters/store/lmdb/environment.js';
+import { LaneStores } from '../../src/adapters/store/lane-stores.js';
+import type { LmdbStore } from '../../src/adapters/store/lmdb-store.js';
+import { downgrade } from '../../src/adapters/store/migration/migrate.js';
+import { itemDigest } from '../../src/core/format/chain/items.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { eventually } from '../support/patience.js';
 import { tombstoneOf } from '../support/backups.js';
 
 const fingerprints = vi.hoisted(() => ({ bytes: 12 }));
-vi.mock(import('../../src/core/adapters/store/keys/fingerprint.js'), async (original) => {
+vi.mock(import('../../src/adapters/store/keys/fingerprint.js'), async (original) => {
   const real = await original();
   let salts = 0;
   return {

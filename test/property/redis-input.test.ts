@@ -3,11 +3,11 @@
 import '../support/fuzz-seed.js';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { makeBlock } from '../../src/core/format/block.js';
-import { parseEntries } from '../../src/core/adapters/redis/entries.js';
-import { parseErrorReply } from '../../src/core/adapters/redis/error-replies.js';
-import { parseInfo, parseReply, readOrUnknown, UnreadableReply } from '../../src/core/adapters/redis/replies.js';
-import { SCRIPTS } from '../../src/core/adapters/redis/scripts.js';
+import { makeBlock } from '../../src/core/format/chain/block.js';
+import { parseEntries } from '../../src/adapters/redis/entries.js';
+import { parseErrorReply } from '../../src/adapters/redis/error-replies.js';
+import { parseInfo, parseReply, readOrUnknown, UnreadableReply } from '../../src/adapters/redis/replies.js';
+import { SCRIPTS } from '../../src/adapters/redis/scripts.js';
 import type { ScriptName } from '../../src/core/protocol/types.js';
 
 /** Anything a RESP reply can become in the client. */

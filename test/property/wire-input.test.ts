@@ -7,8 +7,8 @@ import { once } from 'node:events';
 import fc from 'fast-check';
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ReplyError, ReplyParser } from '../../src/core/adapters/redis/own-resp/reply-parser.js';
-import { OwnWire } from '../../src/core/adapters/redis/own-resp/own-wire.js';
+import { ReplyError, ReplyParser } from '../../src/adapters/redis/own-resp/reply-parser.js';
+import { OwnWire } from '../../src/adapters/redis/own-resp/own-wire.js';
 import { heldBytes } from '../support/held-memory.js';
 
 type Value = Buffer | number | null | { error: string } | Value[];

@@ -1,5 +1,5 @@
 // A second site beside production, made from copies of its stores, whose sequencers get the wrong nodes. Condition 8.
-import { parseMembership, postDigest } from '../../src/core/format/roster-text.js';
+import { parseMembership, postDigest } from '../../src/core/format/node-records/roster-text.js';
 import { Ledger } from './ledger.js';
 import { Failure, lineOf, NODE_LIMIT_MS, Site, type Service } from './site.js';
 import type { Running } from './stage.js';

@@ -18,7 +18,11 @@ export const FAULTS = {
   ],
   // For `--everyday`.
   'steps-reversed': [
-    ['inspect/view/cluster-report.ts', '? findings : [], unfinished)', '? findings : [], unfinished).toReversed()'],
+    [
+      'inspect/view/planner/cluster-report.ts',
+      '? findings : [], unfinished)',
+      '? findings : [], unfinished).toReversed()',
+    ],
   ],
   // For `--copies`: the rule of release 0.7.0.
   'uncopied-blocks-trimmed': [['lane/copies/second-copy.ts', 'if (this.uncopied.hasBlockLimit)', 'if (true)']],
@@ -27,7 +31,7 @@ export const FAULTS = {
   'loss-not-stated': [['change/recovery/doubts.ts', "return 'possible';", "return 'none';"]],
   'loss-understated': [['change/recovery/unseen-blocks.ts', 'chainGeneration >= lastLossyGeneration', 'true']],
   'fork-not-reported': [['protocol/fork.ts', 'return isAfterOperator && isBeforeRecovery;', 'return false;']],
-  'any-mismatch-stops': [['host/recovery/fork-report.ts', 'if (!provesFork(', 'if (false && !provesFork(']],
+  'any-mismatch-stops': [['host/auto-recovery/fork-report.ts', 'if (!provesFork(', 'if (false && !provesFork(']],
   'longest-chain-wins': [
     ['protocol/provenance.ts', 'export function isEarlier(', 'export const isEarlier = () => false;\nfunction unused('],
     ['change/recovery/choose-chain.ts', '.filter((one) => !isAbandoned(one, all))', ''],
@@ -35,11 +39,11 @@ export const FAULTS = {
   'store-behind-stalls': [UNLINKED],
   'nodes-overfilled': [['change/recovery/plan.ts', 'retained(whole, share ?? room, scene.retention)', 'whole']],
   'refused-start-joins': [
-    ['host/recovery/roster-keeper.ts', 'private isAccepted = false;', 'private isAccepted = true;'],
+    ['host/auto-recovery/roster-keeper.ts', 'private isAccepted = false;', 'private isAccepted = true;'],
   ],
   'anew-given-up': [
-    ['change/members/make-lane.ts', 'generationAfter(options.roster, name));', '0);'],
-    ['change/members/add-lanes.ts', 'await forgetPredecessors(piece, options);', ''],
+    ['change/lanes/make-lane.ts', 'generationAfter(options.roster, name));', '0);'],
+    ['change/lanes/add-lanes.ts', 'await forgetPredecessors(piece, options);', ''],
     [
       'protocol/roster.ts',
       'return !provenances.some((one) => one?.timeUs',
@@ -52,23 +56,23 @@ export const FAULTS = {
   'fence-follows-clocks': [
     ['change/recovery/next-generation.ts', '[fenceAbove, BigInt(roster?.fence ?? 0), ...floors]', '[fenceAbove]'],
   ],
-  'empty-store-joins': [['host/recovery/roster-keeper.ts', 'return this.home.isWhole;', 'return true;']],
+  'empty-store-joins': [['host/auto-recovery/roster-keeper.ts', 'return this.home.isWhole;', 'return true;']],
   'drill-starts': [['host/start/store-origin.ts', 'if (!stored?.lineages.length) return true;', 'return true;']],
   'drill-leaves-trace': [['host/start/preflight.ts', 'held?.isFromElsewhere === false', 'held']],
-  'drill-heartbeat-merged': [['nodes/roster-posts.ts', "originOf(post) === 'local'", 'true']],
-  'later-generation-trusted': [['nodes/lineage.ts', 'store.timeUs > voting.timeUs', 'false']],
-  'other-addresses-trusted': [['nodes/lineage.ts', 'store.origin.generation <= 1 ||', 'true ||']],
-  'copy-leaves-its-list': [['nodes/address-scope.ts', 'return !this.store.isConfined ||', 'return true ||']],
-  'dump-frees-copy': [['nodes/address-scope.ts', "admission !== 'admitted' ||", '']],
+  'drill-heartbeat-merged': [['nodes/records/roster-posts.ts', "originOf(post) === 'local'", 'true']],
+  'later-generation-trusted': [['nodes/records/lineage.ts', 'store.timeUs > voting.timeUs', 'false']],
+  'other-addresses-trusted': [['nodes/records/lineage.ts', 'store.origin.generation <= 1 ||', 'true ||']],
+  'copy-leaves-its-list': [['nodes/discovery/address-scope.ts', 'return !this.store.isConfined ||', 'return true ||']],
+  'dump-frees-copy': [['nodes/discovery/address-scope.ts', "admission !== 'admitted' ||", '']],
   'restart-frees-copy': [['host/start/copied-store.ts', 'nodeList?.isCopy ??', '']],
   'partial-forgets-nothing': [['change/recovery/recovery.ts', ' || storesToForget(roster).length > 0', '']],
   'copies-await-originals': [['change/recovery/roster-evidence.ts', ', ...originals]', ']']],
-  'drill-forgets-in-production': [['change/edit-roster.ts', ', home: recovered }', ' }']],
-  'init-ignores-reports': [['change/operate/bootstrap.ts', 'await checkStartReports(seen, options)', '[]']],
-  'first-term-ignores-reports': [['nodes/mistaken-init.ts', '? [] : mistake.reports', '? [] : []']],
+  'drill-forgets-in-production': [['change/roster/edit-roster.ts', ', home: recovered }', ' }']],
+  'init-ignores-reports': [['change/init/bootstrap.ts', 'await checkStartReports(seen, options)', '[]']],
+  'first-term-ignores-reports': [['nodes/discovery/mistaken-init.ts', '? [] : mistake.reports', '? [] : []']],
   'unused-cluster-stays': [['change/recovery/unused-cluster.ts', "mistake?.usage === 'unused' ?", 'false ?']],
   'paused-store-unreported': [['host/start/init-guard.ts', '|| mayBeReplaced ||', '||']],
-  'report-stops-used-cluster': [['nodes/mistaken-init.ts', "if (own.some(showsUse)) return 'used';", '']],
+  'report-stops-used-cluster': [['nodes/discovery/mistaken-init.ts', "if (own.some(showsUse)) return 'used';", '']],
   'fleet-never-added': [
     ['inspect/view/findings/roster.ts', '!isOn(seen.roster) || seen.roster.stores.size === 0', 'true'],
     ['change/recovery/probe.ts', "found === 'NOT_INITIALISED' && existed", 'false'],

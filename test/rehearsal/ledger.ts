@@ -1,8 +1,8 @@
 // The clients of a story: they submit items, take a lock, and keep what they were given. Conditions 1, 6 and 7.
-import type { Receipt } from '../../src/core/base/ports.js';
+import type { Receipt } from '../../src/core/ports/ports.js';
 import type { DataLoss } from '../../src/core/change/recovery/data-loss.js';
-import { keysOf } from '../../src/core/format/items.js';
-import { parsePost } from '../../src/core/format/roster-text.js';
+import { keysOf } from '../../src/core/format/chain/items.js';
+import { parsePost } from '../../src/core/format/node-records/roster-text.js';
 import type { Block } from '../../src/core/protocol/types.js';
 import { Failure, NODE_LIMIT_MS, type Service, type Site } from './site.js';
 

@@ -1,5 +1,5 @@
 // A power cut empties the nodes, and the provisioning script runs `seq cluster init` again. Condition 9.
-import { clusterIdOf } from '../../src/core/format/generation.js';
+import { clusterIdOf } from '../../src/core/format/chain/generation.js';
 import { provisioningOf } from './commands.js';
 import { nameOf, type Ledger } from './ledger.js';
 import { statusOf } from './operator.js';

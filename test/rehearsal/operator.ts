@@ -1,8 +1,8 @@
 // The obedient operator. It runs `seq status`, takes the first step that it can, then the first of that answer, and so
 // on. It reads the typed steps and the codes of answers, never their sentences. Besides those it knows only its own
 // machines, and that its cluster is not new. Condition 2.
-import { stepLine } from '../../src/core/base/step-lines.js';
-import { isBlank, isSeq, type GivenStep, type ManualAction, type SeqStep } from '../../src/core/base/steps.js';
+import { stepLine } from '../../src/core/errors/step-lines.js';
+import { isBlank, isSeq, type GivenStep, type ManualAction, type SeqStep } from '../../src/core/errors/steps.js';
 import type { DataLoss } from '../../src/core/change/recovery/data-loss.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 import { latestConfiguration } from '../../src/core/protocol/provenance.js';

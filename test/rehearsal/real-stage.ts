@@ -5,12 +5,12 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
-import { lanesPath } from '../../src/core/adapters/store/environment.js';
-import { journalPath } from '../../src/core/adapters/store/journal/checkpoint.js';
-import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
-import { SeqError } from '../../src/core/base/errors.js';
-import type { NodePort, Receipt } from '../../src/core/base/ports.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
+import { lanesPath } from '../../src/adapters/store/lmdb/environment.js';
+import { journalPath } from '../../src/adapters/store/journal/checkpoint.js';
+import { openStoreFolder } from '../../src/adapters/store/lmdb-reader.js';
+import { SeqError } from '../../src/core/errors/errors.js';
+import type { NodePort, Receipt } from '../../src/core/ports/ports.js';
 import { freePort } from '../../src/lab/free-port.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { bin, environment } from '../support/spawn-seq.js';

@@ -1,6 +1,6 @@
 // The machines of a story as their owner knows them: servers, and sequencers under a service manager. It keeps the
 // transcript, in which each line is something that a person could type or do.
-import { shellWord } from '../../src/core/base/step-lines.js';
+import { shellWord } from '../../src/core/errors/step-lines.js';
 import { lanePattern } from '../../src/core/fleet/pattern.js';
 import type { NodeView } from '../../src/core/protocol/types.js';
 import { answerOf, type Answer } from './answer.js';

@@ -1,8 +1,8 @@
 // Where a story is played: machines in memory and in virtual time (memory/), or real processes (real-stage.ts).
-import type { NodePort, Receipt } from '../../src/core/base/ports.js';
-import type { StepLine } from '../../src/core/base/step-lines.js';
-import type { NextStep } from '../../src/core/base/steps.js';
-import type { StoreFolder } from '../../src/core/base/store-folder.js';
+import type { NodePort, Receipt } from '../../src/core/ports/ports.js';
+import type { StepLine } from '../../src/core/errors/step-lines.js';
+import type { NextStep } from '../../src/core/errors/steps.js';
+import type { StoreFolder } from '../../src/core/ports/store-folder.js';
 import type { DataLoss } from '../../src/core/change/recovery/data-loss.js';
 
 /** A step as it was printed, and the value that it was printed from. */

@@ -1,7 +1,7 @@
 // Clients that submit keyed items all the time to whichever sequencer answers, and the check of their receipts.
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { decodeBlockData } from '../../src/core/format/items.js';
+import { decodeBlockData } from '../../src/core/format/chain/items.js';
 import { eventually } from '../support/patience.js';
 import { answerOf, ndjson, routesOf, type Receipt } from './stage.js';
 

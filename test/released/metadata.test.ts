@@ -3,10 +3,10 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { builtRelease, SIXTH } from '../../scripts/releases.mjs';
-import type { RecordDamage } from '../../src/core/adapters/store/chain-file.js';
-import { laneFile, lanesPath, openEnvironment } from '../../src/core/adapters/store/environment.js';
-import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
-import { parseMembership } from '../../src/core/format/roster-text.js';
+import type { RecordDamage } from '../../src/adapters/store/chain-file.js';
+import { laneFile, lanesPath, openEnvironment } from '../../src/adapters/store/lmdb/environment.js';
+import { openStoreFolder } from '../../src/adapters/store/lmdb-reader.js';
+import { parseMembership } from '../../src/core/format/node-records/roster-text.js';
 import { eventually } from '../support/patience.js';
 import { root } from '../support/spawn-seq.js';
 import { answerOf, onStage, PATIENT, routesOf, type Receipt } from './stage.js';

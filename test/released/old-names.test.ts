@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { FIRST } from '../../scripts/releases.mjs';
-import { itemWithOldFields, withOldFields, withOldMetrics } from '../../src/core/format/old-names.js';
+import { itemWithOldFields, withOldFields, withOldMetrics } from '../../src/core/format/versions/old-names.js';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';
 import { readData, unpack, type ClusterData } from './data.js';
 

@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { builtRelease, FIFTH, FIRST, SECOND } from '../../scripts/releases.mjs';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { plainClient } from '../lua/fixture.js';
 import { view } from '../support/live-sequencers.js';
 import { eventually, STANDSTILL_MS } from '../support/patience.js';

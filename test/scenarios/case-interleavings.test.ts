@@ -3,11 +3,11 @@
 // virtual time on in-memory nodes. They start from such a state, or are driven into it. At every commit of a leader,
 // the test counts the nodes: q copies of one epoch, or it is a fork.
 import { afterEach, describe, expect, it } from 'vitest';
-import { genesisHash, makeBlock } from '../../src/core/format/block.js';
-import { encodeItems } from '../../src/core/format/items.js';
-import type { Item, NodePort, Producer } from '../../src/core/base/ports.js';
+import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
+import { encodeItems } from '../../src/core/format/chain/items.js';
+import type { Item, NodePort, Producer } from '../../src/core/ports/ports.js';
 import type { Block, NodeCall, ReplyTo } from '../../src/core/protocol/types.js';
-import { batchProducer } from '../../src/core/produce/batch.js';
+import { batchProducer } from '../../src/core/child/batch.js';
 import { check } from '../sim/checkers/index.js';
 import { run } from '../sim/world.js';
 import { MemoryStore } from '../support/memory-store.js';

@@ -1,13 +1,13 @@
 // What the lanes of one serial child wait for (docs/EXEC.md, "Scheduling and timeouts"). Virtual time.
 import { expect, test } from 'vitest';
-import type { ChildEvents } from '../../src/core/base/child-process.js';
-import { atOnce } from '../../src/core/base/interruptible.js';
-import { makeBlock } from '../../src/core/format/block.js';
-import { encodeItems } from '../../src/core/format/items.js';
-import { applyProducer } from '../../src/core/produce/apply.js';
-import { ChildHost } from '../../src/core/produce/child-host.js';
-import { execProducer } from '../../src/core/produce/exec.js';
-import type { LoadProgress } from '../../src/core/produce/load-progress.js';
+import type { ChildEvents } from '../../src/core/ports/child-process.js';
+import { atOnce } from '../../src/core/ports/interruptible.js';
+import { makeBlock } from '../../src/core/format/chain/block.js';
+import { encodeItems } from '../../src/core/format/chain/items.js';
+import { applyProducer } from '../../src/core/child/apply.js';
+import { ChildHost } from '../../src/core/child/child-host.js';
+import { execProducer } from '../../src/core/child/exec.js';
+import type { LoadProgress } from '../../src/core/child/load-progress.js';
 import { SimClock } from '../sim/sim-clock.js';
 import { ChainMaker } from '../support/blocks.js';
 import { MemoryStore } from '../support/memory-store.js';

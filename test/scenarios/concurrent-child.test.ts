@@ -1,11 +1,11 @@
 // A child that serves its lanes concurrently hangs or loads slowly (docs/EXEC.md, "Scheduling and timeouts"). Virtual time.
 import { expect, test } from 'vitest';
-import type { ChildEvents } from '../../src/core/base/child-process.js';
-import { atOnce } from '../../src/core/base/interruptible.js';
-import { readChildReport } from '../../src/core/format/child-report.js';
-import { applyProducer } from '../../src/core/produce/apply.js';
-import { ChildHost } from '../../src/core/produce/child-host.js';
-import { describeTimeout, FLUSH_HINT, requestOf } from '../../src/core/produce/timeouts.js';
+import type { ChildEvents } from '../../src/core/ports/child-process.js';
+import { atOnce } from '../../src/core/ports/interruptible.js';
+import { readChildReport } from '../../src/core/format/heartbeat/child-report.js';
+import { applyProducer } from '../../src/core/child/apply.js';
+import { ChildHost } from '../../src/core/child/child-host.js';
+import { describeTimeout, FLUSH_HINT, requestOf } from '../../src/core/child/timeouts.js';
 import { SimClock } from '../sim/sim-clock.js';
 import { ChainMaker, text } from '../support/blocks.js';
 

@@ -2,11 +2,11 @@
 // Changed logic where not every block is compared: after a snapshot, and with a large state (docs/EXEC.md, "History"
 // and "Large states"). The sequencers run in virtual time.
 import { describe, expect, test, vi } from 'vitest';
-import { scratchFolder } from '../../src/core/adapters/snapshot/scratch.js';
+import { scratchFolder } from '../../src/adapters/snapshot/scratch.js';
 import { replayLane, type Source } from '../../src/core/replay/replay-lanes.js';
 import { childFindings } from '../../src/core/inspect/view/findings/children.js';
 import { stateFindings } from '../../src/core/inspect/view/findings/states.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
 import { Deployment } from '../support/deployment.js';
 import { virtualChild, type Build } from '../support/virtual-child.js';
 import { CLUSTER } from '../support/virtual-cluster.js';

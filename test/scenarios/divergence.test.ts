@@ -2,11 +2,11 @@
 // Children that compute different states, in virtual time and with the default timing (docs/EXEC.md, "Divergence").
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { batchProducer } from '../../src/core/produce/batch.js';
-import { DEFAULT_TIMING } from '../../src/core/base/config.js';
-import type { Producer } from '../../src/core/base/ports.js';
-import type { ChildState, ChildWatcher } from '../../src/core/base/snapshots.js';
-import type { StateMachine } from '../../src/core/base/state-machine.js';
+import { batchProducer } from '../../src/core/child/batch.js';
+import { DEFAULT_TIMING } from '../../src/core/timings/config.js';
+import type { Producer } from '../../src/core/ports/ports.js';
+import type { ChildState, ChildWatcher } from '../../src/core/ports/snapshots.js';
+import type { StateMachine } from '../../src/core/ports/state-machine.js';
 import { VirtualFleet } from '../support/virtual-fleet.js';
 import { seededRandom, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 

@@ -1,7 +1,7 @@
 // A request to the leader is valid in one term. These commands make theirs just as that term ends, and would wait for an
 // hour for its answer. In virtual time.
 import { describe, expect, test } from 'vitest';
-import { askReplacement } from '../../src/core/change/operate/readmit-damaged.js';
+import { askReplacement } from '../../src/core/change/membership/readmit-damaged.js';
 import { applyRepair } from '../../src/core/change/repair/repair.js';
 import { MemoryNode } from '../support/memory-node.js';
 import { IDENTITY, seededRandom, VirtualCluster } from '../support/virtual-cluster.js';

@@ -2,7 +2,7 @@
 // `height-0`, the lowest of its height. Every reader must get it.
 import { expect, test } from 'vitest';
 import { runChecks } from '../../src/core/inspect/report/check-read.js';
-import { readHistory } from '../../src/core/inspect/report/history.js';
+import { readHistory } from '../../src/core/inspect/history/history.js';
 import { oneLane } from '../../src/core/inspect/survey/survey.js';
 import { CHECKS } from '../../src/core/inspect/view/check-answer.js';
 import { followHead } from '../../src/core/read/tail-follow.js';

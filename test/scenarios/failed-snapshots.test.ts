@@ -1,6 +1,6 @@
 // What a failed snapshot costs (docs/EXEC.md, "A failed snapshot"). The sequencers run in virtual time.
 import { expect, test } from 'vitest';
-import { SnapshotBackoff } from '../../src/core/produce/snapshot-backoff.js';
+import { SnapshotBackoff } from '../../src/core/child/snapshot-backoff.js';
 import { Deployment } from '../support/deployment.js';
 
 const features = ['query', 'snapshot'];

@@ -1,7 +1,7 @@
 // After a write error, a store rejects every block and does not learn its keys. The host then stops the sequencer, but
 // not in the same instant. These scenarios never stop it, so they cover any delay.
 import { describe, expect, test } from 'vitest';
-import { keyNamesOf } from '../../src/core/format/items.js';
+import { keyNamesOf } from '../../src/core/format/chain/items.js';
 import { VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 
 const ITEM = { key: 'k', data: new TextEncoder().encode('item') };

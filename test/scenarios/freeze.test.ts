@@ -1,13 +1,13 @@
 // @module-tag slow
 // `seq lane freeze` against real sequencers in virtual time (docs/PROTOCOL.md, I19).
 import { describe, expect, test, vi } from 'vitest';
-import { seq } from '../../src/core/base/steps.js';
-import { freezeLanes, type FreezeLanesOptions } from '../../src/core/change/freeze-lanes.js';
-import { holdPromotion } from '../../src/core/change/operate/hold.js';
-import { askReplacement } from '../../src/core/change/operate/readmit-damaged.js';
+import { seq } from '../../src/core/errors/steps.js';
+import { freezeLanes, type FreezeLanesOptions } from '../../src/core/change/freeze/freeze-lanes.js';
+import { holdPromotion } from '../../src/core/change/leadership/hold.js';
+import { askReplacement } from '../../src/core/change/membership/readmit-damaged.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
-import { pause } from '../../src/core/nodes/pause.js';
-import { batchProducer } from '../../src/core/produce/batch.js';
+import { pause } from '../../src/core/base/pause.js';
+import { batchProducer } from '../../src/core/child/batch.js';
 import { noAnswer } from '../../src/core/protocol/no-answer.js';
 import { MemoryNode } from '../support/memory-node.js';
 import { IDENTITY, seededRandom, VirtualCluster, type VirtualOptions } from '../support/virtual-cluster.js';

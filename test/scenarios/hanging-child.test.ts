@@ -1,8 +1,8 @@
 // One child serves two lanes, and an item of one of them is an endless loop (docs/EXEC.md, "Version 2"). Virtual time.
 import { expect, test } from 'vitest';
-import { applyProducer } from '../../src/core/produce/apply.js';
-import { ChildHost } from '../../src/core/produce/child-host.js';
-import { stepsAfter } from '../../src/core/format/child-report.js';
+import { applyProducer } from '../../src/core/child/apply.js';
+import { ChildHost } from '../../src/core/child/child-host.js';
+import { stepsAfter } from '../../src/core/format/heartbeat/child-report.js';
 import { ChainMaker, text } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';

@@ -1,10 +1,10 @@
 // @module-tag slow
 // `seq history` and the log line of a leader change, compared with who really produced each block. In virtual time.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { lineOf } from '../../src/core/adapters/log/lines.js';
+import { lineOf } from '../../src/adapters/log/lines.js';
 import { applyRepair } from '../../src/core/change/repair/repair.js';
-import { readHistory } from '../../src/core/inspect/report/history.js';
-import type { Term } from '../../src/core/inspect/report/term-timeline.js';
+import { readHistory } from '../../src/core/inspect/history/history.js';
+import type { Term } from '../../src/core/inspect/history/term-timeline.js';
 import { MemoryNode, type MemoryServer } from '../support/memory-node.js';
 import { IDENTITY, seededRandom, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 

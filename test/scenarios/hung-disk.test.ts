@@ -1,7 +1,7 @@
 // What happens when a disk hangs? It accepts writes, syncs none for any length of time, and reports no error. Receipts
 // wait for syncs, so a sequencer that cannot sync must not lead.
 import { expect, it } from 'vitest';
-import type { SubmitOutcome } from '../../src/core/base/ports.js';
+import type { SubmitOutcome } from '../../src/core/ports/ports.js';
 import { VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 
 const TTL_MS = 1500;

@@ -3,10 +3,10 @@
 // names both.
 import { describe, expect, it } from 'vitest';
 import { AGREED_PRODUCERS } from '../../src/core/protocol/producers.js';
-import { encodeExec } from '../../src/core/format/items.js';
+import { encodeExec } from '../../src/core/format/chain/items.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
-import type { Producer } from '../../src/core/base/ports.js';
-import { batchProducer } from '../../src/core/produce/batch.js';
+import type { Producer } from '../../src/core/ports/ports.js';
+import { batchProducer } from '../../src/core/child/batch.js';
 import { memoryIdentity } from '../support/memory-node.js';
 import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 

@@ -1,7 +1,7 @@
 // The leader publishes its view of each node in its presence record. In virtual time.
 import { expect, test } from 'vitest';
-import { readNodeProblems } from '../../src/core/format/node-problems.js';
-import { factOf } from '../../src/core/format/presence.js';
+import { readNodeProblems } from '../../src/core/format/heartbeat/node-problems.js';
+import { factOf } from '../../src/core/format/heartbeat/presence.js';
 import type { RefusalReason } from '../../src/core/protocol/types.js';
 import { MemoryNode } from '../support/memory-node.js';
 import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';

@@ -1,10 +1,10 @@
 // A process joins a fleet while its child is still opening the lanes. The real engine, in virtual time.
 import { expect, test } from 'vitest';
-import type { ChildEvents } from '../../src/core/base/child-process.js';
-import { atOnce } from '../../src/core/base/interruptible.js';
-import type { CommittedBlock } from '../../src/core/base/ports.js';
-import { applyProducer } from '../../src/core/produce/apply.js';
-import { ChildHost } from '../../src/core/produce/child-host.js';
+import type { ChildEvents } from '../../src/core/ports/child-process.js';
+import { atOnce } from '../../src/core/ports/interruptible.js';
+import type { CommittedBlock } from '../../src/core/ports/ports.js';
+import { applyProducer } from '../../src/core/child/apply.js';
+import { ChildHost } from '../../src/core/child/child-host.js';
 import { IDENTITY } from '../support/virtual-cluster.js';
 import { VirtualFleet } from '../support/virtual-fleet.js';
 

@@ -1,11 +1,11 @@
 // @module-tag slow
 // Slow, overloaded and unavailable children (docs/EXEC.md, docs/HTTP.md "Overload"). The real engine, in virtual time.
 import { describe, expect, test } from 'vitest';
-import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../src/core/base/config.js';
-import type { ChainStore, Item, SubmitOutcome } from '../../src/core/base/ports.js';
-import { applyProducer } from '../../src/core/produce/apply.js';
-import { ChildHost } from '../../src/core/produce/child-host.js';
-import { execProducer } from '../../src/core/produce/exec.js';
+import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../src/core/timings/config.js';
+import type { ChainStore, Item, SubmitOutcome } from '../../src/core/ports/ports.js';
+import { applyProducer } from '../../src/core/child/apply.js';
+import { ChildHost } from '../../src/core/child/child-host.js';
+import { execProducer } from '../../src/core/child/exec.js';
 import { ChainMaker, keyed, text } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { TimedChild, type Behaviour } from '../support/timed-child.js';

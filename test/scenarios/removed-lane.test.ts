@@ -1,7 +1,7 @@
 // Does a sequencer end when its lane was removed (`seq lane rm`) while nobody saw it? It was paused, so that its presence
 // record had expired. It must not wait for ever for nodes that will never answer it again.
 import { expect, test } from 'vitest';
-import type { SeqError } from '../../src/core/base/errors.js';
+import type { SeqError } from '../../src/core/errors/errors.js';
 import { memoryIdentity } from '../support/memory-node.js';
 import { IDENTITY, VirtualCluster } from '../support/virtual-cluster.js';
 

@@ -3,15 +3,15 @@
 // member. A new member is filled and admitted before it counts. A quorum of the old set and a quorum of the new set
 // note the change.
 import { describe, expect, it } from 'vitest';
-import { changeMembers, type ChangeDone, type WantedChange } from '../../src/core/change/operate/change-members.js';
-import { SeqError } from '../../src/core/base/errors.js';
-import { replaceNode } from '../../src/core/change/operate/replace-node.js';
+import { changeMembers, type ChangeDone, type WantedChange } from '../../src/core/change/membership/change-members.js';
+import { SeqError } from '../../src/core/errors/errors.js';
+import { replaceNode } from '../../src/core/change/membership/replace-node.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { readChunks } from '../../src/core/inspect/stream/chunks.js';
 import { rowsOf } from '../../src/core/inspect/stream/matrix.js';
 import { emptyNodeState, memoryIdentity, MemoryNode, MemoryServer } from '../support/memory-node.js';
 import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
-import type { CommittedBlock, NodePort } from '../../src/core/base/ports.js';
+import type { CommittedBlock, NodePort } from '../../src/core/ports/ports.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 import { tailBlocks } from '../../src/core/read/tail.js';
 

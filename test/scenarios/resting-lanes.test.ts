@@ -2,7 +2,7 @@
 // Does a lane that rests keep its leader (docs/PROTOCOL.md I8 and section 6.8)? Without work, the lease is extended
 // without a block, with the checks of a write. With work, only an accepted block renews it.
 import { expect, it } from 'vitest';
-import type { SubmitOutcome } from '../../src/core/base/ports.js';
+import type { SubmitOutcome } from '../../src/core/ports/ports.js';
 import { cloneNodeState } from '../support/memory-state.js';
 import { VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 

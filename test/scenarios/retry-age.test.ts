@@ -1,7 +1,7 @@
 // A retry whose key may have been forgotten adds nothing (docs/PROTOCOL.md section 6), whoever leads by then.
 import { expect, test } from 'vitest';
-import type { SubmitOutcome } from '../../src/core/base/ports.js';
-import { seq } from '../../src/core/base/steps.js';
+import type { SubmitOutcome } from '../../src/core/ports/ports.js';
+import { seq } from '../../src/core/errors/steps.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { stepsForAllLanes } from '../../src/core/inspect/view/planner/lane-steps.js';
 import { AgreedWindow } from '../../src/core/lane/agreed-window.js';

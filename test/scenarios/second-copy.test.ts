@@ -1,7 +1,7 @@
 // @module-tag slow
 // What the nodes retain for a standby or a backup that is away (I20), and what the operator sees of it.
 import { expect, test } from 'vitest';
-import { copiesText, laneCopies } from '../../src/core/inspect/view/copies.js';
+import { copiesText, laneCopies } from '../../src/core/inspect/view/sequencers/copies.js';
 import { summarize } from '../../src/core/inspect/view/model.js';
 import { RETAIN_BLOCKS, Site, type SitePlan } from '../sim/copies/site.js';
 import { MemoryStore } from '../support/memory-store.js';

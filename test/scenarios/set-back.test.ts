@@ -1,7 +1,7 @@
 // Does anybody notice that a quorum of nodes was set back in time, by snapshots of whole machines
 // (docs/PERSISTENCE.md)? Nothing on the nodes shows it. The presence record of a sequencer does.
 import { describe, expect, it } from 'vitest';
-import { batchProducer } from '../../src/core/produce/batch.js';
+import { batchProducer } from '../../src/core/child/batch.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { memoryIdentity, MemoryNode } from '../support/memory-node.js';
 import { cloneNodeState, type MemoryNodeState } from '../support/memory-state.js';

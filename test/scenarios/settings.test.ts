@@ -1,7 +1,7 @@
 // @module-tag slow
 // One wrong flag on one host, for every setting, and the planned changes that must stay quiet (settings/stories.ts).
 import { expect, test } from 'vitest';
-import { SETTINGS } from '../../src/cli/support/settings-table.js';
+import { SETTINGS } from '../../src/cli/support/flags/settings-table.js';
 import { rehearse } from '../support/rehearse.js';
 import { ROWS } from './settings/rows.js';
 

@@ -1,9 +1,9 @@
 // How long a submitter waits for the results of a slow child, and when the leader steps down meanwhile. Virtual time.
 import { expect, test } from 'vitest';
-import { makeBlock } from '../../src/core/format/block.js';
-import { encodeItems } from '../../src/core/format/items.js';
-import { applyProducer } from '../../src/core/produce/apply.js';
-import { ChildHost } from '../../src/core/produce/child-host.js';
+import { makeBlock } from '../../src/core/format/chain/block.js';
+import { encodeItems } from '../../src/core/format/chain/items.js';
+import { applyProducer } from '../../src/core/child/apply.js';
+import { ChildHost } from '../../src/core/child/child-host.js';
 import { SimClock } from '../sim/sim-clock.js';
 import { MemoryStore } from '../support/memory-store.js';
 import { TimedChild } from '../support/timed-child.js';

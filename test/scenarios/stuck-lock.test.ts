@@ -2,8 +2,8 @@
 // stuck lock")? Nobody can lead until an operator frees them. Whatever the former holder does afterwards, there must be
 // one block at each height, and each item once. Locks decide who tries when, and epochs decide who counts.
 import { expect, test } from 'vitest';
-import { freeLocks } from '../../src/core/change/operate/free-locks.js';
-import { SeqError } from '../../src/core/base/errors.js';
+import { freeLocks } from '../../src/core/change/leadership/free-locks.js';
+import { SeqError } from '../../src/core/errors/errors.js';
 import { MemoryNode } from '../support/memory-node.js';
 import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 

@@ -1,18 +1,22 @@
 // @module-tag slow
 // The incident timeline of `seq history --since`, recorded by real sequencers in virtual time.
 import { expect, test } from 'vitest';
-import { parseTimeWindow } from '../../src/cli/support/time-window.js';
-import type { NodePort } from '../../src/core/base/ports.js';
-import { readEventRecords, writeEventRecord, type EventRecord } from '../../src/core/format/event-record.js';
+import { parseTimeWindow } from '../../src/cli/support/flags/time-window.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
+import {
+  readEventRecords,
+  writeEventRecord,
+  type EventRecord,
+} from '../../src/core/format/node-records/event-record.js';
 import { EventRecorder } from '../../src/core/host/events/event-recorder.js';
 import { EventSampler } from '../../src/core/host/events/event-sampler.js';
-import { readChanges } from '../../src/core/inspect/report/audit-log.js';
-import { readHistory, type History, type HistoryOptions } from '../../src/core/inspect/report/history.js';
-import { groupAcrossLanes, timelineOf } from '../../src/core/inspect/report/timeline.js';
+import { readChanges } from '../../src/core/inspect/history/audit-log.js';
+import { readHistory, type History, type HistoryOptions } from '../../src/core/inspect/history/history.js';
+import { groupAcrossLanes, timelineOf } from '../../src/core/inspect/history/timeline.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryNode } from '../support/memory-node.js';
 import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
-import type { SeqEvent } from '../../src/core/base/events.js';
+import type { SeqEvent } from '../../src/core/ports/events.js';
 
 const log = { line: (_level: string, message: string) => expect.unreachable(message) };
 

@@ -1,14 +1,14 @@
 // What do `status`, `history` and the log say of states that the real engine gets into? In virtual time.
 import { expect, test } from 'vitest';
-import { SeqError } from '../../src/core/base/errors.js';
-import { stepTexts } from '../../src/core/base/step-lines.js';
+import { SeqError } from '../../src/core/errors/errors.js';
+import { stepTexts } from '../../src/core/errors/step-lines.js';
 import { statusResultOf } from '../support/status-result.js';
-import { readHistory } from '../../src/core/inspect/report/history.js';
+import { readHistory } from '../../src/core/inspect/history/history.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
-import { restartSafety } from '../../src/core/inspect/view/restart-safety.js';
+import { restartSafety } from '../../src/core/inspect/view/nodes/restart-safety.js';
 import { MemoryNode } from '../support/memory-node.js';
 import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
-import { lineOf } from '../../src/core/adapters/log/lines.js';
+import { lineOf } from '../../src/adapters/log/lines.js';
 
 /** seq-a has led for a second, and the others follow. */
 async function running(...others: string[]) {

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { traceResult } from '../../src/cli/present/trace.js';
 import { startHttpServer } from '../support/http-server.js';
-import { traceItem } from '../../src/core/inspect/report/trace.js';
+import { traceItem } from '../../src/core/inspect/trace/trace.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
 test('trace: an item for which no request waits → absent, then queued, then committed', async () => {

@@ -1,7 +1,7 @@
 // What if two servers answer for one node, and each sequencer is connected to a different one (docs/PROTOCOL.md section
 // 8, I13)? Only the incarnation that the configuration names may count.
 import { describe, expect, it } from 'vitest';
-import type { CommittedBlock } from '../../src/core/base/ports.js';
+import type { CommittedBlock } from '../../src/core/ports/ports.js';
 import { followHead } from '../../src/core/read/tail-follow.js';
 import { readRetained } from '../../src/core/read/tail-retained.js';
 import { ChainMaker } from '../support/blocks.js';

@@ -1,7 +1,7 @@
 // @module-tag slow
 // Recovery without a person while one node stays silent (docs/PROTOCOL.md section 8), in virtual time.
 import { expect, test } from 'vitest';
-import { HOST_TIMES } from '../../src/core/base/times.js';
+import { HOST_TIMES } from '../../src/core/timings/times.js';
 import { drawAutoFleet, type FleetFault } from '../sim/lanes/plan.js';
 import { runFleet } from '../sim/lanes/world.js';
 

@@ -2,7 +2,7 @@
 // When the act's block is where it should be, its sequencer dies and the next act begins. So a block exists on one node
 // only, two blocks compete, or two copies carry different epochs. Faults at random times cause this only once in many
 // thousand runs.
-import type { SeqEvent } from '../../src/core/base/events.js';
+import type { SeqEvent } from '../../src/core/ports/events.js';
 import { sequencerOf } from '../../src/core/protocol/types.js';
 import type { NodeOp } from './history.js';
 import type { SimProcess } from './process.js';

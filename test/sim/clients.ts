@@ -2,8 +2,8 @@
 // A client keeps its items in order: it sends nothing new while an earlier item is open. Readers follow one sequencer
 // after another and read its status. A tail reads the nodes by quorum, without any sequencer.
 import { tailBlocks } from '../../src/core/read/tail.js';
-import { SeqError } from '../../src/core/base/errors.js';
-import type { SequencerApi } from '../../src/core/base/ports.js';
+import { SeqError } from '../../src/core/errors/errors.js';
+import type { SequencerApi } from '../../src/core/ports/ports.js';
 import type { History } from './history.js';
 import { OneLife, type SeenProcess } from './process.js';
 import type { Prng } from './random.js';

@@ -1,5 +1,5 @@
 // Models a store after a write error. Like the real store, it rejects every later block without learning its keys.
-import type { ChainStore, Clock } from '../../src/core/base/ports.js';
+import type { ChainStore, Clock } from '../../src/core/ports/ports.js';
 import type { Prng } from './random.js';
 import type { Fault } from './scenario.js';
 

@@ -1,7 +1,7 @@
 // What does a simulated run leave behind? Everything that anybody did or saw, in order. Checkers read this and nothing
 // else.
-import type { SeqEvent } from '../../src/core/base/events.js';
-import type { Receipt } from '../../src/core/base/ports.js';
+import type { SeqEvent } from '../../src/core/ports/events.js';
+import type { Receipt } from '../../src/core/ports/ports.js';
 import type { Epoch, Hash, Height, Owner } from '../../src/core/protocol/types.js';
 
 /**

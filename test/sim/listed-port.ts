@@ -1,6 +1,6 @@
 // How does a process reach a node that has two addresses? Its list names an address of its own, as behind NAT, and the
 // configuration names the agreed one. Faults redirect the listed address. The engine asks both and chooses.
-import type { NodePort } from '../../src/core/base/ports.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import { Link, SimPort, type SimNode } from './wire.js';
 
 const LISTED = 'sim://listed/';

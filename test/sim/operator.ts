@@ -2,23 +2,23 @@
 // to every node and runs the real commands (repair, cluster recover, node replace, cluster init, …). A command may be
 // killed at any call, or be paused and continue much later. A command that must be finished is repeated until it
 // succeeds.
-import { given } from '../../src/core/base/steps.js';
-import type { ErrorCode } from '../../src/core/base/error-codes.js';
-import { bootstrap } from '../../src/core/change/operate/bootstrap.js';
-import { commonCluster } from '../../src/core/nodes/cluster-name.js';
+import { given } from '../../src/core/errors/steps.js';
+import type { ErrorCode } from '../../src/core/errors/error-codes.js';
+import { bootstrap } from '../../src/core/change/init/bootstrap.js';
+import { commonCluster } from '../../src/core/nodes/discovery/cluster-name.js';
 import { carryOut, handToLeader } from '../../src/core/change/recovery/recover.js';
 import { gather } from '../../src/core/change/recovery/gather.js';
 import type { StoreEvidence } from '../../src/core/change/recovery/evidence.js';
 import { decideRecovery } from '../../src/core/change/recovery/plan.js';
 import type { StoreBlocks } from '../../src/core/change/recovery/read-store.js';
 import { applyRepair } from '../../src/core/change/repair/repair.js';
-import { changeMembers } from '../../src/core/change/operate/change-members.js';
-import { freeLocks } from '../../src/core/change/operate/free-locks.js';
-import { confirmFreeze, nodeTimeOf, recordFreeze, type FreezeOptions } from '../../src/core/change/operate/freeze.js';
-import { findLane } from '../../src/core/nodes/find-lane.js';
-import { replaceNode } from '../../src/core/change/operate/replace-node.js';
-import { EXIT, SeqError } from '../../src/core/base/errors.js';
-import type { Clock, NodePort } from '../../src/core/base/ports.js';
+import { changeMembers } from '../../src/core/change/membership/change-members.js';
+import { freeLocks } from '../../src/core/change/leadership/free-locks.js';
+import { confirmFreeze, nodeTimeOf, recordFreeze, type FreezeOptions } from '../../src/core/change/freeze/freeze.js';
+import { findLane } from '../../src/core/nodes/discovery/find-lane.js';
+import { replaceNode } from '../../src/core/change/membership/replace-node.js';
+import { EXIT, SeqError } from '../../src/core/errors/errors.js';
+import type { Clock, NodePort } from '../../src/core/ports/ports.js';
 import type { NodeReply, NodeView } from '../../src/core/protocol/types.js';
 import { IDENTITY } from '../support/virtual-cluster.js';
 import type { Faulty } from './faults.js';

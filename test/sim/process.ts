@@ -1,13 +1,13 @@
 // How does one sequencer process live, die and start again? It is the shipped host on simulated ports. Each life ends
 // and the next one begins on the same store. A dead life gets and does nothing more, from the very outside call at
 // which it died. A paused life gets everything at once when it wakes.
-import type { SeqError } from '../../src/core/base/errors.js';
+import type { SeqError } from '../../src/core/errors/errors.js';
 import { Host } from '../../src/core/host/host.js';
 import type { HostCluster, HostPorts, HostSettings } from '../../src/core/host/ports.js';
 import type { Sequencer } from '../../src/core/lane/sequencer.js';
 import type { CatchUpOptions } from '../../src/core/lane/follow/catch-up.js';
-import type { Limits, Timing } from '../../src/core/base/config.js';
-import type { ChainStore, Clock } from '../../src/core/base/ports.js';
+import type { Limits, Timing } from '../../src/core/timings/config.js';
+import type { ChainStore, Clock } from '../../src/core/ports/ports.js';
 import { agreedOn, hostSettings, lanePorts, logOfEvents, serverAt } from '../support/host-parts.js';
 import { CLUSTER, IDENTITY } from '../support/virtual-cluster.js';
 import { MemoryStore, type MemoryStoreOptions } from '../support/memory-store.js';

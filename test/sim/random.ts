@@ -1,6 +1,6 @@
 // Where does all chance in a run come from? A seed and a name give a stream (sfc32). Each user has a named stream, so
 // that leaving out one fault changes little of what the others draw. This makes it possible to minimise a failing run.
-import type { Random } from '../../src/core/base/ports.js';
+import type { Random } from '../../src/core/ports/ports.js';
 
 export class Prng implements Random {
   private a: number;

@@ -2,7 +2,7 @@
 // server that somebody's settings name. The nodes agree on one of them. This file knows the answer from all records at
 // once, which nobody inside a run can. Faults and the end of a run use it, so that no more memory is lost than the
 // protocol allows.
-import { generationOf } from '../../src/core/format/generation.js';
+import { generationOf } from '../../src/core/format/chain/generation.js';
 import {
   compareVersions,
   incarnationNamed,

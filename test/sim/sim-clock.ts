@@ -2,7 +2,7 @@
 // promise that can continue does so. Timers run in order of their time, then of their creation, so that one seed gives
 // one history. A `quiet` timer wakes no promise, so the clock does not wait for promises after it.
 import { setImmediate } from 'node:timers';
-import type { Clock } from '../../src/core/base/ports.js';
+import type { Clock } from '../../src/core/ports/ports.js';
 
 interface Timer {
   at: number;

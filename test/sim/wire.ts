@@ -1,7 +1,7 @@
 // How do calls travel between sequencers and nodes? SimPort is the NodePort on this network. Every call takes time. It
 // may be lost in either direction, may arrive twice or late, and is given up at its deadline. A node runs each call at
 // one moment, and the call goes into the history.
-import type { BackfillBatch, NodeHint, NodePort } from '../../src/core/base/ports.js';
+import type { BackfillBatch, NodeHint, NodePort } from '../../src/core/ports/ports.js';
 import type { EntriesRead, NodeCall, NodeReply, ReplyTo, Unknown } from '../../src/core/protocol/types.js';
 import { applyRead, entriesAfter, type MemoryIdentity, type MemoryServer } from '../support/memory-node.js';
 import type { Play } from './acts.js';

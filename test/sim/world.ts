@@ -1,13 +1,13 @@
 // How does a whole run go? Nodes, network, sequencers, clients, readers and faults start. Then everything is healed,
 // and the run waits until the cluster is in order again. All chance comes from the scenario's seed, so the same
 // scenario gives exactly the same history.
-import { isRetired } from '../../src/core/format/generation.js';
-import { blockHash, genesisHash } from '../../src/core/format/block.js';
-import { keysOf } from '../../src/core/format/items.js';
-import { quorumOf, type Limits } from '../../src/core/base/config.js';
-import { invariant } from '../../src/core/base/errors.js';
+import { isRetired } from '../../src/core/format/chain/generation.js';
+import { blockHash, genesisHash } from '../../src/core/format/chain/block.js';
+import { keysOf } from '../../src/core/format/chain/items.js';
+import { quorumOf, type Limits } from '../../src/core/timings/config.js';
+import { invariant } from '../../src/core/errors/errors.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
-import { commonCluster } from '../../src/core/nodes/cluster-name.js';
+import { commonCluster } from '../../src/core/nodes/discovery/cluster-name.js';
 import type { CatchUpOptions } from '../../src/core/lane/follow/catch-up.js';
 import type { NodeCall } from '../../src/core/protocol/types.js';
 import { emptyNodeState, firstConfig, memoryIdentity, MemoryServer, newNodeState } from '../support/memory-node.js';

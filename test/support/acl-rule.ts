@@ -1,8 +1,8 @@
 // Puts test servers under the rule of `seq doctor --acl` (see under-acl-rule.ts). Their default user gets exactly that
 // rule, so commands and sequencers need no credentials, and the test's own clients log in as an administrator.
 import { spawnSync } from 'node:child_process';
-import { hintChannelOf, keysOf } from '../../src/core/adapters/redis/keys.js';
-import { aclRule } from '../../src/core/adapters/redis/rights.js';
+import { hintChannelOf, keysOf } from '../../src/adapters/redis/keys.js';
+import { aclRule } from '../../src/adapters/redis/rights.js';
 
 const ADMIN = { username: 'admin', password: 'admin' };
 /** A paused server never answers. */

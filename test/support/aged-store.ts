@@ -1,7 +1,7 @@
 // Generates the store of a lane that has run for a long time, for benchmarks and tests.
 import { randomBytes, randomUUID } from 'node:crypto';
-import type { CommittedBlock, Item } from '../../src/core/base/ports.js';
-import { FORMAT_LEVEL } from '../../src/core/format/level.js';
+import type { CommittedBlock, Item } from '../../src/core/ports/ports.js';
+import { FORMAT_LEVEL } from '../../src/core/format/versions/level.js';
 import { parseConfiguration, type Configuration } from '../../src/core/protocol/configuration.js';
 import { ChainMaker } from './blocks.js';
 import { openStore } from './open-store.js';

@@ -1,6 +1,6 @@
 // Copies of one short chain, each with its own defects.
-import type { CommittedBlock } from '../../src/core/base/ports.js';
-import { BlockTrimmed } from '../../src/core/base/trimmed.js';
+import type { CommittedBlock } from '../../src/core/ports/ports.js';
+import { BlockTrimmed } from '../../src/core/ports/trimmed.js';
 import type { LocalArchive } from '../../src/core/read/offline.js';
 import { ChainMaker, keyed } from './blocks.js';
 

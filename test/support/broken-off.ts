@@ -3,9 +3,9 @@
 // change, as a person would do it, and the row checks the result.
 import { Redis } from 'ioredis';
 import { expect } from 'vitest';
-import { makeBlock } from '../../src/core/format/block.js';
+import { makeBlock } from '../../src/core/format/chain/block.js';
 import type { ScriptName } from '../../src/core/protocol/types.js';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { ChainWriter } from './chain-writer.js';
 import { withLab, type Lab } from './lab.js';
 import { clusterOf, damageThirdBlock, probe, untilIdentical } from './node-hands.js';

@@ -1,6 +1,6 @@
 // Writes what a leader would write, without a leader's decisions, for tests of readers. It promotes, claims and writes
 // blocks on the given nodes through the real port.
-import type { CommittedBlock, Item, NodePort } from '../../src/core/base/ports.js';
+import type { CommittedBlock, Item, NodePort } from '../../src/core/ports/ports.js';
 import type { ReplyTo, NodeCall } from '../../src/core/protocol/types.js';
 import { ChainMaker } from './blocks.js';
 

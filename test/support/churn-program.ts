@@ -3,8 +3,8 @@
 import { writeSync } from 'node:fs';
 import { restoreBackup } from '../../src/cli/compose/backup-restore.js';
 import { storeSource } from '../../src/cli/compose/backups.js';
-import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
-import { BackupWriter } from '../../src/core/backup/save.js';
+import { folderTarget } from '../../src/adapters/backup/folder-target.js';
+import { BackupWriter } from '../../src/core/backup/save/save.js';
 import { CHURN, blocksFrom } from './churn-chain.js';
 import { openStore } from './open-store.js';
 

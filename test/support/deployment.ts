@@ -1,18 +1,18 @@
 // Sequencers with children, in virtual time.
-import { applyProducer } from '../../src/core/produce/apply.js';
-import { ChildHost } from '../../src/core/produce/child-host.js';
-import { DEFAULT_TIMING } from '../../src/core/base/config.js';
-import type { SnapshotPorts } from '../../src/core/base/snapshots.js';
+import { applyProducer } from '../../src/core/child/apply.js';
+import { ChildHost } from '../../src/core/child/child-host.js';
+import { DEFAULT_TIMING } from '../../src/core/timings/config.js';
+import type { SnapshotPorts } from '../../src/core/ports/snapshots.js';
 import { childFindings } from '../../src/core/inspect/view/findings/children.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
-import { mergePresence } from '../../src/core/inspect/view/presence.js';
+import { mergePresence } from '../../src/core/inspect/view/sequencers/presence.js';
 import type { NodeView } from '../../src/core/protocol/types.js';
 import { MemoryNode } from './memory-node.js';
 import { MemorySnapshots } from './memory-snapshots.js';
 import { MemoryStore } from './memory-store.js';
 import { virtualChild, type Build } from './virtual-child.js';
 import { CLUSTER, IDENTITY, VirtualCluster, type VirtualSequencer } from './virtual-cluster.js';
-import { reasonText } from '../../src/core/inspect/view/statements.js';
+import { reasonText } from '../../src/core/inspect/view/text/statements.js';
 
 export class Deployment {
   readonly cluster: VirtualCluster;

@@ -1,9 +1,9 @@
 // A process that runs an exec child until it is killed. It reports on stdout when the child is ready. Arguments: the
 // command.
-import { systemClock } from '../../src/core/nodes/system-clock.js';
-import { childSpawner } from '../../src/core/adapters/produce/child-process.js';
-import { ChildHost } from '../../src/core/produce/child-host.js';
-import { execProducer } from '../../src/core/produce/exec.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
+import { childSpawner } from '../../src/adapters/child/child-process.js';
+import { ChildHost } from '../../src/core/child/child-host.js';
+import { execProducer } from '../../src/core/child/exec.js';
 
 const [command, ...args] = process.argv.slice(2) as [string, ...string[]];
 const options = {

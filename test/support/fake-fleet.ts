@@ -1,13 +1,13 @@
 // A fleet of two groups behind the shipped server. Its sequencers, stores and lane registry are in memory.
-import type { HttpServerOptions } from '../../src/core/adapters/serve/server.js';
-import type { HttpToken } from '../../src/core/adapters/serve/tokens.js';
-import type { CommittedBlock, NodePort } from '../../src/core/base/ports.js';
-import { readLastItem } from '../../src/core/change/members/last-item.js';
+import type { HttpServerOptions } from '../../src/adapters/http-server/server.js';
+import type { HttpToken } from '../../src/adapters/http-server/auth/tokens.js';
+import type { CommittedBlock, NodePort } from '../../src/core/ports/ports.js';
+import { readLastItem } from '../../src/core/change/lanes/last-item.js';
 import { entryText, parseEntry, type LaneEntry } from '../../src/core/fleet/entries.js';
 import { lanePattern } from '../../src/core/fleet/pattern.js';
 import type { FleetMember } from '../../src/core/fleet/processes.js';
-import { genesisHash } from '../../src/core/format/block.js';
-import { carryRewinds } from '../../src/core/format/rewinds.js';
+import { genesisHash } from '../../src/core/format/chain/block.js';
+import { carryRewinds } from '../../src/core/format/chain/rewinds.js';
 import type { LaneDirectory } from '../../src/core/host/directory.js';
 import { HostRemovalLog } from '../../src/core/host/registry/removal-log.js';
 import { DEFAULT_AGREED, parseConfiguration, settingsText } from '../../src/core/protocol/configuration.js';

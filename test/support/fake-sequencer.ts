@@ -1,8 +1,8 @@
 // A SequencerApi in memory, for tests of the parts around it. It commits every submission at once, one block for each
 // call. Switches give every other outcome. It keeps keys like the real one, so that de-duplication can be tested.
 import { createHash } from 'node:crypto';
-import { genesisHash, makeBlock } from '../../src/core/format/block.js';
-import { BlockTrimmed } from '../../src/core/base/trimmed.js';
+import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
+import { BlockTrimmed } from '../../src/core/ports/trimmed.js';
 import type {
   CommittedBlock,
   Item,
@@ -10,7 +10,7 @@ import type {
   SequencerApi,
   SequencerStatus,
   SubmitOutcome,
-} from '../../src/core/base/ports.js';
+} from '../../src/core/ports/ports.js';
 
 const sha = (data: Uint8Array) => createHash('sha256').update(data).digest('hex');
 

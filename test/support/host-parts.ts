@@ -1,9 +1,9 @@
 // The settings and ports with which the simulator and the virtual clusters run the shipped host (src/core/host).
-import type { Limits, Timing } from '../../src/core/base/config.js';
-import type { SeqEvent } from '../../src/core/base/events.js';
+import type { Limits, Timing } from '../../src/core/timings/config.js';
+import type { SeqEvent } from '../../src/core/ports/events.js';
 import type { HostSettings, LanePorts } from '../../src/core/host/ports.js';
-import type { HostLog } from '../../src/core/base/log.js';
-import { batchProducer } from '../../src/core/produce/batch.js';
+import type { HostLog } from '../../src/core/ports/log.js';
+import { batchProducer } from '../../src/core/child/batch.js';
 import type { AgreedSettings } from '../../src/core/protocol/configuration.js';
 import { settingsFrom } from '../../src/core/protocol/open-settings.js';
 

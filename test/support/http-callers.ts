@@ -1,7 +1,7 @@
 // Sequencers in memory behind the shipped server, and a reader of their feeds. All end with the test.
 import { onTestFinished } from 'vitest';
-import { startHttpServer, type HttpServerOptions } from '../../src/core/adapters/serve/server.js';
-import { encodeItems } from '../../src/core/format/items.js';
+import { startHttpServer, type HttpServerOptions } from '../../src/adapters/http-server/server.js';
+import { encodeItems } from '../../src/core/format/chain/items.js';
 import { FakeSequencer } from './fake-sequencer.js';
 import { directoryOf } from './http-server.js';
 import { fetch } from './openapi.js';

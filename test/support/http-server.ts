@@ -1,9 +1,9 @@
 // The shipped HTTP server in front of a sequencer that a test makes, without a host around it.
 import type { LaneDirectory } from '../../src/core/host/directory.js';
-import type { SequencerApi } from '../../src/core/base/ports.js';
-import * as shipped from '../../src/core/adapters/serve/server.js';
+import type { SequencerApi } from '../../src/core/ports/ports.js';
+import * as shipped from '../../src/adapters/http-server/server.js';
 
-export type { HttpServer } from '../../src/core/adapters/serve/server.js';
+export type { HttpServer } from '../../src/adapters/http-server/server.js';
 
 export interface HttpServerOptions extends Omit<shipped.HttpServerOptions, 'lanes'> {
   api: SequencerApi;

@@ -2,7 +2,7 @@
 // async (lab) => …)`. It needs the built program (dist/). All processes end with the test. If the test fails, its error
 // has the last lines of their logs.
 import type { Entry } from '../../src/core/protocol/types.js';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { isPortTaken } from '../../src/lab/answering.js';
 import { PrivateCluster, type PrivateClusterOptions } from '../../src/lab/private-cluster.js';
 import { runSelf, type RunCommand } from '../../src/lab/self.js';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterEach } from 'vitest';
 import type { NodeView } from '../../src/core/protocol/types.js';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { freePort } from '../../src/lab/free-port.js';
 import { LIMIT, plainClient } from '../lua/fixture.js';
 import { until } from './patience.js';

@@ -1,6 +1,6 @@
 // A process that logs and ends at once, for tests of what a reader of its output gets. argv: many | pretty | unread |
 // stuck.
-import { openLog } from '../../src/core/adapters/log/log.js';
+import { openLog } from '../../src/adapters/log/log.js';
 
 const mode = process.argv[2];
 const log = await openLog({ id: 'a', ...(mode === 'pretty' ? { pretty: true, colour: false } : {}) });

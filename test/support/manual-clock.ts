@@ -1,5 +1,5 @@
 // A clock that moves only when a test moves it. Timers run in order of their time, then of their creation.
-import type { Clock } from '../../src/core/base/ports.js';
+import type { Clock } from '../../src/core/ports/ports.js';
 
 export const WALL_START = 1_700_000_000_000;
 

@@ -1,6 +1,6 @@
 // The history records of a store without a disk.
-import type { StateHistory, HistoryRecord } from '../../src/core/base/state-history.js';
-import { NO_HISTORY } from '../../src/core/format/state-history.js';
+import type { StateHistory, HistoryRecord } from '../../src/core/ports/state-history.js';
+import { NO_HISTORY } from '../../src/core/format/chain/state-history.js';
 
 export function memoryHistory(): StateHistory {
   const records = new Map<number, HistoryRecord>();

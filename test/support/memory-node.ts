@@ -1,8 +1,8 @@
 // A Redis server in memory, and the NodePort to it. The state is in memory-state.ts, the scripts are in
 // memory-scripts.ts, and the caller gives the clock. Every call runs at once and is answered. Delays, losses and
 // partitions belong to the code that wraps the port.
-import { genesisHash } from '../../src/core/format/block.js';
-import type { BackfillBatch, Clock, ClusterIdentity, NodeHint, NodePort } from '../../src/core/base/ports.js';
+import { genesisHash } from '../../src/core/format/chain/block.js';
+import type { BackfillBatch, Clock, ClusterIdentity, NodeHint, NodePort } from '../../src/core/ports/ports.js';
 import type { EntriesRead, Height, NodeCall, NodeReply, ReplyTo } from '../../src/core/protocol/types.js';
 import { applyCall, applyRead, entriesAfter, type MemoryIdentity, type Mutant } from './memory-scripts.js';
 import { cloneNodeState, emptyNodeState, restart, wipe, type MemoryNodeState } from './memory-state.js';

@@ -26,9 +26,9 @@ import {
   type Refused,
   type ReplyTo,
 } from '../../src/core/protocol/types.js';
-import { isRetired } from '../../src/core/format/generation.js';
-import { termLogDigest } from '../../src/core/format/term-record.js';
-import { whyNewer } from '../../src/core/format/node-record.js';
+import { isRetired } from '../../src/core/format/chain/generation.js';
+import { termLogDigest } from '../../src/core/format/node-records/term-record.js';
+import { whyNewer } from '../../src/core/format/node-records/node-record.js';
 import { compareVersions, whyStray, type Version } from '../../src/core/protocol/configuration.js';
 import {
   emptyNodeState,
@@ -38,7 +38,7 @@ import {
   type MemoryRecord,
 } from './memory-state.js';
 import { doubtAfterAdmission, doubtAfterClaim, lockScript, type LockMutant } from './memory-locks.js';
-import { withEndedAsAbsent } from '../../src/core/format/final-record.js';
+import { withEndedAsAbsent } from '../../src/core/format/heartbeat/final-record.js';
 
 export interface MemoryIdentity {
   /** `<clusterId>.<generation>`. */

@@ -1,15 +1,15 @@
 // The snapshots of a store without a disk. Each is one text, which a child of virtual-child.ts writes and reads.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { SnapshotDraft, SnapshotFolder, SnapshotSource } from '../../src/core/base/snapshots.js';
-import { sha256 } from '../../src/core/format/sha256.js';
+import type { SnapshotDraft, SnapshotFolder, SnapshotSource } from '../../src/core/ports/snapshots.js';
+import { sha256 } from '../../src/core/format/chain/sha256.js';
 import {
   decodeManifest,
   encodeManifest,
   givenOut,
   newestFirst,
   snapshotDamaged,
-} from '../../src/core/format/snapshot.js';
+} from '../../src/core/format/chain/snapshot.js';
 import type { Dispute } from '../../src/core/protocol/divergence.js';
 import { CLUSTER } from './virtual-cluster.js';
 

@@ -1,12 +1,12 @@
 // A chain store without a disk that behaves like the one in src/core/store. Appended blocks can be read at once and are
 // synced later, several in one sync. `crash` loses what was not synced, like a power cut.
-import { blockHash, genesisHash } from '../../src/core/format/block.js';
-import { keysOf } from '../../src/core/format/items.js';
-import { invariant } from '../../src/core/base/errors.js';
-import type { ChainStore, Clock, CommittedBlock, KeyEviction, Receipt } from '../../src/core/base/ports.js';
-import type { BackfillState } from '../../src/core/base/store-backfill.js';
+import { blockHash, genesisHash } from '../../src/core/format/chain/block.js';
+import { keysOf } from '../../src/core/format/chain/items.js';
+import { invariant } from '../../src/core/errors/errors.js';
+import type { ChainStore, Clock, CommittedBlock, KeyEviction, Receipt } from '../../src/core/ports/ports.js';
+import type { BackfillState } from '../../src/core/ports/store-backfill.js';
 import type { Height, StoredLogName } from '../../src/core/protocol/types.js';
-import { RetainedFloor } from '../../src/core/adapters/store/retained-floor.js';
+import { RetainedFloor } from '../../src/adapters/store/retained-floor.js';
 import { memoryHistory } from './memory-history.js';
 
 export interface MemoryStoreOptions {

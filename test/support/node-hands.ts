@@ -3,7 +3,7 @@
 import { cpSync, rmSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import type { NodeView } from '../../src/core/protocol/types.js';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { adminLogin } from './acl-rule.js';
 import { differences, readStreams, type Lab } from './lab.js';
 

@@ -1,6 +1,6 @@
 // A store of one lane, for tests and benchmarks. The program always opens its lanes through LaneStores.
-import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
-import type { LmdbStore, StoreOptions } from '../../src/core/adapters/store/lmdb-store.js';
+import { LaneStores } from '../../src/adapters/store/lane-stores.js';
+import type { LmdbStore, StoreOptions } from '../../src/adapters/store/lmdb-store.js';
 
 /** Opens the store and one lane of it. Closing the lane closes the store. */
 export async function openStore({

@@ -2,7 +2,7 @@
 // which no field may be undescribed. The lines of a feed are checked as they are read.
 import { readFileSync } from 'node:fs';
 import { Ajv2020 } from 'ajv/dist/2020.js';
-import { laneUrl } from '../../src/core/adapters/serve/lanes.js';
+import { laneUrl } from '../../src/adapters/http-server/lanes.js';
 
 interface Operation {
   responses: Record<string, { content?: Record<string, { schema: object }> }>;

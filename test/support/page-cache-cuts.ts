@@ -2,8 +2,8 @@
 // comes back. The store is read before the sequencer starts again, so the nodes cannot make up for a loss. Needs root.
 import { mkdirSync } from 'node:fs';
 import { onTestFinished, type TestContext } from 'vitest';
-import { openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
-import { keysOf } from '../../src/core/format/items.js';
+import { openStoreReader } from '../../src/adapters/store/lmdb-reader.js';
+import { keysOf } from '../../src/core/format/chain/items.js';
 import { startLab, type Lab } from './lab.js';
 import { LoopDisk, NO_LOOP_DISK } from './loop-disk.js';
 import { STANDSTILL_MS } from './patience.js';

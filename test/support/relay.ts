@@ -1,5 +1,5 @@
 // A process of group `one` that relays lane m-1 of group `two`. It ends with the test.
-import type { HttpServerOptions } from '../../src/core/adapters/serve/server.js';
+import type { HttpServerOptions } from '../../src/adapters/http-server/server.js';
 import type { Lanes } from '../../src/core/fleet/entries.js';
 import type { FleetMember } from '../../src/core/fleet/processes.js';
 import type { LaneDirectory } from '../../src/core/host/directory.js';

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished } from 'vitest';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { waitUntil } from '../../src/lab/processes.js';
 import { runBatch, type Answer } from './batch-seq.js';
 import { ChainWriter } from './chain-writer.js';

@@ -6,11 +6,11 @@ import {
   SETTINGS,
   type DeclaredSetting,
   type Rule,
-} from '../../src/cli/support/settings-table.js';
+} from '../../src/cli/support/flags/settings-table.js';
 
 const INTRODUCTION = `# Settings
 
-<!-- Generated from src/cli/support/settings-table.ts by: npx vitest run test/unit/settings.test.ts -u -->
+<!-- Generated from src/cli/support/flags/settings-table.ts by: npx vitest run test/unit/settings.test.ts -u -->
 
 A setting takes its value from the first of these that has one: flag, environment variable, context, config file, default.
 \`seq config show --origin\` shows where each value comes from. [CONFIGURATION.md](CONFIGURATION.md#settings-contexts-secrets) describes the config file and secrets.

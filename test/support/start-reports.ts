@@ -1,5 +1,10 @@
 // Start reports for tests. By default, sequencer `a` has exited with a chain of the cluster `old`, which ran here.
-import { encodeReport, reportName, reportTtlMs, type StartReport } from '../../src/core/format/start-report.js';
+import {
+  encodeReport,
+  reportName,
+  reportTtlMs,
+  type StartReport,
+} from '../../src/core/format/node-records/start-report.js';
 
 export function reportCall(changes: Partial<StartReport> = {}) {
   const report: StartReport = {

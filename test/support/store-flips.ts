@@ -3,9 +3,9 @@
 // seed, how many flips.
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { SeqError } from '../../src/core/base/errors.js';
-import { KeysOfBlock } from '../../src/core/adapters/store/keys/block-keys.js';
-import { openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
+import { SeqError } from '../../src/core/errors/errors.js';
+import { KeysOfBlock } from '../../src/adapters/store/keys/block-keys.js';
+import { openStoreReader } from '../../src/adapters/store/lmdb-reader.js';
 import { openStore } from './open-store.js';
 
 const [good, base, seed, count] = process.argv.slice(2) as [string, string, string, string];

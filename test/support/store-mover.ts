@@ -1,7 +1,7 @@
 // A process that moves the default lane of a store into its other file, and kills itself at the Nth report of progress.
 // Arguments: the store, `forwards` or `back`, N.
-import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
-import { downgrade } from '../../src/core/adapters/store/migrate.js';
+import { LaneStores } from '../../src/adapters/store/lane-stores.js';
+import { downgrade } from '../../src/adapters/store/migration/migrate.js';
 
 const [dir, direction, step] = process.argv.slice(2) as [string, string, string];
 let reports = 0;

@@ -1,7 +1,7 @@
 // A process that appends to a store as fast as it can, with several blocks in flight, and reports on stdout what is
 // synced. Arguments: directory, cluster. It never ends by itself.
-import { encodeItems } from '../../src/core/format/items.js';
-import { makeBlock } from '../../src/core/format/block.js';
+import { encodeItems } from '../../src/core/format/chain/items.js';
+import { makeBlock } from '../../src/core/format/chain/block.js';
 import { openStore } from './open-store.js';
 
 const [dir, cluster] = process.argv.slice(2) as [string, string];

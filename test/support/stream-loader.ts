@@ -3,8 +3,8 @@
 // no process leads.
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import type { RedisNode } from '../../src/core/adapters/redis/node.js';
-import { makeBlock } from '../../src/core/format/block.js';
+import type { RedisNode } from '../../src/adapters/redis/node.js';
+import { makeBlock } from '../../src/core/format/chain/block.js';
 import { ChainWriter } from './chain-writer.js';
 
 const PIECE = 256 * 1024;

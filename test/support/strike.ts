@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import type { ScriptName } from '../../src/core/protocol/types.js';
-import { scriptText } from '../../src/core/adapters/redis/script-texts.js';
+import { scriptText } from '../../src/adapters/redis/script-texts.js';
 import { bin, checkOutput, environment, runSeq, type Ran } from './spawn-seq.js';
 
 const LIMIT_MS = 120_000;

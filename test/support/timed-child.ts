@@ -1,7 +1,7 @@
 // A child in virtual time whose work takes a given time, and whose signer can be down. It serves any number of lanes.
-import type { ChildEvents, SpawnChild } from '../../src/core/base/child-process.js';
-import { atOnce } from '../../src/core/base/interruptible.js';
-import type { Clock } from '../../src/core/base/ports.js';
+import type { ChildEvents, SpawnChild } from '../../src/core/ports/child-process.js';
+import { atOnce } from '../../src/core/ports/interruptible.js';
+import type { Clock } from '../../src/core/ports/ports.js';
 
 /** A test may change these while the child runs. */
 export interface Behaviour {

@@ -2,9 +2,9 @@
 // every acknowledged item must be in the chain exactly once, at the place in its receipt, in its client's order. Stores
 // must be equal and nodes identical.
 import { expect } from 'vitest';
-import { blockHash, genesisHash } from '../../src/core/format/block.js';
-import { decodeBlockData, itemDigest, keysOf } from '../../src/core/format/items.js';
-import type { CommittedBlock, Receipt } from '../../src/core/base/ports.js';
+import { blockHash, genesisHash } from '../../src/core/format/chain/block.js';
+import { decodeBlockData, itemDigest, keysOf } from '../../src/core/format/chain/items.js';
+import type { CommittedBlock, Receipt } from '../../src/core/ports/ports.js';
 import { runSelf } from '../../src/lab/self.js';
 import { differences, readStreams, type Lab } from './lab.js';
 

@@ -1,7 +1,7 @@
 // A child that lives in virtual time, behind the process port.
-import type { ChildEvents, ChildProcess, SpawnChild } from '../../src/core/base/child-process.js';
-import type { Clock } from '../../src/core/base/ports.js';
-import { atOnce } from '../../src/core/base/interruptible.js';
+import type { ChildEvents, ChildProcess, SpawnChild } from '../../src/core/ports/child-process.js';
+import type { Clock } from '../../src/core/ports/ports.js';
+import { atOnce } from '../../src/core/ports/interruptible.js';
 import { readSaved, saved } from './memory-snapshots.js';
 
 /** A sum. An item `timer MS` sets a timer, and the item `hang` is an endless loop. */

@@ -1,18 +1,18 @@
 // A whole cluster in virtual time: in-memory nodes, sequencers with the real engine, and a clock that a test moves.
-import { quorumOf, type Limits, type Timing } from '../../src/core/base/config.js';
-import type { SeqEvent } from '../../src/core/base/events.js';
-import type { SnapshotPorts } from '../../src/core/base/snapshots.js';
+import { quorumOf, type Limits, type Timing } from '../../src/core/timings/config.js';
+import type { SeqEvent } from '../../src/core/ports/events.js';
+import type { SnapshotPorts } from '../../src/core/ports/snapshots.js';
 import { HostedLane } from '../../src/core/host/hosted-lane.js';
 import { loneSchedule } from '../../src/core/lane/lone-schedule.js';
 import type { Sequencer } from '../../src/core/lane/sequencer.js';
 import type { ChosenSettings } from '../../src/core/protocol/open-settings.js';
-import type { Clock, NodePort, Producer, Random } from '../../src/core/base/ports.js';
-import { batchProducer } from '../../src/core/produce/batch.js';
+import type { Clock, NodePort, Producer, Random } from '../../src/core/ports/ports.js';
+import { batchProducer } from '../../src/core/child/batch.js';
 import { agreedOn, hostSettings, lanePorts } from './host-parts.js';
 import { ManualClock, WALL_START } from './manual-clock.js';
 import { MemoryNode, MemoryServer, firstConfig, newNodeState } from './memory-node.js';
 import { MemoryStore } from './memory-store.js';
-import { genesisHash } from '../../src/core/format/block.js';
+import { genesisHash } from '../../src/core/format/chain/block.js';
 import { noAnswer } from '../../src/core/protocol/no-answer.js';
 import type { Unknown } from '../../src/core/protocol/types.js';
 

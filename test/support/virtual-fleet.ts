@@ -1,16 +1,16 @@
 // A fleet in virtual time: three in-memory servers with many lanes, and processes with the real engine.
-import { genesisHash } from '../../src/core/format/block.js';
-import { DEFAULT_LIMITS, DEFAULT_TIMING as timing } from '../../src/core/base/config.js';
-import type { SeqEvent } from '../../src/core/base/events.js';
-import { PROCESS_LANE } from '../../src/core/format/process-lane.js';
-import type { HandOver } from '../../src/core/base/schedule.js';
+import { genesisHash } from '../../src/core/format/chain/block.js';
+import { DEFAULT_LIMITS, DEFAULT_TIMING as timing } from '../../src/core/timings/config.js';
+import type { SeqEvent } from '../../src/core/ports/events.js';
+import { PROCESS_LANE } from '../../src/core/format/heartbeat/process-lane.js';
+import type { HandOver } from '../../src/core/ports/schedule.js';
 import type { LaneEntry } from '../../src/core/fleet/entries.js';
 import { lanePattern } from '../../src/core/fleet/pattern.js';
 import { FleetProcess } from '../../src/core/host/fleet/fleet-process.js';
 import { HostedLane } from '../../src/core/host/hosted-lane.js';
-import { pause } from '../../src/core/nodes/pause.js';
-import type { ChainStore, Clock, NodePort, Producer } from '../../src/core/base/ports.js';
-import { batchProducer } from '../../src/core/produce/batch.js';
+import { pause } from '../../src/core/base/pause.js';
+import type { ChainStore, Clock, NodePort, Producer } from '../../src/core/ports/ports.js';
+import { batchProducer } from '../../src/core/child/batch.js';
 import type { Sequencer } from '../../src/core/lane/sequencer.js';
 import { agreedOn, hostSettings, lanePorts } from './host-parts.js';
 import { ManualClock } from './manual-clock.js';

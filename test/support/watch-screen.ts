@@ -1,6 +1,6 @@
 // The real components of `seq watch`, without a terminal or nodes. Readings and keys go in, and frames come out.
 import { createElement } from 'react';
-import { stepLine } from '../../src/core/base/step-lines.js';
+import { stepLine } from '../../src/core/errors/step-lines.js';
 import type { Overview } from '../../src/core/inspect/survey/overview.js';
 import { App } from '../../src/tui/app.js';
 import type { Effects } from '../../src/tui/hooks/use-watch.js';

@@ -2,7 +2,7 @@
 // The watch in a crowd, in a real terminal: nine servers, twenty sequencers, names of sixty characters, wide
 // characters wherever people write freely, two lanes. What was written cell by cell must be what a whole frame is.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';

@@ -4,8 +4,8 @@
 // reason, margin, `next:`.
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Redis } from 'ioredis';
-import type { CommittedBlock } from '../../src/core/base/ports.js';
-import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import type { CommittedBlock } from '../../src/core/ports/ports.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';

@@ -1,7 +1,7 @@
 // Which addresses a sequencer uses. The node `listed` is in its list, and its store remembers `old`.
 import { expect, test, vi } from 'vitest';
-import type { NodePort } from '../../src/core/base/ports.js';
-import { AddressScope } from '../../src/core/nodes/address-scope.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
+import { AddressScope } from '../../src/core/nodes/discovery/address-scope.js';
 
 function scopeBeside(isConfined: boolean, admission: string, cluster: string, member: string) {
   const line = vi.fn();

@@ -1,6 +1,6 @@
 // Which de-duplication window does a store have, after what its sequencer has learnt and single nodes have shown?
 import { expect, test } from 'vitest';
-import type { ChainStore } from '../../src/core/base/ports.js';
+import type { ChainStore } from '../../src/core/ports/ports.js';
 import { DEFAULT_AGREED, firstConfiguration } from '../../src/core/protocol/configuration.js';
 import { AgreedWindow } from '../../src/core/lane/agreed-window.js';
 

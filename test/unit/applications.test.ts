@@ -2,9 +2,9 @@
 import '../support/fuzz-seed.js';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { parseChildLine } from '../../src/core/produce/child-messages.js';
-import { ResultMemory, Results } from '../../src/core/produce/results.js';
-import { excessOf, fieldOf, mostDigitsOf, partsOf } from '../../src/core/format/json-text.js';
+import { parseChildLine } from '../../src/core/child/child-messages.js';
+import { ResultMemory, Results } from '../../src/core/child/results.js';
+import { excessOf, fieldOf, mostDigitsOf, partsOf } from '../../src/core/format/json/json-text.js';
 import { resultsAndAnswers } from '../../src/lab/chaos/checkers/application.js';
 import { linearizable } from '../../src/lab/chaos/checkers/linearizable.js';
 import type { Entry, History } from '../../src/lab/chaos/history.js';

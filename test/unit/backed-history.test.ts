@@ -1,6 +1,6 @@
 // When must a child wait for the history records of the backup?
 import { expect, test } from 'vitest';
-import { BackedHistory, type BackedHistoryOptions } from '../../src/core/lane/state/backed-history.js';
+import { BackedHistory, type BackedHistoryOptions } from '../../src/core/lane/app-state/backed-history.js';
 
 test.each([
   ['before the process started', 500, true],

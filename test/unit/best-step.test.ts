@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { asSummary, bestStep } from '../../src/cli/present/best-step.js';
 import type { AnyResult } from '../../src/cli/present/result.js';
 import { renderParts, type TextStyle } from '../../src/cli/present/text.js';
-import { advice, essential, orExplain, seq, type NextStep } from '../../src/core/base/steps.js';
-import { IF_IT_RUNS } from '../../src/core/inspect/view/why-unable.js';
+import { advice, essential, orExplain, seq, type NextStep } from '../../src/core/errors/steps.js';
+import { IF_IT_RUNS } from '../../src/core/inspect/view/sequencers/why-unable.js';
 import { restart } from '../../src/core/inspect/view/findings/intents.js';
 import { plannedSteps } from '../support/planned-steps.js';
 

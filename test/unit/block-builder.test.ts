@@ -4,7 +4,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { Inbox } from '../../src/core/lane/lead/inbox.js';
 import { BlockBuilder, type BlockBuilderOptions } from '../../src/core/lane/lead/block-builder.js';
 import type { TermDriver } from '../../src/core/lane/lead/term-driver.js';
-import { batchProducer } from '../../src/core/produce/batch.js';
+import { batchProducer } from '../../src/core/child/batch.js';
 import { Beats } from '../../src/core/host/fleet/beats.js';
 import { BlockTurns } from '../../src/core/host/fleet/block-turns.js';
 import { keyed } from '../support/blocks.js';

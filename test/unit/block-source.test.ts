@@ -2,9 +2,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { backupForeign } from '../../src/core/backup/errors.js';
-import type { CommittedBlock } from '../../src/core/base/ports.js';
+import type { CommittedBlock } from '../../src/core/ports/ports.js';
 import { catchUpFromPeers } from '../../src/core/lane/follow/catch-up.js';
-import { BlockSource, BlockUnavailable, type AnchoredRange } from '../../src/core/nodes/block-source.js';
+import { BlockSource, BlockUnavailable, type AnchoredRange } from '../../src/core/block-source/block-source.js';
 import { readLocal } from '../../src/core/read/offline.js';
 import { belowFloor, readArchives } from '../../src/core/read/tail-archive.js';
 import { CHAIN, copiesOf, type CopyShape } from '../support/block-copies.js';

@@ -5,11 +5,11 @@ import { mkdtempSync, rmSync, symlinkSync, truncateSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { BundleFile } from '../../src/core/adapters/bundle/file.js';
-import { LIMITS } from '../../src/core/adapters/bundle/format.js';
-import { BundleNode } from '../../src/core/adapters/bundle/node.js';
-import { BundleWriter } from '../../src/core/adapters/bundle/writer.js';
-import { EXIT, SeqError } from '../../src/core/base/errors.js';
+import { BundleFile } from '../../src/adapters/bundle/file.js';
+import { LIMITS } from '../../src/adapters/bundle/format.js';
+import { BundleNode } from '../../src/adapters/bundle/node.js';
+import { BundleWriter } from '../../src/adapters/bundle/writer.js';
+import { EXIT, SeqError } from '../../src/core/errors/errors.js';
 import type { NodeView } from '../../src/core/protocol/types.js';
 import { ChainMaker } from '../support/blocks.js';
 

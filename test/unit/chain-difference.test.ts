@@ -2,8 +2,8 @@
 // the node has trimmed.
 import { describe, expect, test } from 'vitest';
 import { whereTheyPart } from '../../src/core/read/divergence.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
-import type { ChainStore, NodePort } from '../../src/core/base/ports.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
+import type { ChainStore, NodePort } from '../../src/core/ports/ports.js';
 
 const hash = (letter: string, height: number): string => `${letter}${height}`.padEnd(64, '0');
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { readCarriedHistory, writeCarriedHistory } from '../../src/core/format/carried-history.js';
-import { readStateRecord, writeStateRecord, type StateRecord } from '../../src/core/format/state-record.js';
+import { readCarriedHistory, writeCarriedHistory } from '../../src/core/format/node-records/carried-history.js';
+import { readStateRecord, writeStateRecord, type StateRecord } from '../../src/core/format/heartbeat/state-record.js';
 
 const DIGEST = 'e4c9é\ud800,"checksum":"0"}';
 const HISTORY = { head: 9, ledAbove: 2, version: '1', records: [{ height: 9, hash: '0123456789ab', digest: DIGEST }] };

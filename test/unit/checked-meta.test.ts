@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { META, type Table, type TableKey } from '../../src/core/adapters/store/chain-file.js';
-import { checkedMeta } from '../../src/core/adapters/store/checked-meta.js';
-import { checksumOf } from '../../src/core/adapters/store/record-checksum.js';
+import { META, type Table, type TableKey } from '../../src/adapters/store/chain-file.js';
+import { checkedMeta } from '../../src/adapters/store/records/checked-meta.js';
+import { checksumOf } from '../../src/adapters/store/records/record-checksum.js';
 
 async function tableWith(key: string, text: string) {
   const disk = new Map<string, Buffer>();

@@ -3,14 +3,14 @@ import { spawnSync } from 'node:child_process';
 import { Readable } from 'node:stream';
 import type { FastifyRequest } from 'fastify';
 import { afterEach, expect, test, vi } from 'vitest';
-import { RequestParameters } from '../../src/core/adapters/serve/request-parameters.js';
-import { parseChildLine, readChildLine } from '../../src/core/produce/child-messages.js';
-import { readInTurns } from '../../src/core/adapters/produce/output-turns.js';
-import { shownCommand, shownSpawnError } from '../../src/core/adapters/produce/shown-command.js';
-import { Pace, Rest } from '../../src/core/adapters/serve/pace.js';
-import { withResults } from '../../src/core/adapters/serve/submit-results.js';
-import type { SequencerApi } from '../../src/core/base/ports.js';
-import { hashResults } from '../../src/core/format/state-history.js';
+import { RequestParameters } from '../../src/adapters/http-server/request-parameters.js';
+import { parseChildLine, readChildLine } from '../../src/core/child/child-messages.js';
+import { readInTurns } from '../../src/adapters/child/output-turns.js';
+import { shownCommand, shownSpawnError } from '../../src/adapters/child/shown-command.js';
+import { Pace, Rest } from '../../src/adapters/http-server/limits/pace.js';
+import { withResults } from '../../src/adapters/http-server/submit/submit-results.js';
+import type { SequencerApi } from '../../src/core/ports/ports.js';
+import { hashResults } from '../../src/core/format/chain/state-history.js';
 
 afterEach(() => vi.restoreAllMocks());
 

@@ -1,15 +1,15 @@
 // How values are read: durations, sizes, counts, addresses, settings, suggestions, fields. Tables.
 import { describe, expect, test } from 'vitest';
-import { seq } from '../../src/core/base/steps.js';
-import { parseCount, parseDuration, parseSize, formatDuration, formatSize } from '../../src/cli/support/units.js';
-import { checkUrl, parseNodeFlag, withoutSecrets } from '../../src/cli/support/node-url.js';
-import { commonCluster } from '../../src/core/nodes/cluster-name.js';
+import { seq } from '../../src/core/errors/steps.js';
+import { parseCount, parseDuration, parseSize, formatDuration, formatSize } from '../../src/cli/support/flags/units.js';
+import { checkUrl, parseNodeFlag, withoutSecrets } from '../../src/cli/support/flags/node-url.js';
+import { commonCluster } from '../../src/core/nodes/discovery/cluster-name.js';
 import { pickFields } from '../../src/cli/present/fields.js';
 import { envelope } from '../../src/cli/present/envelope.js';
 import { setting, type Sources } from '../../src/cli/config/settings.js';
-import { suggest } from '../../src/cli/support/suggest.js';
-import { SeqError } from '../../src/core/base/errors.js';
-import { nameNodes } from '../../src/core/nodes/identity.js';
+import { suggest } from '../../src/cli/support/flags/suggest.js';
+import { SeqError } from '../../src/core/errors/errors.js';
+import { nameNodes } from '../../src/core/nodes/discovery/identity.js';
 
 const outcome = <T>(run: () => T): T | string => {
   try {

@@ -2,12 +2,12 @@
 // catalogue against the typed codes (errors, refusals, alarms, ends of terms, reasons); this file against all others.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { TLS_CAUSES } from '../../src/core/base/tls-causes.js';
+import { TLS_CAUSES } from '../../src/core/net/tls-causes.js';
 import { describe, expect, test } from 'vitest';
-import { shellLine } from '../../src/core/base/steps.js';
+import { shellLine } from '../../src/core/errors/steps.js';
 import { allCodes, explain } from '../../src/cli/codes/codes.js';
-import { EXIT, SeqError } from '../../src/core/base/errors.js';
-import { SUBMIT_MISSING_LINES } from '../../src/core/base/remedies.js';
+import { EXIT, SeqError } from '../../src/core/errors/errors.js';
+import { SUBMIT_MISSING_LINES } from '../../src/core/errors/remedies.js';
 import { stepdownCode } from '../../src/core/protocol/term-codes.js';
 
 const src = resolve(import.meta.dirname, '../../src');

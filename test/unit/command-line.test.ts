@@ -1,9 +1,9 @@
 // A command that is repeated as a next step keeps what the operator typed, without the confirmation of an earlier plan.
 import { expect, test } from 'vitest';
-import { givenCommand } from '../../src/cli/support/confirm.js';
-import { stepLine } from '../../src/core/base/step-lines.js';
-import { unconfirmed, withFlags } from '../../src/core/base/given-step.js';
-import { blank } from '../../src/core/base/steps.js';
+import { givenCommand } from '../../src/cli/support/terminal/confirm.js';
+import { stepLine } from '../../src/core/errors/step-lines.js';
+import { unconfirmed, withFlags } from '../../src/core/errors/given-step.js';
+import { blank } from '../../src/core/errors/steps.js';
 
 test.each([
   [['--yes', '--dry-run'], ''],

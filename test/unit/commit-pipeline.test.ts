@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import type { ChainStore, CommittedBlock } from '../../src/core/base/ports.js';
+import type { ChainStore, CommittedBlock } from '../../src/core/ports/ports.js';
 import { CommitPipeline } from '../../src/core/lane/commit-pipeline.js';
 
 const block = (height: number) => ({ height, hash: `h${height}` }) as CommittedBlock;

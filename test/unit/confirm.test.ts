@@ -1,9 +1,9 @@
 // What lets a change go on: nothing, --yes, the plan's digest, and a flag named after the rule. Every other way ends
 // before anything is done.
 import { describe, expect, test } from 'vitest';
-import { confirmChange, givenCommand, type Asking, type Change } from '../../src/cli/support/confirm.js';
-import { stepLine } from '../../src/core/base/step-lines.js';
-import { SeqError } from '../../src/core/base/errors.js';
+import { confirmChange, givenCommand, type Asking, type Change } from '../../src/cli/support/terminal/confirm.js';
+import { stepLine } from '../../src/core/errors/step-lines.js';
+import { SeqError } from '../../src/core/errors/errors.js';
 
 const DIGEST = 'ab12cd34ef56ab12';
 const UNDOABLE: Change = { level: 'undoable', what: 'hold promotion', effect: [] };

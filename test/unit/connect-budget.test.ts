@@ -1,7 +1,7 @@
 // How long a command waits for its connections with the default timeouts, in virtual time.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { ConnectBudget, type ConnectOptions } from '../../src/core/nodes/connect-budget.js';
-import { systemClock as clock } from '../../src/core/nodes/system-clock.js';
+import { systemClock as clock } from '../../src/core/base/system-clock.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

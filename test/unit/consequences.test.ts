@@ -1,10 +1,10 @@
 // How a terminal arranges findings that describe, mention or result from the same faults.
 import { expect, test } from 'vitest';
-import { buildReport } from '../../src/core/inspect/view/cluster-report.js';
+import { buildReport } from '../../src/core/inspect/view/planner/cluster-report.js';
 import type { Finding, FindingDetails } from '../../src/core/inspect/view/cluster-view.js';
 import { Summary } from '../../src/core/inspect/view/planner/consequences.js';
-import { addedClauses, findingClauses } from '../../src/core/inspect/view/report-text.js';
-import { mention, reasonText } from '../../src/core/inspect/view/statements.js';
+import { addedClauses, findingClauses } from '../../src/core/inspect/view/text/report-text.js';
+import { mention, reasonText } from '../../src/core/inspect/view/text/statements.js';
 
 const found = (
   verdict: Finding['verdict'],

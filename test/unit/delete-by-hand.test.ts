@@ -1,8 +1,8 @@
 // The commands for what somebody wrote by hand name the keys of the lane that the command was run for.
 import { expect, test } from 'vitest';
-import { stepLine } from '../../src/core/base/step-lines.js';
-import { keysOf } from '../../src/core/adapters/redis/keys.js';
-import { deleteConfiguration, deleteEpoch } from '../../src/core/inspect/view/epochs.js';
+import { stepLine } from '../../src/core/errors/step-lines.js';
+import { keysOf } from '../../src/adapters/redis/keys.js';
+import { deleteConfiguration, deleteEpoch } from '../../src/core/inspect/view/nodes/epochs.js';
 
 test.each(['', 'orders', 'a.b-c'])('delete by hand: lane %j → the keys of this lane', (lane) => {
   const { epoch, admission } = keysOf(lane);

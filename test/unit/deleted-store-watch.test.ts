@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { watchDisk } from '../../src/cli/support/disk-room.js';
-import type { HostFacts } from '../../src/core/format/presence.js';
+import { watchDisk } from '../../src/cli/support/process/disk-room.js';
+import type { HostFacts } from '../../src/core/format/heartbeat/presence.js';
 import { eventually } from '../support/patience.js';
 
 function createStore(dir: string): void {

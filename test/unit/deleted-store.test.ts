@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { isStoreDeleted, readStoreOrigin } from '../../src/cli/compose/deleted-store.js';
-import { reportsIn, type StoreOrigin } from '../../src/core/format/start-report.js';
+import { reportsIn, type StoreOrigin } from '../../src/core/format/node-records/start-report.js';
 import type { NodeView } from '../../src/core/protocol/types.js';
 import { reportCall } from '../support/start-reports.js';
 

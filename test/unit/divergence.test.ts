@@ -1,9 +1,9 @@
 // Whose state counts when replicas differ (protocol/divergence.ts), and how the first difference is found in their
-// records (lane/state/comparison.ts).
+// records (lane/app-state/comparison.ts).
 import { describe, expect, test } from 'vitest';
-import { readStateRecord, writeStateRecord } from '../../src/core/format/state-record.js';
-import { Comparison } from '../../src/core/lane/state/comparison.js';
-import { DigestTrail } from '../../src/core/lane/state/digest-trail.js';
+import { readStateRecord, writeStateRecord } from '../../src/core/format/heartbeat/state-record.js';
+import { Comparison } from '../../src/core/lane/app-state/comparison.js';
+import { DigestTrail } from '../../src/core/lane/app-state/digest-trail.js';
 import { judgeState, type Dispute, type Replica, type StateStanding } from '../../src/core/protocol/divergence.js';
 
 const HEIGHT = 10;

@@ -1,6 +1,6 @@
 import { Histogram, Registry } from 'prom-client';
 import { expect, test } from 'vitest';
-import { DurationHistogram } from '../../src/core/adapters/serve/metrics/duration-histogram.js';
+import { DurationHistogram } from '../../src/adapters/http-server/metrics/duration-histogram.js';
 
 const buckets = [0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 

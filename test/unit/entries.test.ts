@@ -1,8 +1,8 @@
 // Entries of a stream, whatever order their fields have and whatever was read before: sound ones are read, the others
 // are named with what is wrong.
 import { expect, test } from 'vitest';
-import { makeBlock } from '../../src/core/format/block.js';
-import { parseEntries } from '../../src/core/adapters/redis/entries.js';
+import { makeBlock } from '../../src/core/format/chain/block.js';
+import { parseEntries } from '../../src/adapters/redis/entries.js';
 
 const block = makeBlock({ height: 7, parent: 'ab'.repeat(32), timestamp: 5, data: Buffer.from('payload') });
 const other = makeBlock({ height: 7, parent: 'cd'.repeat(32), timestamp: 6, data: Buffer.from('payload') });

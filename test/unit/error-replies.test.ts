@@ -1,8 +1,8 @@
 // The same error as Redis 6.2.6, 7.0.15, 8.8.0 and Valkey 9.1.0 word it, and what it proves.
 import { expect, test } from 'vitest';
-import { parseErrorReply } from '../../src/core/adapters/redis/error-replies.js';
-import { keysOf } from '../../src/core/adapters/redis/keys.js';
-import { wordsOfDenial } from '../../src/core/adapters/redis/missing-rights.js';
+import { parseErrorReply } from '../../src/adapters/redis/error-replies.js';
+import { keysOf } from '../../src/adapters/redis/keys.js';
+import { wordsOfDenial } from '../../src/adapters/redis/missing-rights.js';
 
 test.each([
   ["@user_script: 1: -OOM command not allowed when used memory > 'maxmemory'.", 'OOM'],

@@ -1,15 +1,15 @@
 // One change in many lanes: which lanes are changed, in which order, and what is said when some are not. And where the
 // members of a lane are found. Real servers: test/long/lanes-members.test.ts.
-import { seq } from '../../src/core/base/steps.js';
+import { seq } from '../../src/core/errors/steps.js';
 import { describe, expect, test, vi } from 'vitest';
-import { EXIT, SeqError } from '../../src/core/base/errors.js';
-import { changeEveryLane, type EveryLaneOptions } from '../../src/core/change/members/every-lane.js';
+import { EXIT, SeqError } from '../../src/core/errors/errors.js';
+import { changeEveryLane, type EveryLaneOptions } from '../../src/core/change/every-lane.js';
 import { upgradeCluster, type UpgradeOptions } from '../../src/core/change/upgrade.js';
-import { findLane, type FoundLane, type LaneAccess } from '../../src/core/nodes/find-lane.js';
+import { findLane, type FoundLane, type LaneAccess } from '../../src/core/nodes/discovery/find-lane.js';
 import { lanesHeld } from '../../src/core/fleet/lanes-held.js';
-import { requireWithinReach } from '../../src/core/change/members/within-reach.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
-import type { NodePort } from '../../src/core/base/ports.js';
+import { requireWithinReach } from '../../src/core/change/membership/within-reach.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 
 /** The default lane has r1, r2 and r3 at the addresses 1, 2 and 3. An address without a view is silent. */
 function accessTo(views: Record<string, object>): LaneAccess {

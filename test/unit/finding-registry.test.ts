@@ -3,9 +3,9 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { GROUPS } from '../../src/cli/codes/codes.js';
 import { FINDING_ALERTS } from '../../src/cli/deploy/alert-table.js';
-import { seq } from '../../src/core/base/steps.js';
+import { seq } from '../../src/core/errors/steps.js';
 import { runChecks } from '../../src/core/inspect/report/check-read.js';
-import { ALL_FINDINGS, DOCTOR_TOPICS } from '../../src/core/inspect/report/doctor-registry.js';
+import { ALL_FINDINGS, DOCTOR_TOPICS } from '../../src/core/inspect/doctor/doctor-registry.js';
 import { readRound } from '../../src/core/inspect/report/wait.js';
 import { oneLane, readLane, type LaneOptions } from '../../src/core/inspect/survey/survey.js';
 import { CHECKS, type CheckName } from '../../src/core/inspect/view/check-answer.js';

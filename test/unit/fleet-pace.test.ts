@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Pace } from '../../src/core/host/fleet/pace.js';
 import { Slots } from '../../src/core/host/fleet/slots.js';
-import { pause } from '../../src/core/nodes/pause.js';
+import { pause } from '../../src/core/base/pause.js';
 import { ManualClock } from '../support/manual-clock.js';
 
 function queue(most: number) {

@@ -1,9 +1,9 @@
 // When does a process of many lanes tell a balancer that it is ready (docs/HTTP.md)?
 import Fastify from 'fastify';
 import { expect, test } from 'vitest';
-import type { SequencerApi, SequencerStatus } from '../../src/core/base/ports.js';
-import { healthRoutes, type HealthRouteOptions } from '../../src/core/adapters/serve/health-routes.js';
-import { FleetMetrics } from '../../src/core/adapters/serve/metrics/fleet-metrics.js';
+import type { SequencerApi, SequencerStatus } from '../../src/core/ports/ports.js';
+import { healthRoutes, type HealthRouteOptions } from '../../src/adapters/http-server/routes/health-routes.js';
+import { FleetMetrics } from '../../src/adapters/http-server/metrics/fleet-metrics.js';
 import type { LaneDirectory } from '../../src/core/host/directory.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { directoryOf } from '../support/http-server.js';

@@ -1,13 +1,13 @@
 // What many lanes add up to, and what a hanging server costs their reader.
 import { describe, expect, test } from 'vitest';
-import { stepTexts } from '../../src/core/base/step-lines.js';
+import { stepTexts } from '../../src/core/errors/step-lines.js';
 import { eachLaneResult } from '../../src/cli/present/cluster/each-lane.js';
-import { EXIT, SeqError } from '../../src/core/base/errors.js';
-import type { Verdict } from '../../src/core/base/verdicts.js';
+import { EXIT, SeqError } from '../../src/core/errors/errors.js';
+import type { Verdict } from '../../src/core/errors/verdicts.js';
 import { HangingServers } from '../../src/core/inspect/survey/hanging.js';
 import { judgeDrains, judgeWhole } from '../../src/core/inspect/survey/whole.js';
-import { pause } from '../../src/core/nodes/pause.js';
-import type { NodePort } from '../../src/core/base/ports.js';
+import { pause } from '../../src/core/base/pause.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import { as, fleet } from '../support/fleet-overview.js';
 import { ManualClock } from '../support/manual-clock.js';
 

@@ -1,8 +1,8 @@
 // Sizes, ages and times as other tools print them are accepted wherever they have one meaning.
 import { expect, test } from 'vitest';
-import { asAge } from '../../src/cli/support/setting-types.js';
-import { parseTime } from '../../src/cli/support/time-window.js';
-import { parseBound, parseSize } from '../../src/cli/support/units.js';
+import { asAge } from '../../src/cli/support/flags/setting-types.js';
+import { parseTime } from '../../src/cli/support/flags/time-window.js';
+import { parseBound, parseSize } from '../../src/cli/support/flags/units.js';
 
 const DAY_MS = 86_400_000;
 

@@ -1,8 +1,8 @@
 // The rules of groups: who runs a lane, where new and moved lanes go, and when the old group may stop.
 import { expect, test } from 'vitest';
-import { given } from '../../src/core/base/steps.js';
-import { balanceGroups, moveToGroup } from '../../src/core/change/steer/group-plan.js';
-import { lastOfGroupWarnings } from '../../src/core/change/steer/successors.js';
+import { given } from '../../src/core/errors/steps.js';
+import { balanceGroups, moveToGroup } from '../../src/core/change/placement/group-plan.js';
+import { lastOfGroupWarnings } from '../../src/core/change/placement/successors.js';
 import { entryText, isNewer, parseEntry, type LaneEntry } from '../../src/core/fleet/entries.js';
 import { emptiedGroups, emptyGroupOrder } from '../../src/core/fleet/group-choice.js';
 import { beginMove, finishMove, whyMoveWaits } from '../../src/core/fleet/group-move.js';
@@ -14,7 +14,7 @@ import {
   summarizeGroups,
 } from '../../src/core/fleet/groups.js';
 import { memberOf, orderCall, type FleetMember } from '../../src/core/fleet/processes.js';
-import { presenceRecord, type ProcessFacts, type SequencerFacts } from '../../src/core/format/presence.js';
+import { presenceRecord, type ProcessFacts, type SequencerFacts } from '../../src/core/format/heartbeat/presence.js';
 import { ArrivalQueue } from '../../src/core/host/fleet/arrival-queue.js';
 import { KnownProcesses } from '../../src/core/host/fleet/known-processes.js';
 import type { Presence } from '../../src/core/protocol/types.js';

@@ -1,18 +1,18 @@
 // Where an empty store begins, in virtual time (docs/DISK.md, "A sequencer that joins").
 import { expect, test } from 'vitest';
-import type { SeqEvent } from '../../src/core/base/events.js';
-import type { CommittedBlock, Producer } from '../../src/core/base/ports.js';
-import { BlockTrimmed, type BackedBlocks, type Bound } from '../../src/core/base/trimmed.js';
+import type { SeqEvent } from '../../src/core/ports/events.js';
+import type { CommittedBlock, Producer } from '../../src/core/ports/ports.js';
+import { BlockTrimmed, type BackedBlocks, type Bound } from '../../src/core/ports/trimmed.js';
 import { BringUp, type BringUpOptions } from '../../src/core/lane/follow/bring-up.js';
 import { BackfillBudget, estimateStoredBytes } from '../../src/core/lane/follow/backfill-budget.js';
 import { CatchUpProgress } from '../../src/core/lane/follow/catch-up-progress.js';
 import { Backfill, type BackfillOptions } from '../../src/core/lane/backfill/backfill.js';
 import { ChunkReader } from '../../src/core/lane/backfill/chunk-reader.js';
-import { BlockSource } from '../../src/core/nodes/block-source.js';
-import { makeBlock } from '../../src/core/format/block.js';
+import { BlockSource } from '../../src/core/block-source/block-source.js';
+import { makeBlock } from '../../src/core/format/chain/block.js';
 import { olderBlocks } from '../../src/core/lane/older-blocks.js';
-import { pause } from '../../src/core/nodes/pause.js';
-import { PeerBusy, PeerLacksLane } from '../../src/core/base/peer-port.js';
+import { pause } from '../../src/core/base/pause.js';
+import { PeerBusy, PeerLacksLane } from '../../src/core/ports/peer-port.js';
 import type { ProbeResult } from '../../src/core/nodes/probe.js';
 import { CHAIN } from '../support/block-copies.js';
 import { MemoryStore } from '../support/memory-store.js';

@@ -1,7 +1,7 @@
 // The blocks below a store have no records. A child that replays them is held to the digest in the newest snapshot.
 import { expect, test } from 'vitest';
-import type { StateHistory } from '../../src/core/base/state-history.js';
-import { HistoryWatch, type HistoryOptions } from '../../src/core/lane/state/history-watch.js';
+import type { StateHistory } from '../../src/core/ports/state-history.js';
+import { HistoryWatch, type HistoryOptions } from '../../src/core/lane/app-state/history-watch.js';
 
 test.each([
   ['the same state', '21', false, undefined],

@@ -1,6 +1,6 @@
 // Retry-After and Date in all forms of RFC 9110, on a machine whose zone is not UTC.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { parseRetryAfterMs } from '../../src/core/base/http-dates.js';
+import { parseRetryAfterMs } from '../../src/core/net/http-dates.js';
 
 const NOW = Date.UTC(2030, 0, 1);
 const FORMS = [

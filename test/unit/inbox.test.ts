@@ -1,10 +1,10 @@
 // What becomes of submitted items: every way a term can go, and what the submitter is told.
 import { beforeEach, describe, expect, test } from 'vitest';
-import { encodeItems, largestItem } from '../../src/core/format/items.js';
+import { encodeItems, largestItem } from '../../src/core/format/chain/items.js';
 import { Inbox } from '../../src/core/lane/lead/inbox.js';
-import { InvariantError } from '../../src/core/base/errors.js';
-import type { Item, SubmitOutcome } from '../../src/core/base/ports.js';
-import { batchProducer } from '../../src/core/produce/batch.js';
+import { InvariantError } from '../../src/core/errors/errors.js';
+import type { Item, SubmitOutcome } from '../../src/core/ports/ports.js';
+import { batchProducer } from '../../src/core/child/batch.js';
 import { ChainMaker, keyed, text } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';

@@ -4,13 +4,13 @@
 // foreign, `e7` node epoch 7.
 import { describe, expect, test } from 'vitest';
 import { bestStep } from '../../src/cli/present/best-step.js';
-import { stepFields, stepTexts } from '../../src/core/base/step-lines.js';
-import { seq } from '../../src/core/base/steps.js';
+import { stepFields, stepTexts } from '../../src/core/errors/step-lines.js';
+import { seq } from '../../src/core/errors/steps.js';
 import { summarize } from '../../src/core/inspect/view/model.js';
 import { configurationText, firstConfiguration } from '../../src/core/protocol/configuration.js';
 import type { ClusterView, SummarizeOptions } from '../../src/core/inspect/view/cluster-view.js';
 import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
-import { restartSafety } from '../../src/core/inspect/view/restart-safety.js';
+import { restartSafety } from '../../src/core/inspect/view/nodes/restart-safety.js';
 import type { Entry, NodeView, Presence } from '../../src/core/protocol/types.js';
 
 const hash = (letter: string, height: number) => `${letter}${height}`.padEnd(64, '0');

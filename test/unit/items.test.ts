@@ -14,8 +14,8 @@ import {
   keyNamesOf,
   keyProblem,
   keysOf,
-} from '../../src/core/format/items.js';
-import type { Item } from '../../src/core/base/ports.js';
+} from '../../src/core/format/chain/items.js';
+import type { Item } from '../../src/core/ports/ports.js';
 
 const bytes = (text: string) => new Uint8Array(Buffer.from(text));
 const hex = (text: string) => new Uint8Array(Buffer.from(text.replaceAll(' ', ''), 'hex'));

@@ -1,15 +1,15 @@
 // @module-tag slow
 // `--keep`: where chains are cut, what is never removed, and what is said when the bound cannot be kept.
 import { describe, expect, test } from 'vitest';
-import { parseBound } from '../../src/cli/support/units.js';
-import type { NodePort, Producer } from '../../src/core/base/ports.js';
-import type { BackedBlocks } from '../../src/core/base/trimmed.js';
-import type { HostFacts } from '../../src/core/format/presence.js';
-import { planCuts } from '../../src/core/host/keep-plan.js';
-import { Keeper, type KeeperOptions } from '../../src/core/host/keeper.js';
-import { NeededBlocks } from '../../src/core/host/needed-blocks.js';
-import { limitOf } from '../../src/core/host/store-growth.js';
-import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../src/core/base/config.js';
+import { parseBound } from '../../src/cli/support/flags/units.js';
+import type { NodePort, Producer } from '../../src/core/ports/ports.js';
+import type { BackedBlocks } from '../../src/core/ports/trimmed.js';
+import type { HostFacts } from '../../src/core/format/heartbeat/presence.js';
+import { planCuts } from '../../src/core/host/trim/keep-plan.js';
+import { Keeper, type KeeperOptions } from '../../src/core/host/trim/keeper.js';
+import { NeededBlocks } from '../../src/core/host/trim/needed-blocks.js';
+import { limitOf } from '../../src/core/host/trim/store-growth.js';
+import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../src/core/timings/config.js';
 import { configurationText, DEFAULT_AGREED } from '../../src/core/protocol/configuration.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';

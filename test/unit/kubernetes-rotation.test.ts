@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { readTokenFile, TokenFile } from '../../src/core/adapters/serve/tokens.js';
+import { readTokenFile, TokenFile } from '../../src/adapters/http-server/auth/tokens.js';
 import { blocksIn } from '../support/guide-blocks.js';
 import { newHome } from '../support/spawn-seq.js';
 

@@ -4,14 +4,14 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { stepTexts } from '../../src/core/base/step-lines.js';
-import { advice, seq, shellLine } from '../../src/core/base/steps.js';
+import { stepTexts } from '../../src/core/errors/step-lines.js';
+import { advice, seq, shellLine } from '../../src/core/errors/steps.js';
 import { nextForLab } from '../../src/cli/present/lab.js';
 import { startCommands } from '../../src/cli/compose/target.js';
 import { startTokenOf, stateOf } from '../../src/lab/process-identity.js';
 import type { ClusterSettings } from '../../src/cli/cluster/settings.js';
 import { renderError } from '../../src/cli/present/error-text.js';
-import { usageError } from '../../src/cli/support/failure.js';
+import { usageError } from '../../src/cli/support/terminal/failure.js';
 import { endOfLog, showsPortTaken } from '../../src/lab/answering.js';
 
 const base = mkdtempSync(join(tmpdir(), 'seq-lab-next-'));

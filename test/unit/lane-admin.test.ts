@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { parseEntries } from '../../src/core/fleet/entries.js';
 import { FleetAdmin } from '../../src/core/host/registry/lane-admin.js';
-import { systemRandom } from '../../src/core/nodes/system-clock.js';
+import { systemRandom } from '../../src/core/base/system-clock.js';
 
 const ASKS_NODES = 'ASKS_NODES';
 

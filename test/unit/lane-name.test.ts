@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isLaneName, isValidNewName, LANE_NAME_OR_DEFAULT } from '../../src/core/base/lane-name.js';
+import { isLaneName, isValidNewName, LANE_NAME_OR_DEFAULT } from '../../src/core/text/lane-name.js';
 
 test.each([
   ['tile-7', 'new'],

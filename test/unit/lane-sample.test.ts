@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { LaneSample } from '../../src/core/adapters/serve/metrics/lane-sample.js';
-import type { Impact } from '../../src/core/base/verdicts.js';
-import type { LaneFindings } from '../../src/core/inspect/view/cluster-report.js';
+import { LaneSample } from '../../src/adapters/http-server/metrics/lane-sample.js';
+import type { Impact } from '../../src/core/errors/verdicts.js';
+import type { LaneFindings } from '../../src/core/inspect/view/planner/cluster-report.js';
 
 const LANES = Array.from({ length: 1000 }, (_, at) => `t-${at}`);
 

@@ -1,11 +1,11 @@
 // The lanes of one process: which are started and stopped, and what happens when one fails. Only the clock is a double.
 import { expect, test } from 'vitest';
-import { EXIT, SeqError } from '../../src/core/base/errors.js';
+import { EXIT, SeqError } from '../../src/core/errors/errors.js';
 import type { LaneEntry, LaneState } from '../../src/core/fleet/entries.js';
 import { concernsAllLanes, wantListed } from '../../src/core/host/fleet-lanes.js';
 import { LaneSet, type RunningLane } from '../../src/core/host/lane-set.js';
 import { lanePattern } from '../../src/core/fleet/pattern.js';
-import type { ErrorCode } from '../../src/core/base/error-codes.js';
+import type { ErrorCode } from '../../src/core/errors/error-codes.js';
 import { ManualClock } from '../support/manual-clock.js';
 
 const registry = (lanes: Record<string, LaneState>) =>

@@ -1,9 +1,9 @@
 // The table of lane settings: the stored text of the releases, and every path that a numeric setting takes.
 import { expect, test } from 'vitest';
 import { agreedGiven } from '../../src/cli/run/agreed-given.js';
-import { declarationOf } from '../../src/cli/support/settings-table.js';
-import { formatSettingValue } from '../../src/core/base/setting-text.js';
-import { changeOfRequest } from '../../src/core/nodes/requests.js';
+import { declarationOf } from '../../src/cli/support/flags/settings-table.js';
+import { formatSettingValue } from '../../src/core/text/setting-text.js';
+import { changeOfRequest } from '../../src/core/nodes/records/requests.js';
 import { DEFAULT_AGREED, parseSettings, settingsText, withSettings } from '../../src/core/protocol/configuration.js';
 import { NUMERIC_SETTINGS } from '../../src/core/protocol/lane-settings.js';
 import { settingsFrom } from '../../src/core/protocol/open-settings.js';

@@ -12,7 +12,7 @@ import {
   parseEntry,
   type LaneEntry,
 } from '../../src/core/fleet/entries.js';
-import { whatLaneShows } from '../../src/core/change/members/lane-nodes.js';
+import { whatLaneShows } from '../../src/core/change/lanes/lane-nodes.js';
 import { lanePattern } from '../../src/core/fleet/pattern.js';
 
 function entry(name: string, version: number, writer = 'aa', state: LaneEntry['state'] = 'open'): LaneEntry {

@@ -6,7 +6,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { addressOf, unusableCredentials } from '../../src/cli/cluster/address.js';
 import { readCallerFiles } from '../../src/cli/compose/caller.js';
 import { settingsOf } from '../../src/client/arguments.js';
-import { HttpFiles } from '../../src/core/adapters/serve/http-files.js';
+import { HttpFiles } from '../../src/adapters/http-server/auth/http-files.js';
 import { Authority } from '../support/rotating/pki.js';
 
 const base = mkdtempSync(join(tmpdir(), 'seq-last-valid-'));

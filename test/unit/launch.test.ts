@@ -1,9 +1,9 @@
 // How a process finds out how it was started, and the step that starts it again.
 import { expect, test } from 'vitest';
 import { detectLaunch, type ProcessContext } from '../../src/cli/run/launch.js';
-import { readLaunch } from '../../src/core/base/launch.js';
-import { stepLines } from '../../src/core/base/step-lines.js';
-import { inLane, seq } from '../../src/core/base/steps.js';
+import { readLaunch } from '../../src/core/errors/launch.js';
+import { stepLines } from '../../src/core/errors/step-lines.js';
+import { inLane, seq } from '../../src/core/errors/steps.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { suggestedAction } from '../../src/tui/model/action.js';
 import { restart } from '../../src/core/inspect/view/findings/intents.js';

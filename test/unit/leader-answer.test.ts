@@ -1,6 +1,11 @@
 // The leader's answers in the words of the releases, and that no reason for people changes what an answer is.
 import { expect, test } from 'vitest';
-import { answerText, isRefusal, readAnswer, type LeaderAnswer } from '../../src/core/format/leader-answer.js';
+import {
+  answerText,
+  isRefusal,
+  readAnswer,
+  type LeaderAnswer,
+} from '../../src/core/format/node-records/leader-answer.js';
 
 const RELEASED: [string, LeaderAnswer, boolean][] = [
   ['taken', { is: 'taken' }, false],

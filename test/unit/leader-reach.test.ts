@@ -1,7 +1,7 @@
 // When does a follower say that it cannot reach its leader, and how often does it ask?
 import { expect, test } from 'vitest';
-import { LeaderReach } from '../../src/core/nodes/leader-reach.js';
-import type { RemoteStatus } from '../../src/core/nodes/sequencer-client.js';
+import { LeaderReach } from '../../src/core/sequencer-api/leader-reach.js';
+import type { RemoteStatus } from '../../src/core/sequencer-api/sequencer-client.js';
 
 test('leader reach: said at the second miss; each leader is asked once a round', async () => {
   const asked: string[] = [];

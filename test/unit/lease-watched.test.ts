@@ -1,7 +1,7 @@
 // How long `seq stepdown --revoke` watches a leader before it takes the lock.
 import { expect, test } from 'vitest';
-import { leaderWatchMs } from '../../src/core/inspect/view/lease.js';
-import type { SequencerRow } from '../../src/core/inspect/view/presence.js';
+import { leaderWatchMs } from '../../src/core/inspect/view/sequencers/lease.js';
+import type { SequencerRow } from '../../src/core/inspect/view/sequencers/presence.js';
 
 test.each([
   [{ alive: true, blockTimeMs: 1000 }, 1500],

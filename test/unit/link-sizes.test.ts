@@ -1,9 +1,9 @@
 // How many entries a read asks for, and how long a large call may take: what the link has shown decides.
 import { expect, test } from 'vitest';
-import { ReadSize } from '../../src/core/adapters/redis/read-size.js';
-import { readInPieces } from '../../src/core/adapters/redis/read-in-pieces.js';
+import { ReadSize } from '../../src/adapters/redis/read-size.js';
+import { readInPieces } from '../../src/adapters/redis/read-in-pieces.js';
 import { LinkRates } from '../../src/core/lane/lead/link-rates.js';
-import type { NodePort } from '../../src/core/base/ports.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import type { EntriesRead, Entry, NodeReply } from '../../src/core/protocol/types.js';
 
 test('read size: failures halve it down to 1, and the pause grows up to a second', () => {

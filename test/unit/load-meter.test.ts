@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { EventLoopMonitor } from '../../src/cli/run/event-loop-monitor.js';
-import { isDiskLow } from '../../src/cli/support/disk-room.js';
-import { DEFAULT_TIMING, MIB, type Timing } from '../../src/core/base/config.js';
-import { IDLE_LOAD } from '../../src/core/base/load.js';
-import { currentLoad, readLoad, writeLoad } from '../../src/core/format/load-summary.js';
+import { isDiskLow } from '../../src/cli/support/process/disk-room.js';
+import { DEFAULT_TIMING, MIB, type Timing } from '../../src/core/timings/config.js';
+import { IDLE_LOAD } from '../../src/core/ports/load.js';
+import { currentLoad, readLoad, writeLoad } from '../../src/core/format/heartbeat/load-summary.js';
 import { LoadMeter } from '../../src/core/lane/load/load-meter.js';
 
 interface Setup extends Partial<Timing> {

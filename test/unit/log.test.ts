@@ -6,11 +6,11 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { SeqEvent } from '../../src/core/base/events.js';
-import { Collapser, sameness } from '../../src/core/adapters/log/collapse.js';
-import { lineOf } from '../../src/core/adapters/log/lines.js';
-import { openLog, type LogOptions } from '../../src/core/adapters/log/log.js';
-import { redactor } from '../../src/core/base/redact.js';
+import type { SeqEvent } from '../../src/core/ports/events.js';
+import { Collapser, sameness } from '../../src/adapters/log/collapse.js';
+import { lineOf } from '../../src/adapters/log/lines.js';
+import { openLog, type LogOptions } from '../../src/adapters/log/log.js';
+import { redactor } from '../../src/core/text/redact.js';
 import { compileProgram } from '../support/compile.js';
 import { mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
 import { refusalText } from '../../src/core/protocol/refusals.js';

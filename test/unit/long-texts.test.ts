@@ -5,8 +5,8 @@ import { expect, test } from 'vitest';
 import { checkAddresses } from '../../src/cli/submit/addresses.js';
 import { wantedItem } from '../../src/cli/submit/wanted-item.js';
 import { SequencerClient } from '../../src/client/client.js';
-import { checkAdvertised } from '../../src/core/adapters/serve/advertised-url.js';
-import { requireRecordable } from '../../src/core/change/operate/operator-change.js';
+import { checkAdvertised } from '../../src/adapters/http-server/listener/advertised-url.js';
+import { requireRecordable } from '../../src/core/change/operator-change.js';
 import { parseCondition } from '../../src/core/inspect/report/wait.js';
 
 const x = (length: number): string => 'x'.repeat(length);

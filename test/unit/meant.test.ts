@@ -1,8 +1,8 @@
 // A command line that does not fit: what was meant is shown, as a line that can be run.
 import { describe, expect, test } from 'vitest';
 import { explainRefusal } from '../../src/cli/command/parse-failure.js';
-import { commandFirst } from '../../src/cli/support/meant.js';
-import { parseDuration } from '../../src/cli/support/units.js';
+import { commandFirst } from '../../src/cli/support/flags/meant.js';
+import { parseDuration } from '../../src/cli/support/flags/units.js';
 import { lineProblem } from '../support/command-lines.js';
 
 const FLAGS = {

@@ -2,8 +2,8 @@
 // node out of the rest.
 import { expect, test } from 'vitest';
 import { measureLane } from '../../src/core/bench/bench.js';
-import { systemRandom } from '../../src/core/nodes/system-clock.js';
-import type { BenchServer, Clock, NodePort } from '../../src/core/base/ports.js';
+import { systemRandom } from '../../src/core/base/system-clock.js';
+import type { BenchServer, Clock, NodePort } from '../../src/core/ports/ports.js';
 import type { NodeCall, ReplyTo } from '../../src/core/protocol/types.js';
 import { MemoryNode, MemoryServer } from '../support/memory-node.js';
 

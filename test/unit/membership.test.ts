@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import { configurationText } from '../../src/core/protocol/configuration.js';
 import type { ProbeResult } from '../../src/core/nodes/probe.js';
-import type { NodePort } from '../../src/core/base/ports.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import { Membership } from '../../src/core/lane/lead/membership.js';
-import { commonCluster } from '../../src/core/nodes/cluster-name.js';
-import { clusterOf, configurationAmong, type Answer } from '../../src/core/nodes/membership.js';
+import { commonCluster } from '../../src/core/nodes/discovery/cluster-name.js';
+import { clusterOf, configurationAmong, type Answer } from '../../src/core/nodes/discovery/membership.js';
 
 const CLUSTER = 'c0ffee00beefcafe.1';
 const OWN = '0.0 dedup-ms=86400000 dedup-items=1000000 max-block=1048576 | r1=m1@a:1 r2=m2@a:2 r3=m3@a:3';

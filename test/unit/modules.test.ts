@@ -54,7 +54,7 @@ const TYPE = 'export type T = 1;';
 
 test.for<[rule: string, files: Record<string, string>]>([
   ['dependency:core/base', { 'core/base/a.ts': of('../format/b.js'), 'core/format/b.ts': TYPE }],
-  ['dependency:core/host', { 'core/host/a.ts': of('../adapters/log/log.js'), 'core/adapters/log/log.ts': TYPE }],
+  ['dependency:core/host', { 'core/host/a.ts': of('../../adapters/log/log.js'), 'adapters/log/log.ts': TYPE }],
   ['dependency:core/inspect', { 'core/inspect/a.ts': of('../change/roster.js'), 'core/change/roster.ts': TYPE }],
   ['dependency:core/lane/lead', { 'core/lane/lead/a.ts': of('../b.js'), 'core/lane/b.ts': TYPE }],
   ['public:core/lane', { 'core/host/a.ts': "await import('../lane/parts.js');", 'core/lane/parts.ts': TYPE }],

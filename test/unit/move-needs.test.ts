@@ -1,9 +1,9 @@
 // A move never takes a lane's child or backup away, and a new lane goes to a group that is likely to stay.
 import { expect, test } from 'vitest';
-import type { SeqError } from '../../src/core/base/errors.js';
-import { given } from '../../src/core/base/steps.js';
-import { describeAvoided } from '../../src/core/change/steer/avoided-processes.js';
-import { balanceGroups, moveToGroup, type PlanContext } from '../../src/core/change/steer/group-plan.js';
+import type { SeqError } from '../../src/core/errors/errors.js';
+import { given } from '../../src/core/errors/steps.js';
+import { describeAvoided } from '../../src/core/change/placement/avoided-processes.js';
+import { balanceGroups, moveToGroup, type PlanContext } from '../../src/core/change/placement/group-plan.js';
 import { entryText, parseEntry, type LaneEntry } from '../../src/core/fleet/entries.js';
 import { GroupLoads } from '../../src/core/fleet/group-choice.js';
 import { finishMove } from '../../src/core/fleet/group-move.js';
@@ -12,7 +12,7 @@ import { missingServices, moveWarnings, handOverWarnings } from '../../src/core/
 import { retentionWarnings } from '../../src/core/fleet/move-retention.js';
 import { NewLaneNeeds } from '../../src/core/fleet/new-lane-needs.js';
 import { lanePattern } from '../../src/core/fleet/pattern.js';
-import { parseServices } from '../../src/core/format/presence.js';
+import { parseServices } from '../../src/core/format/heartbeat/presence.js';
 
 /** `a1:cb` is in group `a`, with a child and a backup. `f`: its backup is failing. `?`: its settings are unknown. */
 function fleet(text: string): GroupMember[] {

@@ -1,9 +1,9 @@
 // What does a process that is being drained say of a lane (docs/HTTP.md)?
 import type { FastifyRequest } from 'fastify';
 import { expect, test } from 'vitest';
-import type { SequencerApi } from '../../src/core/base/ports.js';
+import type { SequencerApi } from '../../src/core/ports/ports.js';
 import type { HttpError } from '../../src/core/routing/envelope.js';
-import { refuseMoved } from '../../src/core/adapters/serve/moved.js';
+import { refuseMoved } from '../../src/adapters/http-server/moved.js';
 
 const B = { id: 'b', url: 'http://b:7070/lanes/x' };
 

@@ -1,13 +1,13 @@
 // A table on a small terminal: rows stay rows, the last column is broken at words, and the verdict is in sight at the
 // end as well when the answer is longer than the screen.
 import { describe, expect, test } from 'vitest';
-import { seq } from '../../src/core/base/steps.js';
+import { seq } from '../../src/core/errors/steps.js';
 import { type TextStyle } from '../../src/cli/present/text.js';
 import { renderText } from '../support/render-text.js';
 import { wrapTo } from '../../src/cli/present/wrap.js';
 import type { AnyResult } from '../../src/cli/present/result.js';
 import { historyResult } from '../../src/cli/present/cluster/history.js';
-import type { Term } from '../../src/core/inspect/report/term-timeline.js';
+import type { Term } from '../../src/core/inspect/history/term-timeline.js';
 import type { ClusterView } from '../../src/core/inspect/view/cluster-view.js';
 import { drawTable } from '../../src/cli/present/draw-table.js';
 

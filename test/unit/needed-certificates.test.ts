@@ -1,7 +1,7 @@
 // Which certificates of a sequencer's own chain file are watched for their expiry.
 import { rootCertificates } from 'node:tls';
 import { expect, test } from 'vitest';
-import { certificatesIn, neededCertificates } from '../../src/core/base/certificates.js';
+import { certificatesIn, neededCertificates } from '../../src/core/net/certificates.js';
 import { Authority } from '../support/rotating/pki.js';
 import { newHome } from '../support/spawn-seq.js';
 

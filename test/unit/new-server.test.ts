@@ -1,7 +1,7 @@
 // Which server that is not empty may `cluster resize --add` and `node replace` take for one that they began to fill?
 import { expect, test } from 'vitest';
-import type { NodePort } from '../../src/core/base/ports.js';
-import { isLeftOver } from '../../src/core/change/operate/new-server.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
+import { isLeftOver } from '../../src/core/change/membership/new-server.js';
 import type { Configuration } from '../../src/core/protocol/configuration.js';
 import type { NodeView } from '../../src/core/protocol/types.js';
 

@@ -1,8 +1,8 @@
 // A `next` line names the cluster and the lane of the command that shows it.
 import { describe, expect, test } from 'vitest';
 import { aimAsGiven } from '../../src/cli/cluster/aim.js';
-import { stepLine } from '../../src/core/base/step-lines.js';
-import { advice, inLane, redis, seq, type NextStep } from '../../src/core/base/steps.js';
+import { stepLine } from '../../src/core/errors/step-lines.js';
+import { advice, inLane, redis, seq, type NextStep } from '../../src/core/errors/steps.js';
 import { commands } from '../support/command-lines.js';
 import { nextLines } from '../support/next-lines.js';
 

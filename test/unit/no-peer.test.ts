@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { httpPeers } from '../../src/core/adapters/serve/http-peers.js';
-import { BlockTrimmed } from '../../src/core/base/trimmed.js';
+import { httpPeers } from '../../src/adapters/peer-client/http-peers.js';
+import { BlockTrimmed } from '../../src/core/ports/trimmed.js';
 import { catchUpFromPeers, type CatchUpOptions } from '../../src/core/lane/follow/catch-up.js';
 
 async function peerThatAnswers(status: number, code: string, scheme = 'http'): Promise<string> {

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { surroundings } from '../../src/cli/cluster/settings.js';
 import { contextFromFlags } from '../../src/cli/config/context-edit.js';
-import { withoutSecrets } from '../../src/cli/support/node-url.js';
+import { withoutSecrets } from '../../src/cli/support/flags/node-url.js';
 
 const ENV = { XDG_CONFIG_HOME: '/nonexistent' };
 const READERS = {

@@ -1,6 +1,6 @@
 // The warning of `lane drain` and `store forget` about blocks that no remaining store has.
 import { expect, test } from 'vitest';
-import { onlyCopyWarnings, type LaneCopies } from '../../src/core/change/steer/only-copies.js';
+import { onlyCopyWarnings, type LaneCopies } from '../../src/core/change/roster/only-copies.js';
 
 type Store = LaneCopies['running'][number];
 

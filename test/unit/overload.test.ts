@@ -1,8 +1,8 @@
 // The pure parts of overload control. test/scenarios/overload.test.ts runs them in whole sequencers.
 import { expect, test } from 'vitest';
-import type { RemoteStatus } from '../../src/core/nodes/sequencer-client.js';
-import { BlockCost } from '../../src/core/produce/block-cost.js';
-import { Suspects } from '../../src/core/produce/suspects.js';
+import type { RemoteStatus } from '../../src/core/sequencer-api/sequencer-client.js';
+import { BlockCost } from '../../src/core/child/block-cost.js';
+import { Suspects } from '../../src/core/child/suspects.js';
 import { Batcher } from '../../src/core/submit/batch.js';
 import { keyed } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';

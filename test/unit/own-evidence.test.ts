@@ -1,15 +1,15 @@
 // What a sequencer reports about its nodes, callers and failovers, and what the rules conclude from it.
 import { expect, test } from 'vitest';
-import { IDLE_LOAD } from '../../src/core/base/load.js';
-import { QUIET_LINK, readLinks, type NodeLink } from '../../src/core/format/host-reports.js';
+import { IDLE_LOAD } from '../../src/core/ports/load.js';
+import { QUIET_LINK, readLinks, type NodeLink } from '../../src/core/format/heartbeat/host-reports.js';
 import { LinkWatch } from '../../src/core/host/events/link-watch.js';
 import { troublesOf } from '../../src/core/inspect/survey/whole.js';
-import { delaysText, findDelays } from '../../src/core/inspect/view/delays.js';
+import { delaysText, findDelays } from '../../src/core/inspect/view/sequencers/delays.js';
 import { ERRORS } from '../../src/core/inspect/view/findings/errors.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { FAILOVERS } from '../../src/core/inspect/view/findings/flapping.js';
 import { LINKS, locateSlowness } from '../../src/core/inspect/view/findings/links.js';
-import type { SequencerRow } from '../../src/core/inspect/view/presence.js';
+import type { SequencerRow } from '../../src/core/inspect/view/sequencers/presence.js';
 import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
 
 interface Second {

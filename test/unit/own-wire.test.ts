@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
-import { OwnWire } from '../../src/core/adapters/redis/own-resp/own-wire.js';
+import { OwnWire } from '../../src/adapters/redis/own-resp/own-wire.js';
 import { collectGarbage } from '../support/held-memory.js';
 
 test('a call is answered while a later one waits → the connection does not keep its reply in memory', async () => {

@@ -1,11 +1,11 @@
 // Steps are a plan: their order across findings, and their reach across the lanes of one finding.
 import { expect, test } from 'vitest';
 import { bestStep } from '../../src/cli/present/best-step.js';
-import { startStep } from '../../src/core/base/launch.js';
-import { stepLine, stepTexts, type Aim } from '../../src/core/base/step-lines.js';
-import { advice, blank, inLane, redis, seq, type NextStep } from '../../src/core/base/steps.js';
-import type { SeenReport } from '../../src/core/format/start-report.js';
-import { buildReport, type LaneFindings } from '../../src/core/inspect/view/cluster-report.js';
+import { startStep } from '../../src/core/errors/launch.js';
+import { stepLine, stepTexts, type Aim } from '../../src/core/errors/step-lines.js';
+import { advice, blank, inLane, redis, seq, type NextStep } from '../../src/core/errors/steps.js';
+import type { SeenReport } from '../../src/core/format/node-records/start-report.js';
+import { buildReport, type LaneFindings } from '../../src/core/inspect/view/planner/cluster-report.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { planSteps } from '../../src/core/inspect/view/planner/stages.js';

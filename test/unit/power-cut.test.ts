@@ -1,21 +1,21 @@
 // What `seq status` says of a power cut, by the posts of the stores.
 import { expect, test } from 'vitest';
-import { stepLine } from '../../src/core/base/step-lines.js';
-import { redis, seq, seqIn } from '../../src/core/base/steps.js';
+import { stepLine } from '../../src/core/errors/step-lines.js';
+import { redis, seq, seqIn } from '../../src/core/errors/steps.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { recoveryFinding, ROSTER } from '../../src/core/inspect/view/findings/roster.js';
-import { powerCutOf, powerCutOfAll, withReplacedChain } from '../../src/core/inspect/view/power-cut.js';
-import { withWaiting } from '../../src/core/inspect/view/presence.js';
-import { subjectFields } from '../../src/core/format/event-record.js';
-import { madeAnew } from '../../src/core/format/generation.js';
-import type { SeenPost } from '../../src/core/nodes/roster-posts.js';
+import { powerCutOf, powerCutOfAll, withReplacedChain } from '../../src/core/inspect/view/sequencers/power-cut.js';
+import { withWaiting } from '../../src/core/inspect/view/sequencers/presence.js';
+import { subjectFields } from '../../src/core/format/node-records/event-record.js';
+import { madeAnew } from '../../src/core/format/chain/generation.js';
+import type { SeenPost } from '../../src/core/nodes/records/roster-posts.js';
 import { configurationText, firstConfiguration } from '../../src/core/protocol/configuration.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 import { withoutRetired } from '../../src/core/inspect/view/findings/known-stores.js';
 import { observed } from '../../src/core/inspect/view/findings/topic.js';
 import { restart } from '../../src/core/inspect/view/findings/intents.js';
 import { restartedBy } from '../../src/core/inspect/view/planner/safe-restarts.js';
-import { reasonText } from '../../src/core/inspect/view/statements.js';
+import { reasonText } from '../../src/core/inspect/view/text/statements.js';
 import type { SummarizeOptions } from '../../src/core/inspect/view/cluster-view.js';
 import { factsWith, plannedSteps } from '../support/planned-steps.js';
 

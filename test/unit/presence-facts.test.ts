@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { factOf, presenceRecord, type FactName } from '../../src/core/format/presence.js';
+import { factOf, presenceRecord, type FactName } from '../../src/core/format/heartbeat/presence.js';
 
 const BLANK = { id: 'a', role: 'leader', height: 0, version: '', url: '', pid: 0, configDigest: '' } as const;
 
@@ -38,5 +38,5 @@ test('presence: only the format and the wire touch the texts of a record', () =>
   const touching = readdirSync(src, { recursive: true })
     .map(String)
     .filter((file) => /\.tsx?$/.test(file) && /\bextra\??[[.]/.test(readFileSync(join(src, file), 'utf8')));
-  expect(touching.sort()).toEqual(['core/adapters/redis/wire/presence-record.ts', 'core/format/presence.ts']);
+  expect(touching.sort()).toEqual(['adapters/redis/wire/presence-record.ts', 'core/format/heartbeat/presence.ts']);
 });

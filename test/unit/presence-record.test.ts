@@ -1,6 +1,6 @@
 // A presence record as `inspect` shows it: plain for one lane, packed for a lane of a fleet.
 import { expect, test } from 'vitest';
-import { parsePresence, presencePairs } from '../../src/core/adapters/redis/wire/presence-record.js';
+import { parsePresence, presencePairs } from '../../src/adapters/redis/wire/presence-record.js';
 
 const said = (id: string) => ({
   id,

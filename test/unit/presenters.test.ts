@@ -2,12 +2,12 @@
 // with @ts-expect-error are checked by `npm run check:types`.
 import { describe, expect, test } from 'vitest';
 import type { Data } from '../../src/cli/output/outputs.js';
-import type { Presented } from '../../src/core/format/presented.js';
+import type { Presented } from '../../src/core/format/schema/presented.js';
 import { allKeys } from '../../src/cli/present/all-keys.js';
 import { envelope } from '../../src/cli/present/envelope.js';
 import { KindedResult, type ResultOf } from '../../src/cli/present/result.js';
 import { wireData, wireLine } from '../../src/cli/present/wire.js';
-import { advice, seq } from '../../src/core/base/steps.js';
+import { advice, seq } from '../../src/core/errors/steps.js';
 
 const META = { context: null, at: '', durationMs: 0, nodesAsked: 0, nodesAnswered: 0, quorum: 0 };
 

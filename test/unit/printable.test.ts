@@ -9,11 +9,11 @@ import { renderError } from '../../src/cli/present/error-text.js';
 import type { AnyResult } from '../../src/cli/present/result.js';
 import { isoTime } from '../../src/cli/present/text.js';
 import { renderText } from '../support/render-text.js';
-import { csvCell, printableDocument } from '../../src/core/base/printable.js';
-import { stepLine } from '../../src/core/base/step-lines.js';
-import { seq } from '../../src/core/base/steps.js';
-import { EXIT, SeqError } from '../../src/core/base/errors.js';
-import { openLog } from '../../src/core/adapters/log/log.js';
+import { csvCell, printableDocument } from '../../src/core/text/printable.js';
+import { stepLine } from '../../src/core/errors/step-lines.js';
+import { seq } from '../../src/core/errors/steps.js';
+import { EXIT, SeqError } from '../../src/core/errors/errors.js';
+import { openLog } from '../../src/adapters/log/log.js';
 import { drawTable } from '../../src/cli/present/draw-table.js';
 
 const HOSTILE = 'a\u001b[2J\u009b1m\u0007\u007f\r\u202e|b\nnext: forged';

@@ -1,8 +1,8 @@
 // What one look at the nodes lets a follower conclude: who would vote for it, and when the lease is over.
 import { describe, expect, test } from 'vitest';
 import { leaderOf, untilFreeMs, votesOf, type ProbeResult } from '../../src/core/nodes/probe.js';
-import { generationOf } from '../../src/core/format/generation.js';
-import type { NodePort } from '../../src/core/base/ports.js';
+import { generationOf } from '../../src/core/format/chain/generation.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import type { NodeView } from '../../src/core/protocol/types.js';
 
 const NODES = ['r1', 'r2', 'r3'].map((id) => ({ id }) as NodePort);

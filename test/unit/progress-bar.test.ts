@@ -1,7 +1,7 @@
 // The progress bar, on a stderr that claims to be a terminal.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { writeErr } from '../../src/cli/support/output.js';
-import { ProgressBar } from '../../src/cli/support/progress-bar.js';
+import { writeErr } from '../../src/cli/support/terminal/output.js';
+import { ProgressBar } from '../../src/cli/support/terminal/progress-bar.js';
 
 const CLEAR_LINE = '\x1b[2K';
 const { isTTY } = process.stderr;

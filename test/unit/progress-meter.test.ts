@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formatProgress, ProgressMeter } from '../../src/core/base/progress.js';
+import { formatProgress, ProgressMeter } from '../../src/core/text/progress.js';
 import { ProgressLog } from '../../src/core/base/progress-log.js';
 import { ManualClock } from '../support/manual-clock.js';
 

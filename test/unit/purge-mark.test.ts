@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { entryText, isNewer, parseEntry, type LaneEntry } from '../../src/core/fleet/entries.js';
 import { chainToDelete, entryToRestore, withoutMark } from '../../src/core/fleet/purge-mark.js';
-import { hasReached } from '../../src/core/format/purge-report.js';
+import { hasReached } from '../../src/core/format/node-records/purge-report.js';
 
 const entry = (start: string, rest = ''): LaneEntry => parseEntry({ name: 'm', text: `${start} 0a at=1 by=x${rest}` })!;
 const ANEW = 'c_anew_0123abcd';

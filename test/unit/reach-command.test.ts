@@ -1,7 +1,7 @@
 // What shows why a node cannot be reached must itself be able to reach it.
 import { expect, test } from 'vitest';
-import { stepLine } from '../../src/core/base/step-lines.js';
-import { reachCommand } from '../../src/core/inspect/view/reach-command.js';
+import { stepLine } from '../../src/core/errors/step-lines.js';
+import { reachCommand } from '../../src/core/inspect/view/nodes/reach-command.js';
 
 test.each([
   ['redis://10.0.0.1:6379', 'no answer at connect', 'redis-cli -u redis://10.0.0.1:6379 ping'],

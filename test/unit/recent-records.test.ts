@@ -2,8 +2,8 @@
 import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
-import { readRecentRecords, RecentRecords } from '../../src/core/adapters/store/recent-records.js';
+import { openStoreReader } from '../../src/adapters/store/lmdb-reader.js';
+import { readRecentRecords, RecentRecords } from '../../src/adapters/store/records/recent-records.js';
 import { ChainMaker, text } from '../support/blocks.js';
 import { openStore } from '../support/open-store.js';
 import { newHome } from '../support/spawn-seq.js';

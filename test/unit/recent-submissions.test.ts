@@ -1,7 +1,7 @@
 // What a port remembers of its submissions, for a trace: each item's way, within a bound.
 import { expect, test } from 'vitest';
 import { HttpError } from '../../src/core/routing/envelope.js';
-import { RecentSubmissions } from '../../src/core/adapters/serve/recent-submissions.js';
+import { RecentSubmissions } from '../../src/adapters/http-server/submit/recent-submissions.js';
 
 const item = (key?: string) => ({ ...(key === undefined ? {} : { key }), data: Buffer.from('x') });
 const at = (height: number, index: number, duplicate = false) =>

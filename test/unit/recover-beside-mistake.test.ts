@@ -1,6 +1,6 @@
 // The steps of a recovery that replaces a mistaken cluster.
 import { expect, test } from 'vitest';
-import { seq } from '../../src/core/base/steps.js';
+import { seq } from '../../src/core/errors/steps.js';
 import { startStore } from '../../src/core/change/recovery/doubts.js';
 import { withoutSequencerStarts } from '../../src/core/change/recovery/next-steps.js';
 

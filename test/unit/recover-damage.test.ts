@@ -1,13 +1,13 @@
 // A recovery from stores with damaged blocks: which blocks the nodes get, and what the plan reports.
 import { expect, onTestFinished, test } from 'vitest';
-import { damagedBlock } from '../../src/core/adapters/store/store-errors.js';
-import { given } from '../../src/core/base/steps.js';
+import { damagedBlock } from '../../src/adapters/store/store-errors.js';
+import { given } from '../../src/core/errors/steps.js';
 import { gather } from '../../src/core/change/recovery/gather.js';
 import { headEvidence } from '../../src/core/change/recovery/known-stores.js';
 import { decideRecovery } from '../../src/core/change/recovery/plan.js';
 import type { StoreAtHand } from '../../src/core/change/recovery/read-store.js';
 import { carryOut } from '../../src/core/change/recovery/recover.js';
-import { systemClock, systemRandom } from '../../src/core/nodes/system-clock.js';
+import { systemClock, systemRandom } from '../../src/core/base/system-clock.js';
 import { recovererOf, type Answer, type Head } from '../../src/core/protocol/roster.js';
 import { blocksOf, CHAIN, type CopyShape } from '../support/block-copies.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';

@@ -1,11 +1,11 @@
 // A recovery from a running store that is far ahead of the nodes: what it reads, and what it still compares.
 import { expect, onTestFinished, test } from 'vitest';
-import type { CommittedBlock } from '../../src/core/base/ports.js';
-import { given } from '../../src/core/base/steps.js';
+import type { CommittedBlock } from '../../src/core/ports/ports.js';
+import { given } from '../../src/core/errors/steps.js';
 import { gather, type GatherOptions } from '../../src/core/change/recovery/gather.js';
 import { decideRecovery } from '../../src/core/change/recovery/plan.js';
 import { carryOut } from '../../src/core/change/recovery/recover.js';
-import { systemClock, systemRandom } from '../../src/core/nodes/system-clock.js';
+import { systemClock, systemRandom } from '../../src/core/base/system-clock.js';
 import { ChainMaker, text } from '../support/blocks.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { startHttpServer } from '../support/http-server.js';

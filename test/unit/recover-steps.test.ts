@@ -1,8 +1,8 @@
 // Which steps of `seq cluster recover` are commands. A person who pastes only those must lose nothing that can be had.
 import { expect, test } from 'vitest';
-import { SeqError } from '../../src/core/base/errors.js';
-import { stepFields, stepLine } from '../../src/core/base/step-lines.js';
-import { given, seq, type NextStep } from '../../src/core/base/steps.js';
+import { SeqError } from '../../src/core/errors/errors.js';
+import { stepFields, stepLine } from '../../src/core/errors/step-lines.js';
+import { given, seq, type NextStep } from '../../src/core/errors/steps.js';
 import {
   insteadOfRecovery,
   lostTogether,

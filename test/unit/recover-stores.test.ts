@@ -1,14 +1,14 @@
 // What stores that lag, leave or begin above block 1 mean for a recovery, and for the stores that follow it.
 import { expect, test } from 'vitest';
-import type { CommittedBlock } from '../../src/core/base/ports.js';
+import type { CommittedBlock } from '../../src/core/ports/ports.js';
 import { gather } from '../../src/core/change/recovery/gather.js';
 import type { StoreAtHand } from '../../src/core/change/recovery/read-store.js';
-import { genesisHash, makeBlock } from '../../src/core/format/block.js';
+import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
 import { BringUp, type BringUpOptions } from '../../src/core/lane/follow/bring-up.js';
 import { catchUpFromPeers } from '../../src/core/lane/follow/catch-up.js';
-import { BlockTrimmed } from '../../src/core/base/trimmed.js';
+import { BlockTrimmed } from '../../src/core/ports/trimmed.js';
 import type { ProbeResult } from '../../src/core/nodes/probe.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
 import { EMPTY_ROSTER, leaving } from '../../src/core/protocol/roster.js';
 
 const HEAD = 500;

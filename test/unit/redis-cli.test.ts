@@ -1,7 +1,7 @@
 // A redis-cli line of `next` reaches the node as seq does, and shows no password.
 import { expect, test } from 'vitest';
-import { redis, redisAdmin } from '../../src/core/base/steps.js';
-import { redisCliLine, type NodeAccess } from '../../src/cli/support/redis-cli.js';
+import { redis, redisAdmin } from '../../src/core/errors/steps.js';
+import { redisCliLine, type NodeAccess } from '../../src/cli/support/terminal/redis-cli.js';
 
 const PLAIN = { url: 'redis://10.0.0.1:6379' };
 const TLS: NodeAccess = { url: 'rediss://10.0.0.1:6380', tls: { ca: '/etc/seq/ca.pem', serverName: 'r1' } };

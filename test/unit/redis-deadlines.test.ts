@@ -1,6 +1,6 @@
 // The deadlines of a Redis connection, in virtual time.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { Deadlines } from '../../src/core/adapters/redis/deadline.js';
+import { Deadlines } from '../../src/adapters/redis/deadline.js';
 
 /** Time that has passed without any timer running. */
 let stalledMs: number;

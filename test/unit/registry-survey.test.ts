@@ -1,8 +1,8 @@
 // A lane's list of nodes grows when a member joins, which can happen while the registry is being read from that list.
 import { expect, test } from 'vitest';
-import type { NodePort } from '../../src/core/base/ports.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import { surveyRegistry } from '../../src/core/fleet/registry.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
 import { noAnswer } from '../../src/core/protocol/no-answer.js';
 
 const silentNode = (id: string) => ({ id, url: id, call: async () => noAnswer('call', 100) }) as unknown as NodePort;

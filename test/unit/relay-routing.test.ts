@@ -1,7 +1,7 @@
 // When does a relay try the next process, and what may it then claim about a submission?
 import { expect, test } from 'vitest';
-import type { HttpAnswer } from '../../src/core/base/http-answer.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
+import type { HttpAnswer } from '../../src/core/net/http-answer.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
 import { failureFrom } from '../../src/core/routing/envelope.js';
 import { relayRequest } from '../../src/core/routing/relay-routing.js';
 

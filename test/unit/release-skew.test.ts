@@ -1,8 +1,8 @@
 // What does a reader make of sequencers of other releases? One that cannot lead is never a standby.
 import { expect, test } from 'vitest';
-import { formatText, releasesOf } from '../../src/core/format/skew.js';
+import { formatText, releasesOf } from '../../src/core/format/versions/skew.js';
 import type { NodeView, Presence } from '../../src/core/protocol/types.js';
-import { mergePresence } from '../../src/core/inspect/view/presence.js';
+import { mergePresence } from '../../src/core/inspect/view/sequencers/presence.js';
 
 const follower = (id: string, version: string, extra: Record<string, string> = {}): Presence => ({
   id,

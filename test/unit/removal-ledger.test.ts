@@ -7,7 +7,7 @@ import {
   formatCheckpoint,
   parseCheckpoint,
   type Coverage,
-} from '../../src/core/format/removal-checkpoint.js';
+} from '../../src/core/format/chain/removal-checkpoint.js';
 
 const NOW_MS = 10_000_000;
 

@@ -1,6 +1,6 @@
 // When every listed node has been replaced, a command follows the retired servers only to the same nodes.
 import { expect, test } from 'vitest';
-import { findReplacement, type ListedServer } from '../../src/core/nodes/replaced-nodes.js';
+import { findReplacement, type ListedServer } from '../../src/core/nodes/discovery/replaced-nodes.js';
 import { configurationText, type Configuration } from '../../src/core/protocol/configuration.js';
 import { settingsFrom } from '../../src/core/protocol/open-settings.js';
 

@@ -1,6 +1,6 @@
 // A request whose kind only a later version knows is read like any other, so that a leader can refuse it by name.
 import { expect, test } from 'vitest';
-import { SCRIPTS } from '../../src/core/adapters/redis/scripts.js';
+import { SCRIPTS } from '../../src/adapters/redis/scripts.js';
 
 const pairs = (kind: string): string[] =>
   Object.entries({ id: 'q1', kind, to: 'r1', plan: '', by: 'ops', reason: '', epoch: '1' }).flat();

@@ -1,7 +1,7 @@
 // Slow or failing DNS: the last known address is used, each name has one lookup at a time, and the cause is named.
 import type { LookupAddress } from 'node:dns';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { Resolver } from '../../src/core/base/resolver.js';
+import { Resolver } from '../../src/core/net/resolver.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -1,10 +1,10 @@
 // How much a leader keeps on nodes that run full, and when a follower is told that the window closes on it: rounds of
 // facts in, steps out.
 import { describe, expect, test } from 'vitest';
-import type { RedisStep } from '../../src/core/base/steps.js';
-import { diagnose } from '../../src/core/inspect/report/doctor.js';
-import type { CheckedNode } from '../../src/core/inspect/report/doctor-finding.js';
-import { forecastOf } from '../../src/core/inspect/report/doctor-memory.js';
+import type { RedisStep } from '../../src/core/errors/steps.js';
+import { diagnose } from '../../src/core/inspect/doctor/doctor.js';
+import type { CheckedNode } from '../../src/core/inspect/doctor/doctor-finding.js';
+import { forecastOf } from '../../src/core/inspect/doctor/doctor-memory.js';
 import { Retention } from '../../src/core/lane/lead/retention.js';
 import { retentionMargin, type RetentionMargin } from '../../src/core/lane/follow/retention-margin.js';
 

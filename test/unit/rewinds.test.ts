@@ -1,6 +1,6 @@
 // The last height that a lost cursor has in common with the chain, after a series of recoveries.
 import { expect, test } from 'vitest';
-import { carryRewinds, findCommonHeight } from '../../src/core/format/rewinds.js';
+import { carryRewinds, findCommonHeight } from '../../src/core/format/chain/rewinds.js';
 import { beganText } from '../../src/core/protocol/provenance.js';
 
 type History = Parameters<typeof carryRewinds>[0];

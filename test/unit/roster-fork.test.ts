@@ -1,8 +1,8 @@
 // Which stores prove a fork, and how the roster keeps forks and the heights of forgotten stores (docs/PROTOCOL.md
 // section 8). A wrong stop of a healthy lane is as bad as a missed fork.
 import { expect, test } from 'vitest';
-import { forkWarnings } from '../../src/core/change/edit-roster.js';
-import { operatorPost, parsePost, postText } from '../../src/core/format/roster-text.js';
+import { forkWarnings } from '../../src/core/change/roster/edit-roster.js';
+import { operatorPost, parsePost, postText } from '../../src/core/format/node-records/roster-text.js';
 import { parseSettings, settingsText } from '../../src/core/protocol/configuration.js';
 import { losslessStart, provesFork } from '../../src/core/protocol/fork.js';
 import {

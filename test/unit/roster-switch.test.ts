@@ -1,6 +1,6 @@
 // `seq cluster set --auto-recover` must leave no store behind that could recover without another one that leads.
 import { expect, test } from 'vitest';
-import { holdingAsOn, notJoined, requireOffInStore } from '../../src/core/change/auto-recover.js';
+import { holdingAsOn, notJoined, requireOffInStore } from '../../src/core/change/roster/auto-recover.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 
 test.each([

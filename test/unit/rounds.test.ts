@@ -1,19 +1,19 @@
 // One store's part in a round of automatic recovery. The plan of a lane is played by the test.
 import { expect, test, vi } from 'vitest';
 import { recoverVouched } from '../../src/core/change/recovery/unattended.js';
-import { Rounds } from '../../src/core/host/recovery/rounds.js';
-import { stateOf } from '../../src/core/host/recovery/survey.js';
+import { Rounds } from '../../src/core/host/auto-recovery/rounds.js';
+import { stateOf } from '../../src/core/host/auto-recovery/survey.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 
 vi.mock(import('../../src/core/change/recovery/unattended.js'), async (original) => ({
   ...(await original()),
   recoverVouched: vi.fn(),
 }));
-vi.mock(import('../../src/core/host/recovery/survey.js'), async (original) => ({
+vi.mock(import('../../src/core/host/auto-recovery/survey.js'), async (original) => ({
   ...(await original()),
   stateOf: vi.fn(),
 }));
-vi.mock(import('../../src/core/nodes/find-lane.js'), async (original) => ({
+vi.mock(import('../../src/core/nodes/discovery/find-lane.js'), async (original) => ({
   ...(await original()),
   findLane: async (_: unknown, lane: string) => ({ lane, cluster: 'c.1', configuration: null, members: [] }),
 }));

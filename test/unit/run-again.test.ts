@@ -9,7 +9,7 @@ import { HTTP_PROTECTION, setting } from '../../src/cli/config/settings.js';
 import { splitDrops } from '../../src/cli/run/again-drops.js';
 import { describeStart, REMEMBERED_SETTINGS } from '../../src/cli/run/run-record.js';
 import { runSettings, type RunSettings } from '../../src/cli/run/settings.js';
-import { declarationOf, RUN_SETTINGS, type SettingName } from '../../src/cli/support/settings-table.js';
+import { declarationOf, RUN_SETTINGS, type SettingName } from '../../src/cli/support/flags/settings-table.js';
 import { agreedBy, agreedForNow, outdatedWarnings } from '../../src/core/host/start/agreed-settings.js';
 import { fatalError } from '../../src/core/lane/fatal-error.js';
 import { configurationText, DEFAULT_AGREED, firstConfiguration } from '../../src/core/protocol/configuration.js';

@@ -2,7 +2,7 @@
 // two lead, or the nodes were set back. A part that is in order is no good news then.
 import { describe, expect, test } from 'vitest';
 import { verifyResult } from '../../src/cli/present/stream/stream-verify.js';
-import { given, seq } from '../../src/core/base/steps.js';
+import { given, seq } from '../../src/core/errors/steps.js';
 import { epochResult } from '../../src/cli/present/cluster/epoch.js';
 import { notNeededResult } from '../../src/cli/present/cluster/recover.js';
 import { planResult, provenResult } from '../../src/cli/present/stream/repair.js';
@@ -10,7 +10,7 @@ import type { RepairPlan } from '../../src/core/change/repair/plan.js';
 import { judgeCheck } from '../../src/core/inspect/report/check.js';
 import { CHECKS, type Thresholds } from '../../src/core/inspect/view/check-answer.js';
 import type { ClusterView, Finding, NodeState } from '../../src/core/inspect/view/cluster-view.js';
-import { epochsOf } from '../../src/core/inspect/view/epochs.js';
+import { epochsOf } from '../../src/core/inspect/view/nodes/epochs.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { summarize } from '../../src/core/inspect/view/model.js';
 import { saidByAll } from '../../src/core/inspect/view/standstill.js';

@@ -1,12 +1,12 @@
 // The limits of the uncopied tail, the memory of a backup's ranges, and the words for both.
 import { expect, test } from 'vitest';
-import { acceptLoss, afterRound, NOTHING_SAVED } from '../../src/core/backup/saved-ranges.js';
-import type { ChainStore } from '../../src/core/base/ports.js';
-import { readRange, writeRange } from '../../src/core/format/copy-reports.js';
-import { BACKUPS } from '../../src/core/inspect/report/doctor-backup.js';
-import { STORE_DISKS } from '../../src/core/inspect/report/doctor-disk.js';
-import type { CheckedNode, DoctorOptions } from '../../src/core/inspect/report/doctor-finding.js';
-import { copiesText, type LaneCopies } from '../../src/core/inspect/view/copies.js';
+import { acceptLoss, afterRound, NOTHING_SAVED } from '../../src/core/backup/save/saved-ranges.js';
+import type { ChainStore } from '../../src/core/ports/ports.js';
+import { readRange, writeRange } from '../../src/core/format/heartbeat/copy-reports.js';
+import { BACKUPS } from '../../src/core/inspect/doctor/doctor-backup.js';
+import { STORE_DISKS } from '../../src/core/inspect/doctor/doctor-disk.js';
+import type { CheckedNode, DoctorOptions } from '../../src/core/inspect/doctor/doctor-finding.js';
+import { copiesText, type LaneCopies } from '../../src/core/inspect/view/sequencers/copies.js';
 import { OtherStores } from '../../src/core/lane/copies/other-stores.js';
 import type { NodeView } from '../../src/core/protocol/types.js';
 import { UncopiedBudget } from '../../src/core/lane/copies/uncopied-budget.js';

@@ -1,7 +1,7 @@
 // A node that lets its time run out once is asked again before a verdict, and both tries are told.
 import { expect, test } from 'vitest';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
-import type { NodePort } from '../../src/core/base/ports.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import type { NodeReply } from '../../src/core/protocol/types.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { initialState, reduce } from '../../src/tui/model/lane.js';

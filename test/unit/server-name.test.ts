@@ -1,6 +1,6 @@
 // The name that a server gives itself, and the software that it is.
 import { expect, test } from 'vitest';
-import { serverName } from '../../src/core/base/server-name.js';
+import { serverName } from '../../src/core/text/server-name.js';
 
 test.each([
   ['Redis', { redis_version: '7.0.15' }, 'Redis 7.0.15'],

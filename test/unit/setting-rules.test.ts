@@ -6,9 +6,9 @@ import { callerFiles } from '../../src/cli/compose/caller.js';
 import type { Sources } from '../../src/cli/config/settings.js';
 import { checkServiceSettings, configFileWarnings } from '../../src/cli/run/flags.js';
 import { runSettings } from '../../src/cli/run/settings.js';
-import { declarationOf, RULES, type SettingName } from '../../src/cli/support/settings-table.js';
+import { declarationOf, RULES, type SettingName } from '../../src/cli/support/flags/settings-table.js';
 import { findViolations } from '../../src/cli/config/rules.js';
-import type { SeqError } from '../../src/core/base/errors.js';
+import type { SeqError } from '../../src/core/errors/errors.js';
 
 type Values = Partial<Record<SettingName, string>>;
 const ORIGINS = ['flag', 'variable', 'context', 'config file'] as const;

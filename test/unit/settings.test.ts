@@ -8,8 +8,8 @@ import { parseConfig } from '../../src/cli/config/schema.js';
 import { setting, type Sources } from '../../src/cli/config/settings.js';
 import { unknownVariables } from '../../src/cli/config/variables.js';
 import { runFlagsOf } from '../../src/cli/run/flags.js';
-import { GLOBAL_FLAGS, WATCH_FLAGS } from '../../src/cli/support/flags.js';
-import { SETTINGS, type DeclaredSetting } from '../../src/cli/support/settings-table.js';
+import { GLOBAL_FLAGS, WATCH_FLAGS } from '../../src/cli/support/flags/flags.js';
+import { SETTINGS, type DeclaredSetting } from '../../src/cli/support/flags/settings-table.js';
 import Run from '../../src/commands/run.js';
 import { settingsPage } from '../support/settings-page.js';
 

@@ -1,8 +1,8 @@
 // The limits on the requests of lanes that share a pool, in virtual time.
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Borrower, Lender } from '../../src/core/base/http-pool.js';
-import { endpointOf, type Endpoint } from '../../src/core/base/http-request.js';
-import { SharedConnections } from '../../src/core/base/shared-connections.js';
+import type { Borrower, Lender } from '../../src/core/net/http-pool.js';
+import { endpointOf, type Endpoint } from '../../src/core/net/http-request.js';
+import { SharedConnections } from '../../src/core/net/shared-connections.js';
 
 test('one lane is stalled → another lane waits only a moment, and the stalled one keeps to its own limit', async () => {
   vi.useFakeTimers();

@@ -1,6 +1,6 @@
 // How the lanes of one server divide its body memory.
 import { expect, test } from 'vitest';
-import { Shares } from '../../src/core/adapters/serve/shares.js';
+import { Shares } from '../../src/adapters/http-server/limits/shares.js';
 
 // The lanes take one unit each, in turns, until none gets more. A list names the limit of each lane.
 test.each([

@@ -1,6 +1,6 @@
 // SEQ_DISABLE: which shortcuts are off.
 import { describe, expect, test } from 'vitest';
-import { SeqError } from '../../src/core/base/errors.js';
+import { SeqError } from '../../src/core/errors/errors.js';
 import { disabledShortcuts, SHORTCUTS } from '../../src/core/base/shortcuts.js';
 
 describe('shortcuts', () => {

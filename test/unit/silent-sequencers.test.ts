@@ -1,8 +1,8 @@
 // What the answer of a silent sequencer proves.
 import { expect, test } from 'vitest';
-import type { SettingsSummary } from '../../src/core/format/settings-summary.js';
-import { askSilentSequencers } from '../../src/core/inspect/view/silent-sequencers.js';
-import type { RemoteStatus } from '../../src/core/nodes/sequencer-routes.js';
+import type { SettingsSummary } from '../../src/core/format/node-records/settings-summary.js';
+import { askSilentSequencers } from '../../src/core/inspect/view/sequencers/silent-sequencers.js';
+import type { RemoteStatus } from '../../src/core/sequencer-api/sequencer-routes.js';
 
 const summary = { url: 'http://a' } as SettingsSummary;
 const VIEW = { verdict: 'CRIT' as const, cluster: 'c.1', absent: [{ id: 'a', seenMs: 9000, summary }] };

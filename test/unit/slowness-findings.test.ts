@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { IDLE_LOAD, type LoadSummary, type Symptom } from '../../src/core/base/load.js';
-import { stepLine } from '../../src/core/base/step-lines.js';
+import { IDLE_LOAD, type LoadSummary, type Symptom } from '../../src/core/ports/load.js';
+import { stepLine } from '../../src/core/errors/step-lines.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { SLOWNESS } from '../../src/core/inspect/view/findings/slowness.js';
-import { fleetLoadText, laneLoad, loadText } from '../../src/core/inspect/view/lane-load.js';
-import type { SequencerRow } from '../../src/core/inspect/view/presence.js';
+import { fleetLoadText, laneLoad, loadText } from '../../src/core/inspect/view/sequencers/lane-load.js';
+import type { SequencerRow } from '../../src/core/inspect/view/sequencers/presence.js';
 import { plannedSteps } from '../support/planned-steps.js';
 
 type Row = Partial<SequencerRow>;

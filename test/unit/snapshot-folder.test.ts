@@ -15,10 +15,10 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
-import { BackedSnapshots } from '../../src/core/backup/snapshots.js';
-import { snapshotFolder } from '../../src/core/adapters/snapshot/folder.js';
-import type { SnapshotSource, SnapshotManifest } from '../../src/core/base/snapshots.js';
+import { folderTarget } from '../../src/adapters/backup/folder-target.js';
+import { BackedSnapshots } from '../../src/core/backup/layout/snapshots.js';
+import { snapshotFolder } from '../../src/adapters/snapshot/folder.js';
+import type { SnapshotSource, SnapshotManifest } from '../../src/core/ports/snapshots.js';
 
 const CHAIN = { cluster: 'c0ffee', lane: '' };
 const ABOUT = { height: 7, hash: 'ab'.repeat(32), by: 'a' };

@@ -1,6 +1,6 @@
 // The packed list of a chain's snapshots, against a plain one.
 import { expect, test } from 'vitest';
-import { SnapshotList } from '../../src/core/backup/snapshot-list.js';
+import { SnapshotList } from '../../src/core/backup/catalog/snapshot-list.js';
 
 const idOf = (height: number, digit = 'a'): string => `${String(height).padStart(16, '0')}-${digit.repeat(32)}`;
 

@@ -1,6 +1,6 @@
 // The replicas of a lane take their snapshots at different times, and none later than the interval.
 import { expect, test } from 'vitest';
-import { dueHeight, dueTimeMs } from '../../src/core/lane/state/snapshot-schedule.js';
+import { dueHeight, dueTimeMs } from '../../src/core/lane/app-state/snapshot-schedule.js';
 
 const HOUR = 3_600_000;
 const THREE = [0, 1, 2].map((index) => ({ index, count: 3 }));

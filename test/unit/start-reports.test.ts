@@ -1,7 +1,7 @@
 // What `status` makes of start reports.
 import { expect, test } from 'vitest';
-import { stepLine } from '../../src/core/base/step-lines.js';
-import { reportsIn, type StartReport } from '../../src/core/format/start-report.js';
+import { stepLine } from '../../src/core/errors/step-lines.js';
+import { reportsIn, type StartReport } from '../../src/core/format/node-records/start-report.js';
 import { summarize } from '../../src/core/inspect/view/model.js';
 import { withServiceFindings } from '../../src/core/inspect/view/service.js';
 import type { NodeView } from '../../src/core/protocol/types.js';

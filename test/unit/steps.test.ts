@@ -4,10 +4,10 @@ import { envelope } from '../../src/cli/present/envelope.js';
 import { renderError } from '../../src/cli/present/error-text.js';
 import type { Meta } from '../../src/cli/output/envelope.js';
 import { renderText } from '../support/render-text.js';
-import { usageError } from '../../src/cli/support/failure.js';
-import { SeqError } from '../../src/core/base/errors.js';
-import { stepLine } from '../../src/core/base/step-lines.js';
-import { advice, blank, program, seq, type NextStep } from '../../src/core/base/steps.js';
+import { usageError } from '../../src/cli/support/terminal/failure.js';
+import { SeqError } from '../../src/core/errors/errors.js';
+import { stepLine } from '../../src/core/errors/step-lines.js';
+import { advice, blank, program, seq, type NextStep } from '../../src/core/errors/steps.js';
 
 test.each<[NextStep, string, string]>([
   [seq('explain', 'HEIGHT'), 'next', 'seq explain HEIGHT'],

@@ -2,10 +2,10 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { META } from '../../src/core/adapters/store/chain-file.js';
-import { laneFile, lanesPath, openEnvironment } from '../../src/core/adapters/store/environment.js';
-import type { LmdbStore } from '../../src/core/adapters/store/lmdb-store.js';
-import { downgrade } from '../../src/core/adapters/store/migrate.js';
+import { META } from '../../src/adapters/store/chain-file.js';
+import { laneFile, lanesPath, openEnvironment } from '../../src/adapters/store/lmdb/environment.js';
+import type { LmdbStore } from '../../src/adapters/store/lmdb-store.js';
+import { downgrade } from '../../src/adapters/store/migration/migrate.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { openStore } from '../support/open-store.js';
 import { newHome } from '../support/spawn-seq.js';

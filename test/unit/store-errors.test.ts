@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { cannotBeMade, readFailed, writeFailed } from '../../src/core/adapters/store/store-errors.js';
-import { commitReason } from '../../src/core/adapters/store/chain-file.js';
+import { cannotBeMade, readFailed, writeFailed } from '../../src/adapters/store/store-errors.js';
+import { commitReason } from '../../src/adapters/store/chain-file.js';
 
 const PAGE_WRITE = 'Attempting to write page at position 8192, size 40960, blocks 1, buffer sizes 40960 4096 0';
 

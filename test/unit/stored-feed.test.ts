@@ -1,10 +1,10 @@
 // Feeds of a lane that is only stored, and the final block that `lane rm` records (docs/HTTP.md, "Removed lanes").
 import { expect, test } from 'vitest';
-import { requireOnStoredChain, storedSource } from '../../src/core/adapters/serve/stored-feed.js';
-import { finalBlockOf } from '../../src/core/change/members/retire-lane.js';
+import { requireOnStoredChain, storedSource } from '../../src/adapters/http-server/feed/stored-feed.js';
+import { finalBlockOf } from '../../src/core/change/lanes/retire-lane.js';
 import { entryText, parseEntry } from '../../src/core/fleet/entries.js';
 import type { StoredLane } from '../../src/core/host/directory.js';
-import type { FoundLane } from '../../src/core/nodes/find-lane.js';
+import type { FoundLane } from '../../src/core/nodes/discovery/find-lane.js';
 import { failureFrom } from '../../src/core/routing/envelope.js';
 import { blocksOf, CHAIN, type CopyShape } from '../support/block-copies.js';
 

@@ -2,8 +2,8 @@
 // that hangs is left out.
 import { describe, expect, test } from 'vitest';
 import { readChunks } from '../../src/core/inspect/stream/chunks.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
-import type { NodePort } from '../../src/core/base/ports.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
+import type { NodePort } from '../../src/core/ports/ports.js';
 import type { Entry, NodeView } from '../../src/core/protocol/types.js';
 
 const HEAD = 40;

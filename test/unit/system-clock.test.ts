@@ -1,7 +1,7 @@
 // The machine's clock: a wait ends at the very moment that was asked for.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Deadline } from '../../src/cli/command/deadline.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
 
 test.each([0, 0.3, 1.5, 6.2])('clock: a moment %f ms ahead → called back once, not before it', async (ms) => {
   const time = systemClock.now() + ms;

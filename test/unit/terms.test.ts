@@ -3,11 +3,16 @@
 // claimant.
 import { expect, test } from 'vitest';
 import { historyResult } from '../../src/cli/present/cluster/history.js';
-import type { Term } from '../../src/core/inspect/report/term-timeline.js';
-import { recordedTerms } from '../../src/core/format/recorded-terms.js';
-import { readTermRecords, writeTermRecord, type Stamp, type TermRecord } from '../../src/core/format/term-record.js';
-import { addStoredTerms, TermTimeline, type Span } from '../../src/core/inspect/report/term-timeline.js';
-import { TermOwners } from '../../src/core/inspect/report/terms.js';
+import type { Term } from '../../src/core/inspect/history/term-timeline.js';
+import { recordedTerms } from '../../src/core/format/node-records/recorded-terms.js';
+import {
+  readTermRecords,
+  writeTermRecord,
+  type Stamp,
+  type TermRecord,
+} from '../../src/core/format/node-records/term-record.js';
+import { addStoredTerms, TermTimeline, type Span } from '../../src/core/inspect/history/term-timeline.js';
+import { TermOwners } from '../../src/core/inspect/history/terms.js';
 import type { Entry } from '../../src/core/protocol/types.js';
 import type { ClusterView } from '../../src/core/inspect/view/cluster-view.js';
 import type { NodeProbe } from '../../src/core/nodes/node-probe.js';

@@ -1,11 +1,11 @@
 // Reading from a time: the search, and `stream tail --since` over nodes, archives and offline sources.
 import { describe, expect, test, vi } from 'vitest';
-import type { CommittedBlock } from '../../src/core/base/ports.js';
+import type { CommittedBlock } from '../../src/core/ports/ports.js';
 import { findTimeStart, TimeTrimmed, type TimestampSource } from '../../src/core/base/time-search.js';
-import { BlockPending } from '../../src/core/base/store-backfill.js';
-import { BlockTrimmed } from '../../src/core/base/trimmed.js';
-import { makeBlock } from '../../src/core/format/block.js';
-import { systemClock } from '../../src/core/nodes/system-clock.js';
+import { BlockPending } from '../../src/core/ports/store-backfill.js';
+import { BlockTrimmed } from '../../src/core/ports/trimmed.js';
+import { makeBlock } from '../../src/core/format/chain/block.js';
+import { systemClock } from '../../src/core/base/system-clock.js';
 import { readLocal, type LocalArchive } from '../../src/core/read/offline.js';
 import { tailSince, type TailOptions } from '../../src/core/read/tail.js';
 import { copiesOf, type CopyShape } from '../support/block-copies.js';

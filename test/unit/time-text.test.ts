@@ -1,12 +1,12 @@
 // Every form in which `seq` prints a time, through every place that reads one.
 import { describe, expect, test } from 'vitest';
 import { isoTime, renderParts } from '../../src/cli/present/text.js';
-import { parseTime, parseTimeWindow } from '../../src/cli/support/time-window.js';
-import { parseDuration } from '../../src/cli/support/units.js';
-import { duration } from '../../src/core/base/duration.js';
-import { formatSince, tryParseSince } from '../../src/core/base/time-text.js';
-import { formatDuration } from '../../src/core/base/units.js';
-import { formatFreezeEnd } from '../../src/core/format/describe-freeze.js';
+import { parseTime, parseTimeWindow } from '../../src/cli/support/flags/time-window.js';
+import { parseDuration } from '../../src/cli/support/flags/units.js';
+import { duration } from '../../src/core/text/duration.js';
+import { formatSince, tryParseSince } from '../../src/core/text/time-text.js';
+import { formatDuration } from '../../src/core/text/units.js';
+import { formatFreezeEnd } from '../../src/core/format/node-records/describe-freeze.js';
 import { clockOf } from '../../src/tui/text.js';
 
 const AT = Date.UTC(2026, 11, 31, 23, 50, 2);

@@ -4,10 +4,10 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { stepFields } from '../../src/core/base/step-lines.js';
-import type { SeqError } from '../../src/core/base/errors.js';
-import { TokenFile } from '../../src/core/adapters/serve/tokens.js';
-import { watchTokens } from '../../src/core/adapters/serve/watch-tokens.js';
+import { stepFields } from '../../src/core/errors/step-lines.js';
+import type { SeqError } from '../../src/core/errors/errors.js';
+import { TokenFile } from '../../src/adapters/http-server/auth/tokens.js';
+import { watchTokens } from '../../src/adapters/http-server/auth/watch-tokens.js';
 
 test('token file: a change counts at once; an empty file in between, as cp makes it, changes nothing', () => {
   const folder = mkdtempSync(join(tmpdir(), 'seq-tokens-'));

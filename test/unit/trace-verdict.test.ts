@@ -1,8 +1,8 @@
 // What `seq trace` says of an item that was not found: "no" only when somebody answered who must have it.
 import { expect, test } from 'vitest';
 import { traceResult } from '../../src/cli/present/trace.js';
-import { stepFields } from '../../src/core/base/step-lines.js';
-import type { ItemTrace } from '../../src/core/inspect/report/trace.js';
+import { stepFields } from '../../src/core/errors/step-lines.js';
+import type { ItemTrace } from '../../src/core/inspect/trace/trace.js';
 
 const witness = { id: 'seq-a', url: '', clockAheadMs: 0, clockErrorMs: 1, rememberedSinceMs: null };
 const none: ItemTrace = {

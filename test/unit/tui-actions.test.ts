@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { actionArguments, missingConfirmation } from '../../src/cli/compose/run-action.js';
-import { advice, blank, redis, seq, shellLine, type NextStep } from '../../src/core/base/steps.js';
+import { advice, blank, redis, seq, shellLine, type NextStep } from '../../src/core/errors/steps.js';
 import { suggestedAction, type ActionContext } from '../../src/tui/model/action.js';
 
 const ALLOWED: ActionContext = { allowsActions: true, isFrozen: false, steps: [seq('stepdown')], aim: {} };

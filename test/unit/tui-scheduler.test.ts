@@ -1,6 +1,6 @@
 // When `seq watch` reads, draws and rings, in virtual time.
 import { expect, test } from 'vitest';
-import type { Verdict } from '../../src/core/base/verdicts.js';
+import type { Verdict } from '../../src/core/errors/verdicts.js';
 import { watchLines } from '../../src/tui/lines.js';
 import { nextLaneReading } from '../../src/tui/model/reading.js';
 import type { Scope } from '../../src/tui/model/state.js';

@@ -2,11 +2,11 @@
 // The screens of `seq watch`: what they show of a reading, and where the keys lead.
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { IDLE_LOAD } from '../../src/core/base/load.js';
-import { seq } from '../../src/core/base/steps.js';
+import { IDLE_LOAD } from '../../src/core/ports/load.js';
+import { seq } from '../../src/core/errors/steps.js';
 import type { FleetMember } from '../../src/core/fleet/processes.js';
-import { writeNodeProblems } from '../../src/core/format/node-problems.js';
-import { buildReport, type LaneFindings } from '../../src/core/inspect/view/cluster-report.js';
+import { writeNodeProblems } from '../../src/core/format/heartbeat/node-problems.js';
+import { buildReport, type LaneFindings } from '../../src/core/inspect/view/planner/cluster-report.js';
 import { laneNames } from '../../src/lab/plan.js';
 import { withTimeline } from '../../src/tui/model/event-log.js';
 import { reduce } from '../../src/tui/model/lane.js';

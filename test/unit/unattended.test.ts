@@ -2,12 +2,12 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { CertificateWatch } from '../../src/cli/run/certificate-watch.js';
 import { retryStart, type Starter } from '../../src/cli/run/retry-start.js';
-import { listenError } from '../../src/core/adapters/serve/listen.js';
-import type { Validity } from '../../src/core/base/certificates.js';
-import type { ErrorCode } from '../../src/core/base/error-codes.js';
-import { SeqError } from '../../src/core/base/errors.js';
-import type { HostFacts } from '../../src/core/format/presence.js';
-import { systemClock as clock } from '../../src/core/nodes/system-clock.js';
+import { listenError } from '../../src/adapters/http-server/listener/listen.js';
+import type { Validity } from '../../src/core/net/certificates.js';
+import type { ErrorCode } from '../../src/core/errors/error-codes.js';
+import { SeqError } from '../../src/core/errors/errors.js';
+import type { HostFacts } from '../../src/core/format/heartbeat/presence.js';
+import { systemClock as clock } from '../../src/core/base/system-clock.js';
 
 const MINUTE = 60_000;
 const DAY = 1440 * MINUTE;

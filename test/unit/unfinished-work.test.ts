@@ -1,9 +1,9 @@
 // The list of unfinished work: what one lane shows, what a comparison of lanes shows, and the steps for each.
 import { expect, test } from 'vitest';
-import { stepTexts } from '../../src/core/base/step-lines.js';
+import { stepTexts } from '../../src/core/errors/step-lines.js';
 import type { LaneEntry } from '../../src/core/fleet/entries.js';
 import type { FleetMember } from '../../src/core/fleet/processes.js';
-import { writeCordonMark } from '../../src/core/format/cordon.js';
+import { writeCordonMark } from '../../src/core/format/heartbeat/cordon.js';
 import {
   findDrains,
   findMoves,
@@ -11,8 +11,8 @@ import {
   type LaneLayout,
 } from '../../src/core/inspect/survey/fleet-work.js';
 import { reportForLane, reportForPattern } from '../../src/core/inspect/survey/scoped-report.js';
-import { buildReport, laneFindings } from '../../src/core/inspect/view/cluster-report.js';
-import { reportCordons } from '../../src/core/inspect/view/cordons.js';
+import { buildReport, laneFindings } from '../../src/core/inspect/view/planner/cluster-report.js';
+import { reportCordons } from '../../src/core/inspect/view/sequencers/cordons.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { describeWork, workSteps, type UnfinishedWork } from '../../src/core/inspect/view/unfinished.js';
 import { portOf, stillClock, type Made } from '../support/made-states.js';

@@ -1,8 +1,8 @@
 // The advice for sequencers that run but are not ready.
 import { expect, test } from 'vitest';
-import { stepLine } from '../../src/core/base/step-lines.js';
+import { stepLine } from '../../src/core/errors/step-lines.js';
 import { waitOrHelp } from '../../src/core/inspect/view/findings/leader.js';
-import type { SequencerRow } from '../../src/core/inspect/view/presence.js';
+import type { SequencerRow } from '../../src/core/inspect/view/sequencers/presence.js';
 
 const loading = { loading: true };
 

@@ -1,7 +1,7 @@
 // Prose on a terminal: broken at words, in the column of its label; a command that is to be copied is never cut.
 import { describe, expect, test } from 'vitest';
-import { advice, shellLine } from '../../src/core/base/steps.js';
-import { EXIT, SeqError } from '../../src/core/base/errors.js';
+import { advice, shellLine } from '../../src/core/errors/steps.js';
+import { EXIT, SeqError } from '../../src/core/errors/errors.js';
 import { renderError } from '../../src/cli/present/error-text.js';
 import { prose } from '../../src/cli/present/text.js';
 import { renderText } from '../support/render-text.js';

@@ -2,9 +2,9 @@
 // printed.
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
-import { advice } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
-import { LastValid } from '../../core/base/last-valid.js';
+import { advice } from '../../core/errors/steps.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { LastValid } from '../../core/net/last-valid.js';
 import { disabledShortcuts } from '../../core/base/shortcuts.js';
 import type { SecretRefs } from '../config/config-types.js';
 import type { NodeSettings } from './settings.js';
@@ -89,7 +89,7 @@ async function readSecretNow(refs: SecretRefs, env: NodeJS.ProcessEnv, what: str
 
 async function tlsOf(node: NodeSettings, id: string): Promise<NodeAddress['tls']> {
   if (!node.tls) return undefined;
-  const { caFault, pairFault } = await import('../../core/base/pem.js');
+  const { caFault, pairFault } = await import('../../core/net/pem.js');
   const { ca: caPath, cert: certPath, key: keyPath } = node.tls;
   const failed = (message: string, why: string, check: string): SeqError =>
     new SeqError({

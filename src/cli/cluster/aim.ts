@@ -1,11 +1,11 @@
 // How the next steps of a command name the cluster that it ran against, so that each can be pasted unchanged. Never a
 // secret: urls are redacted, and passwords are references.
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import type { Aim } from '../../core/base/step-lines.js';
-import type { NodePort } from '../../core/base/ports.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import type { Aim } from '../../core/errors/step-lines.js';
+import type { NodePort } from '../../core/ports/ports.js';
 import type { ClusterSettings } from './settings.js';
-import { withoutSecrets } from '../support/node-url.js';
-import { redisCliLine } from '../support/redis-cli.js';
+import { withoutSecrets } from '../support/flags/node-url.js';
+import { redisCliLine } from '../support/terminal/redis-cli.js';
 
 export interface Opened {
   settings: ClusterSettings;

@@ -1,10 +1,10 @@
 // The settings in effect with their origins, as `seq config show` prints them. For a secret only its source is shown,
 // never its value.
-import { SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/errors/errors.js';
 import { NUMERIC_SETTINGS } from '../../core/protocol/lane-settings.js';
 import { setting, settingText, type Setting, type Sources } from '../config/settings.js';
-import { usesTls, withoutSecrets } from '../support/node-url.js';
-import { defaultText, SETTINGS, type DeclaredSetting, type SettingName } from '../support/settings-table.js';
+import { usesTls, withoutSecrets } from '../support/flags/node-url.js';
+import { defaultText, SETTINGS, type DeclaredSetting, type SettingName } from '../support/flags/settings-table.js';
 import type { NodeSettings, Surroundings } from './settings.js';
 
 export interface EffectiveSetting {

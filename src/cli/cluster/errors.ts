@@ -1,9 +1,9 @@
 // Errors in how a cluster was named: no nodes, one server twice, an unknown node, another program's keys. Each error
 // ends a command before anything is changed.
-import { advice, seq, shellLine } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
-import { FOREIGN_NODE_VARIABLES } from '../support/habits.js';
-import { withoutSecrets } from '../support/node-url.js';
+import { advice, seq, shellLine } from '../../core/errors/steps.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { FOREIGN_NODE_VARIABLES } from '../support/flags/habits.js';
+import { withoutSecrets } from '../support/flags/node-url.js';
 
 /** `contexts`: the names that the config file knows. */
 export function noCluster(contexts: string[], env: NodeJS.ProcessEnv = {}): SeqError {

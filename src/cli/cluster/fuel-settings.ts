@@ -1,9 +1,9 @@
 // The settings of `--dialect fuel` (docs/FUEL.md). A command that cannot read that dialect says so.
-import { SeqError } from '../../core/base/errors.js';
-import { advice } from '../../core/base/steps.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { advice } from '../../core/errors/steps.js';
 import { checkSettings } from '../config/rules.js';
 import { setting, type Sources } from '../config/settings.js';
-import { usageError } from '../support/failure.js';
+import { usageError } from '../support/terminal/failure.js';
 import { readOnlyDialect } from './errors.js';
 
 /** Commands that write, in addition to those that have --dry-run. */

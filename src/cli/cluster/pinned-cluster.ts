@@ -1,11 +1,11 @@
 // SEQ_CLUSTER_ID pins the nodes of SEQ_NODE to one cluster. Unlike the `cluster` of a context, the pin accepts every
 // generation, so that a service starts again after a manual recovery without being printed again.
-import { SeqError } from '../../core/base/errors.js';
-import { advice } from '../../core/base/steps.js';
-import { clusterIdOf } from '../../core/format/generation.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { advice } from '../../core/errors/steps.js';
+import { clusterIdOf } from '../../core/format/chain/generation.js';
 import type { ClusterSettings } from './settings.js';
-import { formerChains, reportsIn } from '../../core/format/start-report.js';
-import { describeStores } from '../../core/nodes/start-reports.js';
+import { formerChains, reportsIn } from '../../core/format/node-records/start-report.js';
+import { describeStores } from '../../core/nodes/records/start-reports.js';
 import type { NodeView } from '../../core/protocol/types.js';
 
 /** Throws WRONG_CLUSTER. `found` is '' while the nodes are empty or do not respond. */

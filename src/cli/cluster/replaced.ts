@@ -1,8 +1,8 @@
 // Looks for the successors of a list of nodes that have all been replaced, and words the warning about it.
-import type { NodePort } from '../../core/base/ports.js';
-import { stepLine } from '../../core/base/step-lines.js';
-import { seq } from '../../core/base/steps.js';
-import { findReplacement, type ListedServer, type Replacement } from '../../core/nodes/replaced-nodes.js';
+import type { NodePort } from '../../core/ports/ports.js';
+import { stepLine } from '../../core/errors/step-lines.js';
+import { seq } from '../../core/errors/steps.js';
+import { findReplacement, type ListedServer, type Replacement } from '../../core/nodes/discovery/replaced-nodes.js';
 import { atAddress, knownUrl, type NodeAddress } from './address.js';
 import type { ClusterSettings } from './settings.js';
 

@@ -1,16 +1,16 @@
 // Which cluster is meant? Turns flags, SEQ_*, context and config file into the settings of one cluster. Opens nothing.
 // Secrets stay references (address.ts reads them).
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { advice } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { advice } from '../../core/errors/steps.js';
+import { SeqError } from '../../core/errors/errors.js';
 import type { Member } from '../../core/protocol/configuration.js';
 import { contextNotFound } from '../config/config-errors.js';
 import type { ConfigFile, ContextEntry, SecretRefs, TlsEntry } from '../config/config-types.js';
 import { configPath, readConfig } from '../config/file.js';
 import { setting, type Sources } from '../config/settings.js';
-import { asLane } from '../support/setting-types.js';
+import { asLane } from '../support/flags/setting-types.js';
 import { NODE_VARIABLES } from '../config/variables.js';
-import { checkUrl, parseNodeFlag, splitNodes } from '../support/node-url.js';
+import { checkUrl, parseNodeFlag, splitNodes } from '../support/flags/node-url.js';
 import { noCluster, nodeNotFound, refuseDuplicates } from './errors.js';
 
 /** One node as configured; secrets are still references. */

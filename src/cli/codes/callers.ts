@@ -1,5 +1,5 @@
 // Errors of submissions, queries, feeds and the HTTP server.
-import { RAISE_BLOCK_LIMIT, SUBMIT_MISSING_LINES } from '../../core/base/remedies.js';
+import { RAISE_BLOCK_LIMIT, SUBMIT_MISSING_LINES } from '../../core/errors/remedies.js';
 import type { Code } from './code.js';
 
 const OTHERS = 'Other items of the same request or input may be in the chain.';

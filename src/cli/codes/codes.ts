@@ -1,13 +1,13 @@
 // The catalogue of `seq explain`: every error code, refusal, reason code, verdict and glossary term. The compiler
-// compares it with the lists of codes: errors (core/base/error-codes.ts), alarms, ends of terms, verdicts. A test
+// compares it with the lists of codes: errors (core/errors/error-codes.ts), alarms, ends of terms, verdicts. A test
 // compares it with the codes that only the sources name.
 import type { ViolationCode } from '../../core/fuel/verify.js';
-import type { ErrorCode } from '../../core/base/error-codes.js';
-import type { AlarmCode } from '../../core/base/events.js';
-import { OLD_CODES } from '../../core/format/old-names.js';
+import type { ErrorCode } from '../../core/errors/error-codes.js';
+import type { AlarmCode } from '../../core/ports/events.js';
+import { OLD_CODES } from '../../core/format/versions/old-names.js';
 import type { FindingCode } from '../../core/fuel/view.js';
 import type { TermEndCode } from '../../core/protocol/term-codes.js';
-import { ALL_FINDINGS } from '../../core/inspect/report/doctor-registry.js';
+import { ALL_FINDINGS } from '../../core/inspect/doctor/doctor-registry.js';
 import type { ReasonCode } from '../../core/inspect/view/cluster-view.js';
 import { CALLERS } from './callers.js';
 import type { Code, Term } from './code.js';

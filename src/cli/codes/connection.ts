@@ -1,5 +1,5 @@
 // Operating system and TLS error codes that appear in messages about an unreachable node.
-import { TLS_CAUSES } from '../../core/base/tls-causes.js';
+import { TLS_CAUSES } from '../../core/net/tls-causes.js';
 import type { Code } from './code.js';
 
 const code = (meaning: string, cause: string, todo: string): Code => ({ meaning, causes: [cause], todo: [todo] });

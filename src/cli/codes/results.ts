@@ -1,5 +1,5 @@
 // The values of `resultCode`: why a receipt has no result. The item is in the chain all the same.
-import type { ResultCode } from '../../core/base/state-machine.js';
+import type { ResultCode } from '../../core/ports/state-machine.js';
 import type { Code } from './code.js';
 
 const ASK_AGAIN =

@@ -1,5 +1,5 @@
 // Errors of the command line itself: arguments, configuration, output, limits.
-import { LANE_NAME_RULE } from '../../core/base/lane-name.js';
+import { LANE_NAME_RULE } from '../../core/text/lane-name.js';
 import type { Code } from './code.js';
 
 export const SHELL = {

@@ -1,6 +1,6 @@
 // Why a promotion failed, a term ended or a process stopped: the codes in logs, history and status.
-import type { AlarmCode } from '../../core/base/events.js';
-import { RAISE_BLOCK_LIMIT } from '../../core/base/remedies.js';
+import type { AlarmCode } from '../../core/ports/events.js';
+import { RAISE_BLOCK_LIMIT } from '../../core/errors/remedies.js';
 import type { TermEndCode } from '../../core/protocol/term-codes.js';
 import type { Code } from './code.js';
 

@@ -5,8 +5,13 @@ import { BackupVanished } from '../../core/backup/errors.js';
 import type { BackupTarget, Watcher } from '../../core/backup/target.js';
 import { openTarget } from '../compose/backups.js';
 import { SeqCommand } from './base-command.js';
-import { completes } from '../support/completes.js';
-import { exitWithSupervisor, isSupervised, reportToSupervisor, sendToSupervisor } from '../support/supervisor.js';
+import { completes } from '../support/flags/completes.js';
+import {
+  exitWithSupervisor,
+  isSupervised,
+  reportToSupervisor,
+  sendToSupervisor,
+} from '../support/process/supervisor.js';
 import type { Kind } from '../output/outputs.js';
 
 export const TARGET_ARG = {

@@ -1,14 +1,14 @@
 // What the commands that change a cluster share: how the operator confirms the change, and what the change is told of
 // the operator, the reason and the expected leader.
-import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
+import { systemClock, systemRandom } from '../../core/base/system-clock.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import { askOptions } from '../compose/target.js';
-import { confirmChange, givenCommand, type Asking, type Change } from '../support/confirm.js';
-import { expectationOf } from '../support/expectation.js';
-import { operatorOf } from '../support/operator.js';
+import { confirmChange, givenCommand, type Asking, type Change } from '../support/terminal/confirm.js';
+import { expectationOf } from '../support/flags/expectation.js';
+import { operatorOf } from '../support/process/operator.js';
 import { SeqCommand } from './base-command.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import type { GivenStep } from '../../core/base/steps.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import type { GivenStep } from '../../core/errors/steps.js';
 import type { Kind } from '../output/outputs.js';
 
 /** The values of ACT_FLAGS. */

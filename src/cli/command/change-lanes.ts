@@ -1,19 +1,19 @@
-// Joins a change of members or settings (core/change/members/cluster-change.ts) to the operator: the question and the
-// answer. Without --lanes the answer is that of the home lane, with the other lanes beside it.
-import { asDryRun, unconfirmed, withFlags } from '../../core/base/given-step.js';
-import type { GivenStep } from '../../core/base/steps.js';
+// Joins a change of members or settings (core/change/membership/cluster-change.ts) to the operator: the question and
+// the answer. Without --lanes the answer is that of the home lane, with the other lanes beside it.
+import { asDryRun, unconfirmed, withFlags } from '../../core/errors/given-step.js';
+import type { GivenStep } from '../../core/errors/steps.js';
 import {
   changeCluster,
   nextAfter,
   type ClusterChange,
   type LaneFlags,
-} from '../../core/change/members/cluster-change.js';
-import type { LaneOutcome } from '../../core/change/members/every-lane.js';
-import type { SharedOptions } from '../../core/change/members/lane-changes.js';
-import type { NodeAt } from '../../core/nodes/find-lane.js';
+} from '../../core/change/membership/cluster-change.js';
+import type { LaneOutcome } from '../../core/change/every-lane.js';
+import type { SharedOptions } from '../../core/change/membership/lane-changes.js';
+import type { NodeAt } from '../../core/nodes/discovery/find-lane.js';
 import { everyLaneLines, everyLaneResult, withLanes, type WithLanes } from '../present/cluster/every-lane.js';
 import { KindedResult, type Result } from '../present/result.js';
-import type { Change } from '../support/confirm.js';
+import type { Change } from '../support/terminal/confirm.js';
 import type { Cluster } from '../compose/open-cluster.js';
 
 export interface LanesRequest extends LaneFlags, Omit<SharedOptions, 'openLaneNode'> {

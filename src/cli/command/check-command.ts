@@ -2,17 +2,17 @@
 // that cannot judge (bad arguments, no configuration, its own failure) ends with 3, so that a pager never takes it for
 // an answer.
 import { Flags } from '@oclif/core';
-import { advice } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { advice } from '../../core/errors/steps.js';
+import { EXIT, SeqError } from '../../core/errors/errors.js';
 import { runChecks, type CheckRequest } from '../../core/inspect/report/check-read.js';
 import type { LaneSet } from '../../core/inspect/survey/survey.js';
 import { CHECKS, type CheckName, type Thresholds } from '../../core/inspect/view/check-answer.js';
 import { verdictTable } from '../present/cluster/each-lane.js';
 import { SeqCommand } from './base-command.js';
-import { toSeqError, usageError } from '../support/failure.js';
-import { countFlag, FUEL_FLAGS, LANES_FLAG, READ_FLAGS, outputFlag, positiveFlag } from '../support/flags.js';
-import { Interrupted } from '../support/interrupt.js';
-import { writeOut } from '../support/output.js';
+import { toSeqError, usageError } from '../support/terminal/failure.js';
+import { countFlag, FUEL_FLAGS, LANES_FLAG, READ_FLAGS, outputFlag, positiveFlag } from '../support/flags/flags.js';
+import { Interrupted } from '../support/process/interrupt.js';
+import { writeOut } from '../support/terminal/output.js';
 import { checkResult, nagiosFailure, type CheckDisplay } from '../present/cluster/check.js';
 import type { ResultOf } from '../present/result.js';
 import { onlyDefaultLane, type Scope } from '../../core/inspect/survey/scope.js';

@@ -1,8 +1,8 @@
 // Which nodes does a command talk to? Those of the settings, those recorded in a bundle, or those of the other dialect.
 // Nothing is loaded or opened before the command asks for it.
 import type { Interfaces } from '@oclif/core';
-import { advice } from '../../core/base/steps.js';
-import type { Aim } from '../../core/base/step-lines.js';
+import { advice } from '../../core/errors/steps.js';
+import type { Aim } from '../../core/errors/step-lines.js';
 import { aimAsGiven, aimAt } from '../cluster/aim.js';
 import type { FuelCluster } from '../compose/fuel-nodes.js';
 import type { Surroundings } from '../cluster/settings.js';
@@ -10,7 +10,7 @@ import type { Machine } from '../compose/machine.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import { setting } from '../config/settings.js';
 import type { Meta } from '../output/envelope.js';
-import { usageError } from '../support/failure.js';
+import { usageError } from '../support/terminal/failure.js';
 
 export interface OpenRequest {
   identity?: 'discover' | 'as-configured';
@@ -137,7 +137,7 @@ export class CommandNodes {
     if (!cluster?.configuration?.settings.autoRecover || !SYNC_STORES.test(command.id) || command.given()['dry-run'])
       return;
     command.step("waiting until the sequencers' stores have recorded the membership change");
-    for (const text of await (await import('../../core/change/auto-recover.js')).syncStores(cluster))
+    for (const text of await (await import('../../core/change/roster/auto-recover.js')).syncStores(cluster))
       command.warning(text);
   }
 

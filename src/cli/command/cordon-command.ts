@@ -5,8 +5,8 @@ import { laneAccess } from '../../core/fleet/lane-access.js';
 import { HangingServers } from '../../core/inspect/survey/hanging.js';
 import { cordonEffect, cordonResult } from '../present/cluster/cordon.js';
 import type { ResultOf } from '../present/result.js';
-import { completes } from '../support/completes.js';
-import { ACT_FLAGS } from '../support/flags.js';
+import { completes } from '../support/flags/completes.js';
+import { ACT_FLAGS } from '../support/flags/flags.js';
 import { ChangeCommand, type ChangeFlags } from './change-command.js';
 import { STEER_FLAGS } from './steer-command.js';
 

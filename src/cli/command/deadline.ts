@@ -1,10 +1,10 @@
 // When does a command end before its work is done? On Ctrl-C (SIGTERM, SIGHUP), on --timeout, and when nobody reads its
 // output any more. All three are one AbortSignal. After the abort the work has a grace time to end by itself.
-import { SeqError } from '../../core/base/errors.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
-import { DeadlinePassed, interrupted } from '../support/interrupt.js';
-import { onOutputFailure, ReaderGone } from '../support/output.js';
-import { watchReader } from '../support/reader.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { systemClock } from '../../core/base/system-clock.js';
+import { DeadlinePassed, interrupted } from '../support/process/interrupt.js';
+import { onOutputFailure, ReaderGone } from '../support/terminal/output.js';
+import { watchReader } from '../support/terminal/reader.js';
 
 /** How long a cancelled command may take to end by itself and show what it knows. After that it is abandoned. */
 export const GRACE_MS = 90;

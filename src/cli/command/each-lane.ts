@@ -1,5 +1,5 @@
 // `--lanes PATTERN` of a command that is written for one lane: it runs for each.
-import { EXIT, SeqError } from '../../core/base/errors.js';
+import { EXIT, SeqError } from '../../core/errors/errors.js';
 import type { Fleet, Listing } from '../../core/inspect/survey/fleet.js';
 import type { ListedLane } from '../../core/inspect/survey/reader.js';
 import { whichLanes } from '../../core/inspect/survey/whole.js';

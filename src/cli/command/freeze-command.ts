@@ -1,13 +1,13 @@
 // What `seq lane freeze` and its alias `seq lane unfreeze` share.
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { advice } from '../../core/base/steps.js';
-import { freezeLanes } from '../../core/change/freeze-lanes.js';
-import { scopeOf } from '../../core/change/members/cluster-change.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { advice } from '../../core/errors/steps.js';
+import { freezeLanes } from '../../core/change/freeze/freeze-lanes.js';
+import { scopeOf } from '../../core/change/membership/cluster-change.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
 import { freezeQuestion, freezeResult } from '../present/cluster/freeze.js';
 import type { ResultOf } from '../present/result.js';
-import { usageError } from '../support/failure.js';
-import { asLane } from '../support/setting-types.js';
+import { usageError } from '../support/terminal/failure.js';
+import { asLane } from '../support/flags/setting-types.js';
 import { ChangeCommand, type ChangeFlags } from './change-command.js';
 
 interface FreezeFlags extends ChangeFlags {

@@ -1,8 +1,8 @@
 // The lanes that the arguments of a lane command name.
 import { readFileSync } from 'node:fs';
-import { advice, blank, seq, type NextStep } from '../../core/base/steps.js';
-import { asLane } from '../support/setting-types.js';
-import { usageError } from '../support/failure.js';
+import { advice, blank, seq, type NextStep } from '../../core/errors/steps.js';
+import { asLane } from '../support/flags/setting-types.js';
+import { usageError } from '../support/terminal/failure.js';
 
 /** The names of the command line and of a file, each once. Throws for a name that no lane can have. */
 export function laneNames(

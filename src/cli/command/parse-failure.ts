@@ -1,8 +1,8 @@
 // Turns the parser's errors into usage errors that say what was probably meant, and show the corrected command.
-import { advice, given, seq, type NextStep } from '../../core/base/steps.js';
-import type { SeqError } from '../../core/base/errors.js';
-import { usageError } from '../support/failure.js';
-import { credentialVariable, equivalentFlags } from '../support/habits.js';
+import { advice, given, seq, type NextStep } from '../../core/errors/steps.js';
+import type { SeqError } from '../../core/errors/errors.js';
+import { usageError } from '../support/terminal/failure.js';
+import { credentialVariable, equivalentFlags } from '../support/flags/habits.js';
 import {
   flagName,
   nearFlags,
@@ -11,9 +11,9 @@ import {
   repeatable,
   withFlagsRenamed,
   type KnownFlags,
-} from '../support/meant.js';
-import { RUN_GROUPS } from '../support/settings-table.js';
-import { suggest } from '../support/suggest.js';
+} from '../support/flags/meant.js';
+import { RUN_GROUPS } from '../support/flags/settings-table.js';
+import { suggest } from '../support/flags/suggest.js';
 
 export interface Refused {
   /** The command, with spaces. */

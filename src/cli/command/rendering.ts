@@ -1,11 +1,11 @@
 // How is a result or a failure shown? As text for people, or as one document (JSON, YAML) with its envelope. Text and
 // tables are loaded only when they are needed.
 import { channel } from 'node:diagnostics_channel';
-import { printable, printableDocument, printableLines } from '../../core/base/printable.js';
-import { advice, type NextStep } from '../../core/base/steps.js';
-import { stepLine, type Aim } from '../../core/base/step-lines.js';
-import type { SeqError } from '../../core/base/errors.js';
-import { newFieldName } from '../../core/format/old-names.js';
+import { printable, printableDocument, printableLines } from '../../core/text/printable.js';
+import { advice, type NextStep } from '../../core/errors/steps.js';
+import { stepLine, type Aim } from '../../core/errors/step-lines.js';
+import type { SeqError } from '../../core/errors/errors.js';
+import { newFieldName } from '../../core/format/versions/old-names.js';
 import type { Envelope, Meta } from '../output/envelope.js';
 import type { Kind } from '../output/outputs.js';
 import { envelope, type Outcome } from '../present/envelope.js';
@@ -14,9 +14,9 @@ import { pickFields } from '../present/fields.js';
 import type { AnyResult } from '../present/result.js';
 import { whole } from '../present/text.js';
 import { wireLine } from '../present/wire.js';
-import { usageError } from '../support/failure.js';
-import type { OutputFormat } from '../support/flags.js';
-import { ReaderGone, writeErr, writeOut } from '../support/output.js';
+import { usageError } from '../support/terminal/failure.js';
+import type { OutputFormat } from '../support/flags/flags.js';
+import { ReaderGone, writeErr, writeOut } from '../support/terminal/output.js';
 import type { MachineFormat } from './asked-format.js';
 
 const PART_LENGTH = 256 * 1024;

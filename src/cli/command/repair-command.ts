@@ -2,23 +2,23 @@
 // sequence plan, show, confirm, apply, verify.
 import { Flags } from '@oclif/core';
 import { hostname } from 'node:os';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { withFlags } from '../../core/base/given-step.js';
-import { masked } from '../../core/base/redact.js';
-import { advice, type GivenStep } from '../../core/base/steps.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { withFlags } from '../../core/errors/given-step.js';
+import { masked } from '../../core/text/redact.js';
+import { advice, type GivenStep } from '../../core/errors/steps.js';
 import type { EvidenceOptions } from '../../core/change/repair/evidence.js';
 import type { RepairWish } from '../../core/change/repair/plan.js';
 import { applyRepair, type Repaired, type RepairOptions } from '../../core/change/repair/repair.js';
-import { keepLocks } from '../../core/nodes/keep-locks.js';
-import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
+import { keepLocks } from '../../core/nodes/records/keep-locks.js';
+import { systemClock, systemRandom } from '../../core/base/system-clock.js';
 import { openArchives } from '../compose/archives.js';
 import { SeqCommand } from './base-command.js';
-import { completes } from '../support/completes.js';
-import { confirmChange, givenCommand, type Change } from '../support/confirm.js';
+import { completes } from '../support/flags/completes.js';
+import { confirmChange, givenCommand, type Change } from '../support/terminal/confirm.js';
 import type { Cluster } from '../compose/open-cluster.js';
-import { expectationOf } from '../support/expectation.js';
-import { LANES_FLAG } from '../support/flags.js';
-import { operatorOf } from '../support/operator.js';
+import { expectationOf } from '../support/flags/expectation.js';
+import { LANES_FLAG } from '../support/flags/flags.js';
+import { operatorOf } from '../support/process/operator.js';
 import { planLines, repairedResult } from '../present/stream/repair.js';
 import type { Kind } from '../output/outputs.js';
 import type { ResultOf } from '../present/result.js';
@@ -31,7 +31,7 @@ const hashFlag = Flags.custom<string>({
   helpValue: 'HASH',
   parse: async (text) => {
     if (HASH.test(text)) return text.toLowerCase();
-    const { usageError } = await import('../support/failure.js');
+    const { usageError } = await import('../support/terminal/failure.js');
     throw usageError(`--choose-block: '${masked(text).slice(0, 80)}' is not a block's hash`, [
       advice('8 to 64 hex digits, as the plan shows them'),
     ]);

@@ -1,11 +1,11 @@
 // What the commands that steer a fleet share: the way to its lanes and processes, and how long an effect is waited for.
 import { Flags } from '@oclif/core';
 import { fleetOf } from '../../core/fleet/lane-access.js';
-import { parseServices, type Service } from '../../core/format/presence.js';
+import { parseServices, type Service } from '../../core/format/heartbeat/presence.js';
 import { refuseLaneFlag } from './lane-names.js';
-import { ACT_FLAGS } from '../support/flags.js';
+import { ACT_FLAGS } from '../support/flags/flags.js';
 import { ChangeCommand } from './change-command.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import type { Kind } from '../output/outputs.js';
 
 export const STEER_FLAGS = { 'dry-run': ACT_FLAGS['dry-run'], reason: ACT_FLAGS.reason };

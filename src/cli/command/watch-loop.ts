@@ -1,6 +1,6 @@
 // `--watch` of a command that only reads: asks and shows the answer again and again, until the count is reached or the
 // user stops it.
-import { SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/errors/errors.js';
 
 export interface WatchLoop<Answer> {
   intervalMs: number;

@@ -1,9 +1,9 @@
 // Where can blocks below the nodes' floor come from? From a named store or backup, else from named peers, else from the
 // announced feeds.
 import { backupForeign } from '../../core/backup/errors.js';
-import type { CommittedBlock } from '../../core/base/ports.js';
+import type { CommittedBlock } from '../../core/ports/ports.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
-import { laneAddresses } from '../../core/nodes/sequencer-client.js';
+import { laneAddresses } from '../../core/sequencer-api/sequencer-client.js';
 import { readLocal, type LocalArchive, type OfflineRange } from '../../core/read/offline.js';
 import { peerArchives } from '../../core/read/peer-archives.js';
 import type { Archive } from '../../core/read/tail-archive.js';
@@ -35,7 +35,7 @@ async function localArchives(options: Local): Promise<LocalArchive[]> {
   const { lane, store, backup, onClose, signal = new AbortController().signal } = options;
   const archives: LocalArchive[] = [];
   if (store !== undefined) {
-    const { openStoreFolder, openStoreReader } = await import('../../core/adapters/store/lmdb-reader.js');
+    const { openStoreFolder, openStoreReader } = await import('../../adapters/store/lmdb-reader.js');
     const reader = openStoreReader(store, lane);
     onClose(() => reader.close());
     const folder = openStoreFolder(store);

@@ -1,6 +1,6 @@
 // How `seq status` calls a silent sequencer.
-import { laneAddress } from '../../core/format/process-lane.js';
-import type { AskSequencer } from '../../core/inspect/view/silent-sequencers.js';
+import { laneAddress } from '../../core/format/heartbeat/process-lane.js';
+import type { AskSequencer } from '../../core/inspect/view/sequencers/silent-sequencers.js';
 import type { CallerAccess } from './caller.js';
 
 /** A paused process or a lost host delays the report by this much. */
@@ -10,7 +10,7 @@ const TIMEOUT_MS = 500;
 export function sequencerAsker(readAccess: () => Promise<CallerAccess>, signalOf: () => AbortSignal): AskSequencer {
   const answers = new Map<string, ReturnType<AskSequencer>>();
   const ask = async (url: string, lane: string): ReturnType<AskSequencer> => {
-    const { callRoute } = await import('../../core/nodes/call-route.js');
+    const { callRoute } = await import('../../core/sequencer-api/call-route.js');
     // The report on the nodes does not depend on these files.
     const { token, ...access } = await readAccess().catch((): Partial<CallerAccess> => ({}));
     let hangs = false;

@@ -1,25 +1,31 @@
 // Joins the plan of a restore, the readers of a backup, and the new store.
 import { eachAhead } from '../../core/backup/ahead.js';
-import { readCatalog, requireCatalog, type Catalog } from '../../core/backup/catalog.js';
-import { floorOf } from '../../core/backup/chain-state.js';
+import { readCatalog, requireCatalog, type Catalog } from '../../core/backup/catalog/catalog.js';
+import { floorOf } from '../../core/backup/layout/chain-state.js';
 import { backupNotFound, laneName, snapshotNotRestored, type Damage } from '../../core/backup/errors.js';
-import { ListedLanes } from '../../core/backup/listed-lanes.js';
-import { withFoundNotes } from '../../core/backup/lost-notes.js';
-import { asDamage, manifestIn } from '../../core/backup/prove-snapshots.js';
-import { readHistory } from '../../core/backup/read-history.js';
-import { headersAt, readChains } from '../../core/backup/read.js';
-import { lacksKeys, planRestore, registryAt, tombstonesAt, type PlannedLane } from '../../core/backup/restore-plan.js';
-import { keysRefused, restoreRefused, type AskedRestore } from '../../core/backup/restore-refusal.js';
-import { hashIn } from '../../core/backup/segments.js';
-import { BackedSnapshots, snapshotsAtOnce } from '../../core/backup/snapshots.js';
+import { ListedLanes } from '../../core/backup/catalog/listed-lanes.js';
+import { withFoundNotes } from '../../core/backup/catalog/lost-notes.js';
+import { asDamage, manifestIn } from '../../core/backup/verify/prove-snapshots.js';
+import { readHistory } from '../../core/backup/read/read-history.js';
+import { headersAt, readChains } from '../../core/backup/read/read.js';
+import {
+  lacksKeys,
+  planRestore,
+  registryAt,
+  tombstonesAt,
+  type PlannedLane,
+} from '../../core/backup/restore/restore-plan.js';
+import { keysRefused, restoreRefused, type AskedRestore } from '../../core/backup/restore/restore-refusal.js';
+import { hashIn } from '../../core/backup/layout/segments.js';
+import { BackedSnapshots, snapshotsAtOnce } from '../../core/backup/layout/snapshots.js';
 import type { BackupTarget, Watcher } from '../../core/backup/target.js';
-import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
-import type { Restoring } from '../../core/adapters/store/restore.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { SeqError } from '../../core/base/errors.js';
+import { snapshotFolder } from '../../adapters/snapshot/folder.js';
+import type { Restoring } from '../../adapters/store/restore.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { SeqError } from '../../core/errors/errors.js';
 import { lanePattern } from '../../core/fleet/pattern.js';
 import type { Hash } from '../../core/protocol/types.js';
-import { usageError } from '../support/failure.js';
+import { usageError } from '../support/terminal/failure.js';
 
 /** A prune may give up the oldest blocks before they are read. The restore then goes on with a new plan. */
 const MOST_PLANS = 5;
@@ -79,7 +85,7 @@ export async function restoreBackup(request: Restore): Promise<PlannedLane[]> {
     const { lanes, damages, warnings } = await planRestore(catalog, { ...request, isWanted }, spoilt);
     if (damages.length > 0) throw restoreRefused(catalog, request, { planned: lanes, damages });
     if (lanes.some(lacksKeys) && request.acceptsMissingKeys !== true) throw await keysRefused(catalog, request, lanes);
-    const { restoreStore } = await import('../../core/adapters/store/restore.js');
+    const { restoreStore } = await import('../../adapters/store/restore.js');
     const mayPlanAgain = plans < MOST_PLANS + spoilt.length;
     try {
       await restoreStore(

@@ -1,41 +1,41 @@
 // Joins a backup's target with a store or a reader. LMDB and the S3 library are loaded only where they are used.
-import { requireCatalog } from '../../core/backup/catalog.js';
-import { currentChains } from '../../core/backup/current.js';
+import { requireCatalog } from '../../core/backup/catalog/catalog.js';
+import { currentChains } from '../../core/backup/catalog/current.js';
 import { backupDamaged } from '../../core/backup/errors.js';
-import type { ChainNote } from '../../core/backup/files.js';
-import { folderTarget } from '../../core/adapters/backup/folder-target.js';
-import { firstOf, headOf, noteMissing } from '../../core/backup/holdings.js';
-import { withFoundNotes } from '../../core/backup/lost-notes.js';
-import { historyOf } from '../../core/backup/read-history.js';
-import { readBackup } from '../../core/backup/read.js';
-import { BackedSnapshots } from '../../core/backup/snapshots.js';
+import type { ChainNote } from '../../core/backup/layout/files.js';
+import { folderTarget } from '../../adapters/backup/folder-target.js';
+import { firstOf, headOf, noteMissing } from '../../core/backup/catalog/holdings.js';
+import { withFoundNotes } from '../../core/backup/catalog/lost-notes.js';
+import { historyOf } from '../../core/backup/read/read-history.js';
+import { readBackup } from '../../core/backup/read/read.js';
+import { BackedSnapshots } from '../../core/backup/layout/snapshots.js';
 import type { BackupSource, SourceChain } from '../../core/backup/source.js';
-import { withSurplus } from '../../core/backup/surplus.js';
+import { withSurplus } from '../../core/backup/catalog/surplus.js';
 import type { BackupTarget } from '../../core/backup/target.js';
-import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
-import { SeqError } from '../../core/base/errors.js';
-import type { CommittedBlock } from '../../core/base/ports.js';
-import type { SnapshotSource } from '../../core/base/snapshots.js';
-import type { HistoryRecord } from '../../core/base/state-history.js';
-import type { StoreFolder, StoreReader } from '../../core/base/store-folder.js';
+import { snapshotFolder } from '../../adapters/snapshot/folder.js';
+import { SeqError } from '../../core/errors/errors.js';
+import type { CommittedBlock } from '../../core/ports/ports.js';
+import type { SnapshotSource } from '../../core/ports/snapshots.js';
+import type { HistoryRecord } from '../../core/ports/state-history.js';
+import type { StoreFolder, StoreReader } from '../../core/ports/store-folder.js';
 import { parseEntry } from '../../core/fleet/entries.js';
 import { lanesOfOtherGroups } from '../../core/fleet/old-copies.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
+import { systemClock } from '../../core/base/system-clock.js';
 import type { Hash, Height } from '../../core/protocol/types.js';
-import { checkTarget } from '../support/backup-target.js';
+import { checkTarget } from '../support/flags/backup-target.js';
 
 type OnClose = (close: () => Promise<void> | void) => void;
 
 export async function openTarget(name: string, signal: AbortSignal, onClose: OnClose): Promise<BackupTarget> {
   const target = checkTarget(name).startsWith('s3://')
-    ? await (await import('../../core/adapters/backup/s3-target.js')).openS3Target(name, signal, systemClock)
+    ? await (await import('../../adapters/backup/s3-target.js')).openS3Target(name, signal, systemClock)
     : folderTarget(name);
   onClose(() => target.close());
   return target;
 }
 
 export async function storeSource(dir: string, onClose: OnClose): Promise<BackupSource> {
-  const folder = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder(dir);
+  const folder = (await import('../../adapters/store/lmdb-reader.js')).openStoreFolder(dir);
   onClose(() => folder.close());
   return folderSource(folder, (chain) => snapshotFolder(dir, chain));
 }

@@ -1,15 +1,15 @@
 // `--from-bundle FILE`: the cluster as recorded in a bundle, behind the same ports as a live one, at the time when the
 // bundle was made.
-import { quorumOf } from '../../core/base/config.js';
-import { BundleFile } from '../../core/adapters/bundle/file.js';
-import { BundleNode } from '../../core/adapters/bundle/node.js';
-import type { Clock } from '../../core/base/ports.js';
+import { quorumOf } from '../../core/timings/config.js';
+import { BundleFile } from '../../adapters/bundle/file.js';
+import { BundleNode } from '../../adapters/bundle/node.js';
+import type { Clock } from '../../core/ports/ports.js';
 import { chosen } from '../cluster/settings.js';
 import { bundleNote } from '../present/bundle.js';
 import type { Cluster } from './open-cluster.js';
-import { noteAnswers } from '../../core/nodes/discovery.js';
-import { asLane } from '../support/setting-types.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
+import { noteAnswers } from '../../core/nodes/discovery/discovery.js';
+import { asLane } from '../support/flags/setting-types.js';
+import { systemClock } from '../../core/base/system-clock.js';
 import { thisMachine } from './machine.js';
 
 /**

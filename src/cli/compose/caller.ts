@@ -1,11 +1,11 @@
 // How a command calls the HTTP servers of sequencers: with which token, whom it trusts, and what it shows to a server
 // that asks for a certificate.
 import { Flags } from '@oclif/core';
-import { SeqError } from '../../core/base/errors.js';
-import type { ClientTls } from '../../core/base/http-call.js';
-import { pemPair, readAuthorities } from '../../core/adapters/serve/http-files.js';
-import { readCaFile } from '../../core/adapters/serve/listen.js';
-import { readTokenFile } from '../../core/adapters/serve/tokens.js';
+import { SeqError } from '../../core/errors/errors.js';
+import type { ClientTls } from '../../core/net/http-call.js';
+import { pemPair, readAuthorities } from '../../adapters/http-server/auth/http-files.js';
+import { readCaFile } from '../../adapters/http-server/listener/listen.js';
+import { readTokenFile } from '../../adapters/http-server/auth/tokens.js';
 import { checkSettings } from '../config/rules.js';
 import { setting, type Sources } from '../config/settings.js';
 

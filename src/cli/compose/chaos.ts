@@ -1,6 +1,6 @@
 // What a chaos run needs from the rest of the program: its nodes opened without the proxies, and a reader for stores.
 // Its nodes are named by hand, so that no configuration of the user can reach them.
-import { openStoreFolder } from '../../core/adapters/store/lmdb-reader.js';
+import { openStoreFolder } from '../../adapters/store/lmdb-reader.js';
 import type { ChaosOptions } from '../../lab/chaos/run.js';
 import { openCluster } from './open-cluster.js';
 import { plainEnvironment } from '../../lab/environment.js';

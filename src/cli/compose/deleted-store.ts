@@ -5,7 +5,7 @@ import { lstatSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { readIfExists } from '../../core/base/missing-file.js';
 import { bootId, kill, readProc, statOf } from '../../core/base/processes.js';
-import { fitsInReport, type StoreOrigin } from '../../core/format/start-report.js';
+import { fitsInReport, type StoreOrigin } from '../../core/format/node-records/start-report.js';
 
 /** For a report of this process. Undefined: a later absence of `dir` would not prove its deletion. */
 export function readStoreOrigin(dir: string): StoreOrigin | undefined {

@@ -1,9 +1,9 @@
 // Where a command reads the feed of many lanes: at the named processes, or else at those that announce themselves.
 import type { LaneFeedSources } from '../../client/lane-feed.js';
-import { processViews } from '../../core/change/steer/fleet-state.js';
+import { processViews } from '../../core/change/placement/fleet-state.js';
 import { fleetOf } from '../../core/fleet/lane-access.js';
 import { liveProcesses } from '../../core/fleet/processes.js';
-import { clusterIdOf } from '../../core/format/generation.js';
+import { clusterIdOf } from '../../core/format/chain/generation.js';
 import { Sequencers } from '../../core/submit/sequencers.js';
 import type { CallerAccess } from './caller.js';
 import type { Cluster } from './open-cluster.js';

@@ -1,9 +1,9 @@
 // Turns flags and settings into the nodes of the other dialect. They are read and never written (docs/FUEL.md).
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import type { Aim } from '../../core/base/step-lines.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import type { Aim } from '../../core/errors/step-lines.js';
 import type { FuelOptions } from '../../core/fuel/probe.js';
 import { fuelQuorumOf } from '../../core/fuel/types.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
+import { systemClock } from '../../core/base/system-clock.js';
 import { aimAt } from '../cluster/aim.js';
 import { fuelSettings } from '../cluster/fuel-settings.js';
 import type { ClusterSettings, Surroundings } from '../cluster/settings.js';

@@ -1,5 +1,5 @@
 // The nodes of the node list, without discovery. Their ports expect no particular cluster or node id.
-import type { NodePort } from '../../core/base/ports.js';
+import type { NodePort } from '../../core/ports/ports.js';
 import { addressOf } from '../cluster/address.js';
 import type { ClusterSettings, Surroundings } from '../cluster/settings.js';
 import type { Machine } from './machine.js';

@@ -1,16 +1,16 @@
 // Joins a lease (core/lock) to the nodes and to the command that `seq lock` runs.
 import { hostname } from 'node:os';
-import { systemTime, type Deadlines } from '../../core/adapters/lock/job-processes.js';
-import { Job, runsUnder, type JobEnd } from '../../core/adapters/lock/job.js';
-import { EXIT } from '../../core/base/errors.js';
-import { hintLaneOf } from '../../core/format/lock-names.js';
+import { systemTime, type Deadlines } from '../../adapters/lock/job-processes.js';
+import { Job, runsUnder, type JobEnd } from '../../adapters/lock/job.js';
+import { EXIT } from '../../core/errors/errors.js';
+import { hintLaneOf } from '../../core/format/node-records/lock-names.js';
 import { awaitLease, finish, type HeldLock, type LockRequest } from '../../core/lock/await-lease.js';
 import type { Lease } from '../../core/lock/lease.js';
 import { LockNodes } from '../../core/lock/lock-nodes.js';
-import type { OpenCluster } from '../../core/nodes/found-cluster.js';
-import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
-import { givenDescriptors, givenEnvironment } from '../support/environment.js';
-import { divertSignals, endAsInterrupted, noteSigint } from '../support/interrupt.js';
+import type { OpenCluster } from '../../core/nodes/discovery/found-cluster.js';
+import { systemClock, systemRandom } from '../../core/base/system-clock.js';
+import { givenDescriptors, givenEnvironment } from '../support/process/environment.js';
+import { divertSignals, endAsInterrupted, noteSigint } from '../support/process/interrupt.js';
 
 const PASSED_ON = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGALRM', 'SIGWINCH'] as const;
 

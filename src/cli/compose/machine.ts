@@ -1,12 +1,12 @@
 // The machine on which a command runs: its time, its randomness, and its ways to nodes and stores. The rehearsal gives
 // the commands another one, in memory (docs/PROOF.md). An adapter is loaded only when a command asks for it.
-import type { BundleHead } from '../../core/adapters/bundle/format.js';
-import type { BundleWriter } from '../../core/adapters/bundle/writer.js';
-import type { RedisNodeOptions } from '../../core/adapters/redis/node.js';
-import type { CertificateSource } from '../../core/base/certificates.js';
-import type { Clock, NodePort, Random } from '../../core/base/ports.js';
-import type { StoreFolder, StoreReadOptions } from '../../core/base/store-folder.js';
-import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
+import type { BundleHead } from '../../adapters/bundle/format.js';
+import type { BundleWriter } from '../../adapters/bundle/writer.js';
+import type { RedisNodeOptions } from '../../adapters/redis/node.js';
+import type { CertificateSource } from '../../core/net/certificates.js';
+import type { Clock, NodePort, Random } from '../../core/ports/ports.js';
+import type { StoreFolder, StoreReadOptions } from '../../core/ports/store-folder.js';
+import { systemClock, systemRandom } from '../../core/base/system-clock.js';
 
 export interface Machine {
   clock: Clock;
@@ -35,16 +35,16 @@ export const thisMachine: Machine = {
   clock: systemClock,
   random: systemRandom,
   async nodeOpener() {
-    const { RedisNode } = await import('../../core/adapters/redis/node.js');
+    const { RedisNode } = await import('../../adapters/redis/node.js');
     return (options) => new RedisNode(options);
   },
-  storeReader: async () => (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder,
-  createBundle: async (...file) => (await import('../../core/adapters/bundle/writer.js')).BundleWriter.create(...file),
+  storeReader: async () => (await import('../../adapters/store/lmdb-reader.js')).openStoreFolder,
+  createBundle: async (...file) => (await import('../../adapters/bundle/writer.js')).BundleWriter.create(...file),
   network: {
     resolveNames: async (urls, signal) =>
-      (await import('../../core/adapters/redis/follow-name.js')).resolveNames(urls, signal),
-    followMovedNames: async () => (await import('../../core/adapters/redis/follow-name.js')).followMovedNames(),
+      (await import('../../adapters/redis/follow-name.js')).resolveNames(urls, signal),
+    followMovedNames: async () => (await import('../../adapters/redis/follow-name.js')).followMovedNames(),
     nodeCertificates: async (node) =>
-      (await import('../../core/adapters/redis/node-certificates.js')).nodeCertificates(node),
+      (await import('../../adapters/redis/node-certificates.js')).nodeCertificates(node),
   },
 };

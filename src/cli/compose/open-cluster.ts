@@ -1,15 +1,16 @@
 // Opens the nodes of a cluster. This is the only place that joins engine and redis. Its parts: which cluster is meant
-// (cluster/settings.ts), how a node is reached (cluster/address.ts), and who the members are (core/nodes/discovery.ts).
-import type { LinePool } from '../../core/adapters/redis/shared/lines.js';
-import { quorumOf } from '../../core/base/config.js';
-import type { BenchServer, ClusterIdentity, NodeCheckup, NodePort } from '../../core/base/ports.js';
-import { isRetired } from '../../core/format/generation.js';
-import { refuseNewerNodes } from '../../core/format/newer.js';
+// (cluster/settings.ts), how a node is reached (cluster/address.ts), and who the members are
+// (core/nodes/discovery/discovery.ts).
+import type { LinePool } from '../../adapters/redis/shared/lines.js';
+import { quorumOf } from '../../core/timings/config.js';
+import type { BenchServer, ClusterIdentity, NodeCheckup, NodePort } from '../../core/ports/ports.js';
+import { isRetired } from '../../core/format/chain/generation.js';
+import { refuseNewerNodes } from '../../core/format/versions/newer.js';
 import type { FuelPort } from '../../core/fuel/types.js';
 import { ConnectBudget } from '../../core/nodes/connect-budget.js';
-import { Discovery, type DiscoveryPorts, type Entry } from '../../core/nodes/discovery.js';
-import { acceptedViews, type LaneOpener, type OpenCluster } from '../../core/nodes/found-cluster.js';
-import { nameNodes, type Purpose } from '../../core/nodes/identity.js';
+import { Discovery, type DiscoveryPorts, type Entry } from '../../core/nodes/discovery/discovery.js';
+import { acceptedViews, type LaneOpener, type OpenCluster } from '../../core/nodes/discovery/found-cluster.js';
+import { nameNodes, type Purpose } from '../../core/nodes/discovery/identity.js';
 import type { NodeReply } from '../../core/protocol/types.js';
 import { addressOf, atAddress, knownUrl, type NodeAddress } from '../cluster/address.js';
 import { readOnlyDialect } from '../cluster/errors.js';
@@ -156,7 +157,7 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
       lanes: async () => {
         const [open, { LinePool }] = await Promise.all([
           machine.nodeOpener(),
-          import('../../core/adapters/redis/shared/lines.js'),
+          import('../../adapters/redis/shared/lines.js'),
         ]);
         const isNewPool = pool === undefined;
         const shared = (pool ??= new LinePool());
@@ -210,7 +211,7 @@ export async function openFuelNodes(
   leaseKey: string,
 ): Promise<{ settings: ClusterSettings; nodes: FuelPort[] }> {
   const settings = around.clusterSettings();
-  const { FuelNode } = await import('../../core/adapters/redis/fuel/fuel-node.js');
+  const { FuelNode } = await import('../../adapters/redis/fuel/fuel-node.js');
   const addresses = await Promise.all(
     settings.nodes.map((node, at) => addressOf(node, nameNodes(settings.nodes, [])[at] as string, around.sources.env)),
   );
@@ -232,7 +233,7 @@ export async function openBenchLane(
   cluster: Cluster,
   lane: string,
 ): Promise<{ node: NodePort; server: BenchServer }[]> {
-  const { BenchLane } = await import('../../core/adapters/redis/bench-lane.js');
+  const { BenchLane } = await import('../../adapters/redis/bench-lane.js');
   return Promise.all(
     cluster.addresses.map(async ({ id, ...address }) => ({
       node: await openNode(cluster.machine, { id, ...address }, { cluster: cluster.identity.cluster, lane }),
@@ -249,8 +250,8 @@ export async function rulesWithoutNodes(
   users: readonly { username?: string; url?: string }[],
   lane: string,
 ): Promise<string[]> {
-  const { hintChannelOf, keysOf } = await import('../../core/adapters/redis/keys.js');
-  const { aclRule } = await import('../../core/adapters/redis/rights.js');
+  const { hintChannelOf, keysOf } = await import('../../adapters/redis/keys.js');
+  const { aclRule } = await import('../../adapters/redis/rights.js');
   const rules = users.map(({ username, url = '' }) => {
     const db = Number(/(?:^rediss?:\/\/[^/]+\/|[?]db=)(\d+)/.exec(url)?.[1] ?? 0);
     return aclRule(username ?? (process.env['SEQ_USERNAME'] || 'seq'), keysOf(lane), hintChannelOf(lane), db);

@@ -1,16 +1,16 @@
 // Joins a recovery (core/change/recovery) to the nodes, the stores on disk and the operator, for `seq cluster recover`
 // and `seq lab up`. Invariant: nothing is written before the plan, with its risk of data loss, was confirmed.
 import { resolve } from 'node:path';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { countText } from '../../core/base/names-text.js';
-import { SeqError } from '../../core/base/errors.js';
-import type { StoreFolder } from '../../core/adapters/store/lmdb-reader.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { countText } from '../../core/text/names-text.js';
+import { SeqError } from '../../core/errors/errors.js';
+import type { StoreFolder } from '../../adapters/store/lmdb-reader.js';
 import { knownStores, type ReadHere } from '../../core/change/recovery/known-stores.js';
-import { postsForRecovery, rosterForRecovery } from '../../core/change/edit-roster.js';
+import { postsForRecovery, rosterForRecovery } from '../../core/change/roster/edit-roster.js';
 import type { Recovery, RecoveryRequest } from '../../core/change/recovery/recovery.js';
 import type { FolderAtHand } from '../../core/change/recovery/read-store.js';
 import { recoveryLines } from '../present/cluster/recover.js';
-import { confirmChange, type Asking } from '../support/confirm.js';
+import { confirmChange, type Asking } from '../support/terminal/confirm.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
 import { checkNode, type Cluster } from './open-cluster.js';
 
@@ -41,12 +41,7 @@ export async function recoveryOf(
     const folder = (await cluster.machine.storeReader())(dir);
     onClose(() => folder.close());
     if (lane !== DEFAULT_LANE && !folder.lanes.includes(lane))
-      throw (await import('../../core/adapters/store/store-errors.js')).foreign(
-        dir,
-        'lane',
-        folder.lanes[0] ?? '',
-        lane,
-      );
+      throw (await import('../../adapters/store/store-errors.js')).foreign(dir, 'lane', folder.lanes[0] ?? '', lane);
     stores.push(atHand(folder, { id, dir }));
   }
   const access = await laneAccess(cluster);

@@ -1,13 +1,13 @@
-// Opens a store or a backup for `seq replay` (core/adapters/produce/replay-lanes.ts).
-import { readingAhead } from '../../core/base/state-history.js';
+// Opens a store or a backup for `seq replay` (core/replay/replay-lanes.ts).
+import { readingAhead } from '../../core/ports/state-history.js';
 import type { ReplayRequest, Source } from '../../core/replay/replay-lanes.js';
-import { childSpawner, type ChildCommand } from '../../core/adapters/produce/child-process.js';
-import { scratchFolder } from '../../core/adapters/snapshot/scratch.js';
-import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import type { RegistryCopy } from '../../core/base/ports.js';
+import { childSpawner, type ChildCommand } from '../../adapters/child/child-process.js';
+import { scratchFolder } from '../../adapters/snapshot/scratch.js';
+import { snapshotFolder } from '../../adapters/snapshot/folder.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import type { RegistryCopy } from '../../core/ports/ports.js';
 import { entriesOf } from '../../core/fleet/entries.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
+import { systemClock } from '../../core/base/system-clock.js';
 
 interface Place extends Pick<ReplayRequest, 'store' | 'backup' | 'signal'> {
   onClose(close: () => Promise<void> | void): void;
@@ -34,11 +34,11 @@ async function listLanes({ store, backup = '', signal, onClose }: Place): Return
     registry: entriesOf(registry?.entries ?? []),
   });
   if (store !== undefined) {
-    const folder = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder(store);
+    const folder = (await import('../../adapters/store/lmdb-reader.js')).openStoreFolder(store);
     await folder.close();
     return listed(folder.lanes, folder.registry);
   }
-  const { requireCatalog } = await import('../../core/backup/catalog.js');
+  const { requireCatalog } = await import('../../core/backup/catalog/catalog.js');
   const { chains, registry } = await requireCatalog(
     await (await import('./backups.js')).openTarget(backup, signal, onClose),
   );
@@ -49,7 +49,7 @@ async function listLanes({ store, backup = '', signal, onClose }: Place): Return
 }
 
 async function storeSource(dir: string, lane: string, onClose: Place['onClose']): Promise<Source> {
-  const reader = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreReader(dir, lane);
+  const reader = (await import('../../adapters/store/lmdb-reader.js')).openStoreReader(dir, lane);
   onClose(() => reader.close());
   return {
     name: `the store ${dir}`,

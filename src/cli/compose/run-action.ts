@@ -3,13 +3,13 @@
 // that never asks, the plan and the question come from here, because a single key is easily pressed by mistake.
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { printable } from '../../core/base/printable.js';
-import { asksCluster, namesLanes, seqArguments, stepLine, type Aim } from '../../core/base/step-lines.js';
-import type { SeqStep } from '../../core/base/steps.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { printable } from '../../core/text/printable.js';
+import { asksCluster, namesLanes, seqArguments, stepLine, type Aim } from '../../core/errors/step-lines.js';
+import type { SeqStep } from '../../core/errors/steps.js';
 import { SELF } from '../../lab/plan.js';
-import { givenEnvironment } from '../support/environment.js';
-import { whileIgnoringSigint } from '../support/interrupt.js';
+import { givenEnvironment } from '../support/process/environment.js';
+import { whileIgnoringSigint } from '../support/process/interrupt.js';
 
 /** The flags of `seq watch` that decide how the cluster is reached. */
 export interface WatchFlags {

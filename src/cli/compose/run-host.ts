@@ -1,23 +1,23 @@
 // `seq run`: builds the adapters (Redis, store, producers, HTTP, service manager) and hands them to the host
 // (core/host). Until the cluster is known to be the right one (core/host/start), it answers only health checks.
-import { SeqError } from '../../core/base/errors.js';
-import type { NodePort } from '../../core/base/ports.js';
-import type { HostFacts } from '../../core/format/presence.js';
+import { SeqError } from '../../core/errors/errors.js';
+import type { NodePort } from '../../core/ports/ports.js';
+import type { HostFacts } from '../../core/format/heartbeat/presence.js';
 import { findAbandonedChains } from '../../core/host/abandoned-chains.js';
 import { Host } from '../../core/host/host.js';
 import type { HostCluster, HostPorts } from '../../core/host/ports.js';
 import { agreedBy, outdatedWarnings } from '../../core/host/start/agreed-settings.js';
 import { keepNodeListOnceJoined } from '../../core/host/start/copied-store.js';
 import { waitForCluster } from '../../core/host/start/preflight.js';
-import type { SeqLog } from '../../core/adapters/log/log.js';
+import type { SeqLog } from '../../adapters/log/log.js';
 import type { AgreedSettings } from '../../core/protocol/configuration.js';
-import { httpPeers } from '../../core/adapters/serve/http-peers.js';
-import { DEFAULT_BOUNDS } from '../../core/adapters/serve/bounds.js';
-import type { HttpServer } from '../../core/adapters/serve/server.js';
+import { httpPeers } from '../../adapters/peer-client/http-peers.js';
+import { DEFAULT_BOUNDS } from '../../adapters/http-server/limits/bounds.js';
+import type { HttpServer } from '../../adapters/http-server/server.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { watchDescriptors } from '../run/watch-descriptors.js';
-import { watchDisk } from '../support/disk-room.js';
-import { Interrupted } from '../support/interrupt.js';
+import { watchDisk } from '../support/process/disk-room.js';
+import { Interrupted } from '../support/process/interrupt.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
 import { openTarget } from './backups.js';
 import type { Cluster } from './open-cluster.js';
@@ -31,8 +31,8 @@ import { startRotation, type Rotation } from './run-rotation.js';
 import type { RunSettings } from '../run/settings.js';
 import { scopedMachine, startPorts } from './run-start.js';
 import { openRunStore } from './run-store.js';
-import type { ServiceManager } from '../../core/adapters/service/service-manager.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import type { ServiceManager } from '../../adapters/systemd/service-manager.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { InitGuard } from '../../core/host/start/init-guard.js';
 import type { StartObstacle } from '../../core/host/start/ports.js';
 import type { StartReporter } from '../../core/host/start/start-reporter.js';
@@ -237,6 +237,6 @@ async function hostCluster(cluster: Cluster, agreed: AgreedSettings, settings: R
 /** Loaded only where a service manager asks. */
 async function askedManager(log: SeqLog): Promise<ServiceManager | null> {
   if (!process.env['NOTIFY_SOCKET']) return null;
-  const { serviceManager } = await import('../../core/adapters/service/service-manager.js');
+  const { serviceManager } = await import('../../adapters/systemd/service-manager.js');
   return serviceManager(process.env, log);
 }

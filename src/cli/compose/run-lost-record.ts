@@ -1,15 +1,15 @@
 // `seq run --again` on a store without a usable record. The nodes may still have the settings of its sequencer.
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { readRunRecordFile } from '../../core/adapters/store/run-record-file.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { amended, SeqError } from '../../core/base/errors.js';
-import { advice } from '../../core/base/steps.js';
+import { readRunRecordFile } from '../../adapters/store/records/run-record-file.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { amended, SeqError } from '../../core/errors/errors.js';
+import { advice } from '../../core/errors/steps.js';
 import { MOST_KEYS_JUDGED } from '../../core/fleet/lanes-held.js';
-import { summariesIn, type SettingsSummary } from '../../core/format/settings-summary.js';
+import { summariesIn, type SettingsSummary } from '../../core/format/node-records/settings-summary.js';
 import { askAll } from '../../core/nodes/ask-all.js';
-import { laneOf, withLanePorts, type LaneNodes } from '../../core/nodes/mistaken-init.js';
-import { retypedStart } from '../../core/nodes/retyped-start.js';
+import { laneOf, withLanePorts, type LaneNodes } from '../../core/nodes/discovery/mistaken-init.js';
+import { retypedStart } from '../../core/nodes/records/retyped-start.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { setting } from '../config/settings.js';
 import { listedTimeoutMs, openListedNodes } from './listed-nodes.js';

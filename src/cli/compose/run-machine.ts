@@ -1,10 +1,10 @@
 // What `seq run` needs of its machine besides what every command does: a store, a port, and its processes.
-import type { childSpawner } from '../../core/adapters/produce/child-process.js';
-import { startWaitingServer } from '../../core/adapters/serve/waiting-server.js';
-import { commitReason } from '../../core/adapters/store/chain-file.js';
-import { LaneStores } from '../../core/adapters/store/lane-stores.js';
-import { SeqError } from '../../core/base/errors.js';
-import { advice } from '../../core/base/steps.js';
+import type { childSpawner } from '../../adapters/child/child-process.js';
+import { startWaitingServer } from '../../adapters/http-server/waiting-server.js';
+import { commitReason } from '../../adapters/store/chain-file.js';
+import { LaneStores } from '../../adapters/store/lane-stores.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { advice } from '../../core/errors/steps.js';
 import { EventLoopMonitor } from '../run/event-loop-monitor.js';
 import { RunningBackup } from '../run/running-backup.js';
 import { thisMachine, type Machine } from './machine.js';
@@ -36,7 +36,7 @@ export function thisRunMachine(onHangup: RunMachine['onHangup']): RunMachine {
     ...thisMachine,
     openStores: (dir, watcher) => LaneStores.open(dir, watcher),
     serve: startRunServer,
-    loadChildSpawner: async () => (await import('../../core/adapters/produce/child-process.js')).childSpawner,
+    loadChildSpawner: async () => (await import('../../adapters/child/child-process.js')).childSpawner,
     startBackup: (settings, host) => new RunningBackup(settings, host),
     snapshotsOf,
     runRecords: runRecordsOnDisk(),

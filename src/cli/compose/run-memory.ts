@@ -7,22 +7,22 @@ import {
   writeRunRecordFile,
   type Distrust,
   type StoredRunRecord,
-} from '../../core/adapters/store/run-record-file.js';
-import { SeqError } from '../../core/base/errors.js';
-import { startStep, type Launch } from '../../core/base/launch.js';
-import type { HostLog } from '../../core/base/log.js';
+} from '../../adapters/store/records/run-record-file.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { startStep, type Launch } from '../../core/errors/launch.js';
+import type { HostLog } from '../../core/ports/log.js';
 import { isSystemError, mayExist } from '../../core/base/missing-file.js';
 import { nextHistory, type RunHistory } from '../../core/base/run-history.js';
-import { commandLine, flagWords } from '../../core/base/step-lines.js';
-import { advice, seq, type NextStep } from '../../core/base/steps.js';
+import { commandLine, flagWords } from '../../core/errors/step-lines.js';
+import { advice, seq, type NextStep } from '../../core/errors/steps.js';
 import { readConfig } from '../config/file.js';
 import { setting, type Sources } from '../config/settings.js';
 import { repeatStart, type RepeatedStart } from '../run/again.js';
 import { detectLaunch, readProcessContext } from '../run/launch.js';
 import { parseRunRecord, REMEMBERED_SETTINGS, RUN_RECORD_FORMAT, type RunRecord } from '../run/run-record.js';
 import { runIdentity, type RunSettings } from '../run/settings.js';
-import { usageError } from '../support/failure.js';
-import type { SettingName } from '../support/settings-table.js';
+import { usageError } from '../support/terminal/failure.js';
+import type { SettingName } from '../support/flags/settings-table.js';
 
 export interface RunRecords {
   read(dir: string): StoredRunRecord | undefined;

@@ -2,14 +2,14 @@
 // With --apply, the lanes batch their items and the child applies them.
 import { resolve } from 'node:path';
 import type { HostPorts } from '../../core/host/ports.js';
-import type { SeqLog } from '../../core/adapters/log/log.js';
-import { batchProducer } from '../../core/produce/batch.js';
+import type { SeqLog } from '../../adapters/log/log.js';
+import { batchProducer } from '../../core/child/batch.js';
 import { LARGEST_BLOCK_BYTES, type AgreedSettings } from '../../core/protocol/configuration.js';
 import { ChildChain } from '../../core/lane/older-blocks.js';
 import type { RunSettings } from '../run/settings.js';
 import type { RunMachine } from './run-machine.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { formatProgress, type Progress } from '../../core/base/progress.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { formatProgress, type Progress } from '../../core/text/progress.js';
 
 /** The child ends when the last of its producers is closed. `own`: of the lane that the cluster was opened for. */
 export async function producersOf(
@@ -21,11 +21,11 @@ export async function producersOf(
 ): Promise<HostPorts['makeProducer']> {
   if (!exec) return ({ maxBlockBytes }) => batchProducer({ maxBlockBytes });
   const [{ ChildHost }, { execProducer }, { applyProducer }, childSpawner, { shownCommand }] = await Promise.all([
-    import('../../core/produce/child-host.js'),
-    import('../../core/produce/exec.js'),
-    import('../../core/produce/apply.js'),
+    import('../../core/child/child-host.js'),
+    import('../../core/child/exec.js'),
+    import('../../core/child/apply.js'),
     loadChildSpawner(),
-    import('../../core/adapters/produce/shown-command.js'),
+    import('../../adapters/child/shown-command.js'),
   ]);
   const manyLanes = lanes !== '';
   const host = new ChildHost({

@@ -1,14 +1,14 @@
 // `seq run --lane NAME` cannot start once its lane is removed, so no host would ever give that store the lane's purge
 // mark. The refused start therefore applies the mark itself, by the same rule. It writes nothing to the nodes.
-import type { SeqLog } from '../../core/adapters/log/log.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import type { Tombstone } from '../../core/base/tombstones.js';
+import type { SeqLog } from '../../adapters/log/log.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import type { Tombstone } from '../../core/ports/tombstones.js';
 import { entryText } from '../../core/fleet/entries.js';
 import { chainToDelete } from '../../core/fleet/purge-mark.js';
 import { readRegistry, votersOf } from '../../core/fleet/registry.js';
-import { clusterIdOf } from '../../core/format/generation.js';
-import { areSameServers, lineageOf } from '../../core/nodes/lineage.js';
-import { poll } from '../../core/nodes/pause.js';
+import { clusterIdOf } from '../../core/format/chain/generation.js';
+import { areSameServers, lineageOf } from '../../core/nodes/records/lineage.js';
+import { poll } from '../../core/base/pause.js';
 import type { Surroundings } from '../cluster/settings.js';
 import type { RunSettings } from '../run/settings.js';
 import { openCluster, type Cluster } from './open-cluster.js';

@@ -1,7 +1,7 @@
 // Makes a sequencer visible while it cannot start: by a report on the nodes, and by health checks on its HTTP ports.
 import { resolve } from 'node:path';
-import { EXIT, SeqError } from '../../core/base/errors.js';
-import type { HostLog } from '../../core/base/log.js';
+import { EXIT, SeqError } from '../../core/errors/errors.js';
+import type { HostLog } from '../../core/ports/log.js';
 import { summarizeStore } from '../../core/host/start/held-chain.js';
 import type { StartObstacle } from '../../core/host/start/ports.js';
 import { StartReporter } from '../../core/host/start/start-reporter.js';

@@ -1,9 +1,9 @@
 // Joins what keeps a sequencer running while certificates, secrets and names change: reloads, expiry and DNS warnings.
-import type { CertificateInUse, CertificateSource } from '../../core/base/certificates.js';
-import type { HostLog } from '../../core/base/log.js';
-import type { NodePort } from '../../core/base/ports.js';
-import { resolver } from '../../core/base/resolver.js';
-import type { HostFacts } from '../../core/format/presence.js';
+import type { CertificateInUse, CertificateSource } from '../../core/net/certificates.js';
+import type { HostLog } from '../../core/ports/log.js';
+import type { NodePort } from '../../core/ports/ports.js';
+import { resolver } from '../../core/net/resolver.js';
+import type { HostFacts } from '../../core/format/heartbeat/presence.js';
 import { atAddress } from '../cluster/address.js';
 import { CertificateWatch } from '../run/certificate-watch.js';
 import { reload, watchTlsFiles, type Reloadable } from '../run/reload.js';
@@ -36,9 +36,7 @@ export function startRotation(options: RotationOptions): Rotation | undefined {
   const ofNode = ({ id, url }: NodePort): Promise<CertificateSource[]> =>
     network.nodeCertificates({ ...atAddress(addresses.find((one) => one.id === id) ?? addresses[0]!, url), id });
   const ofBackup = async (): Promise<CertificateSource[]> =>
-    backup?.target.startsWith('s3://')
-      ? (await import('../../core/adapters/backup/s3-settings.js')).s3Certificates()
-      : [];
+    backup?.target.startsWith('s3://') ? (await import('../../adapters/backup/s3-settings.js')).s3Certificates() : [];
   const read = async (): Promise<CertificateSource[]> => [
     ...(await Promise.all([...members().map(ofNode), ofBackup()])).flat(),
     ...files.certificates(),

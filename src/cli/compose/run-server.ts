@@ -1,22 +1,22 @@
 // The HTTP server of `seq run`: it listens, finds the address to announce, and watches whether the leaders of its lanes
 // can be reached.
-import type { HostFacts } from '../../core/format/presence.js';
+import type { HostFacts } from '../../core/format/heartbeat/presence.js';
 import type { LaneDirectory } from '../../core/host/directory.js';
 import type { HostServer } from '../../core/host/ports.js';
-import type { SeqLog } from '../../core/adapters/log/log.js';
-import type { CertificateInUse } from '../../core/base/certificates.js';
-import { isLoopback } from '../../core/base/loopback.js';
-import type { NodePort } from '../../core/base/ports.js';
-import type { Listen } from '../../core/adapters/serve/listen.js';
-import { startHttpServer, type HttpServer } from '../../core/adapters/serve/server.js';
-import { advertisedUrl } from '../../core/adapters/serve/advertised-url.js';
-import { clusterReader } from '../../core/adapters/serve/metrics/cluster-reading.js';
-import { FleetReader } from '../../core/adapters/serve/metrics/fleet-reading.js';
+import type { SeqLog } from '../../adapters/log/log.js';
+import type { CertificateInUse } from '../../core/net/certificates.js';
+import { isLoopback } from '../../core/net/loopback.js';
+import type { NodePort } from '../../core/ports/ports.js';
+import type { Listen } from '../../adapters/http-server/listener/listen.js';
+import { startHttpServer, type HttpServer } from '../../adapters/http-server/server.js';
+import { advertisedUrl } from '../../adapters/http-server/listener/advertised-url.js';
+import { clusterReader } from '../../adapters/http-server/metrics/cluster-reading.js';
+import { FleetReader } from '../../adapters/http-server/metrics/fleet-reading.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
 import type { Cluster } from './open-cluster.js';
 import type { RunSettings } from '../run/settings.js';
-import { watchLeaders } from '../../core/adapters/serve/watch-leaders.js';
-import { watchTokens } from '../../core/adapters/serve/watch-tokens.js';
+import { watchLeaders } from '../../adapters/http-server/watch-leaders.js';
+import { watchTokens } from '../../adapters/http-server/auth/watch-tokens.js';
 
 /** While there is no leader, a request is kept as long as a dead leader's lease and a takeover last. */
 const HOLD_BEYOND_LEASE_MS = 1000;

@@ -1,13 +1,13 @@
 // Where the lanes of `seq run` keep their children's snapshots, and where they can fetch one.
-import { chainFolder } from '../../core/backup/files.js';
-import { BackedSnapshots } from '../../core/backup/snapshots.js';
+import { chainFolder } from '../../core/backup/layout/files.js';
+import { BackedSnapshots } from '../../core/backup/layout/snapshots.js';
 import type { BackupTarget } from '../../core/backup/target.js';
-import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
-import { peerSnapshots } from '../../core/adapters/snapshot/peer.js';
-import { familyOf } from '../../core/format/generation.js';
+import { snapshotFolder } from '../../adapters/snapshot/folder.js';
+import { peerSnapshots } from '../../adapters/snapshot/peer.js';
+import { familyOf } from '../../core/format/chain/generation.js';
 import type { HostPorts } from '../../core/host/ports.js';
-import { turnsOf } from '../../core/nodes/in-turns.js';
-import { REPLICATION_HEADER } from '../../core/nodes/peer-feed.js';
+import { turnsOf } from '../../core/base/in-turns.js';
+import { REPLICATION_HEADER } from '../../core/sequencer-api/peer-feed.js';
 import { openTarget } from './backups.js';
 import type { RunSettings } from '../run/settings.js';
 

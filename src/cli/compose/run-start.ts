@@ -1,10 +1,10 @@
 // Gives the start of a host (core/host/start) its ways to the nodes, the stores and the peers.
-import type { HostLog } from '../../core/base/log.js';
+import type { HostLog } from '../../core/ports/log.js';
 import { readStoreAddresses } from '../../core/host/start/copied-store.js';
 import type { StartPorts } from '../../core/host/start/ports.js';
 import { movedMembers } from '../../core/host/start/remembered.js';
-import { AddressScope } from '../../core/nodes/address-scope.js';
-import { askStoreStatus } from '../../core/nodes/sequencer-client.js';
+import { AddressScope } from '../../core/nodes/discovery/address-scope.js';
+import { askStoreStatus } from '../../core/sequencer-api/sequencer-client.js';
 import { addressOf } from '../cluster/address.js';
 import { asRemembered, type ClusterSettings, type Surroundings } from '../cluster/settings.js';
 import { openCluster, openNode, type Cluster } from './open-cluster.js';

@@ -1,20 +1,20 @@
 // The one store of `seq run`: where it lies, and how its lanes are opened.
 import { resolve } from 'node:path';
-import { clusterIdOf, familyOf, generationOf } from '../../core/format/generation.js';
+import { clusterIdOf, familyOf, generationOf } from '../../core/format/chain/generation.js';
 import type { CordonStore, HostPorts, RemovalStore, RosterStore } from '../../core/host/ports.js';
 import { FLEET_STORE } from '../../core/host/start/ports.js';
-import type { SeqLog } from '../../core/adapters/log/log.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import type { ClusterIdentity } from '../../core/base/ports.js';
-import { networkDisk } from '../../core/adapters/store/disk-kind.js';
-import { lossAcceptedWarning, setAsideWarning } from '../../core/adapters/store/journal/errors.js';
-import type { LaneStores } from '../../core/adapters/store/lane-stores.js';
-import { foreign } from '../../core/adapters/store/store-errors.js';
+import type { SeqLog } from '../../adapters/log/log.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import type { ClusterIdentity } from '../../core/ports/ports.js';
+import { networkDisk } from '../../adapters/store/files/disk-kind.js';
+import { lossAcceptedWarning, setAsideWarning } from '../../adapters/store/journal/errors.js';
+import type { LaneStores } from '../../adapters/store/lane-stores.js';
+import { foreign } from '../../adapters/store/store-errors.js';
 import { closeInTime, progressOf } from '../run/slow-store.js';
 import { atHand } from './recovery.js';
 import type { RunMachine } from './run-machine.js';
 import type { RunSettings } from '../run/settings.js';
-import { takeOverChain } from '../../core/adapters/store/take-over-chain.js';
+import { takeOverChain } from '../../adapters/store/migration/take-over-chain.js';
 
 const DAMAGE_TEXTS = {
   corrected: 'was damaged in one bit, and was corrected from its checksum',

@@ -1,11 +1,11 @@
 // Commands that work on a store of this machine and need no cluster. LMDB is loaded only when one of them runs.
-import { lossAcceptedWarning, readerWarning, setAsideWarning } from '../../core/adapters/store/journal/errors.js';
-import type { Downgrade, Downgrading } from '../../core/adapters/store/migrate.js';
+import { lossAcceptedWarning, readerWarning, setAsideWarning } from '../../adapters/store/journal/errors.js';
+import type { Downgrade, Downgrading } from '../../adapters/store/migration/migrate.js';
 
 type Warn = (text: string) => void;
 
 export async function downgradeStore(dir: string, lane: string, watcher: Downgrading, warn: Warn): Promise<Downgrade> {
-  const { downgrade } = await import('../../core/adapters/store/migrate.js');
+  const { downgrade } = await import('../../adapters/store/migration/migrate.js');
   return downgrade(dir, lane, {
     ...watcher,
     lossAccepted: () => warn(lossAcceptedWarning(dir)),

@@ -1,13 +1,13 @@
 // What every command needs that asks the members of a cluster, and the steps that only the lab can name.
-import { START_EACH } from '../../core/base/launch.js';
-import { seq, type NextStep } from '../../core/base/steps.js';
+import { START_EACH } from '../../core/errors/launch.js';
+import { seq, type NextStep } from '../../core/errors/steps.js';
 import type { SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
 import { labDirectory, readState } from '../../lab/state.js';
 import { rowsOf, type ProcessRow } from '../../lab/status.js';
 import { nextForProcesses } from '../present/lab.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import type { Cluster } from './open-cluster.js';
-import { askingOf } from '../../core/nodes/found-cluster.js';
+import { askingOf } from '../../core/nodes/discovery/found-cluster.js';
 
 /**
  * In the lab the command that brings a process back is known: start it if it is dead, unpause it if it is paused.

@@ -1,13 +1,13 @@
 // A lane as `seq watch` and `seq events` follow it: its nodes, and the way to open them again when the members or the
 // generation have changed.
-import type { NodePort } from '../../core/base/ports.js';
+import type { NodePort } from '../../core/ports/ports.js';
 import type { SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
-import type { Aim } from '../../core/base/step-lines.js';
+import type { Aim } from '../../core/errors/step-lines.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { aimAt } from '../cluster/aim.js';
 import { openCluster, type Cluster } from './open-cluster.js';
 import { startCommands } from './target.js';
-import { everyNamed, mayReplace } from '../../core/nodes/found-cluster.js';
+import { everyNamed, mayReplace } from '../../core/nodes/discovery/found-cluster.js';
 
 export interface WatchedLane {
   name: string;

@@ -1,13 +1,13 @@
 // Exports one lane to a bundle file, for `seq stream export` and before a recovery abandons a gap.
 import { resolve } from 'node:path';
-import { exportBundle, type Exported, type ExportOptions } from '../../core/adapters/bundle/export.js';
-import { FORMAT, VERSION, type BundleLine } from '../../core/adapters/bundle/format.js';
-import { amended, EXIT, SeqError } from '../../core/base/errors.js';
-import { advice, seq } from '../../core/base/steps.js';
-import { findLane, openFound, type LaneAccess } from '../../core/nodes/find-lane.js';
+import { exportBundle, type Exported, type ExportOptions } from '../../adapters/bundle/export.js';
+import { FORMAT, VERSION, type BundleLine } from '../../adapters/bundle/format.js';
+import { amended, EXIT, SeqError } from '../../core/errors/errors.js';
+import { advice, seq } from '../../core/errors/steps.js';
+import { findLane, openFound, type LaneAccess } from '../../core/nodes/discovery/find-lane.js';
 import { quorumOf } from '../../core/protocol/quorum.js';
 import type { Height } from '../../core/protocol/types.js';
-import { secretsOf } from '../support/operator.js';
+import { secretsOf } from '../support/process/operator.js';
 import type { Cluster } from './open-cluster.js';
 
 interface BundleRequest extends Pick<ExportOptions, 'payloads' | 'progress'> {

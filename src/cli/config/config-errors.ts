@@ -1,8 +1,8 @@
 // The errors of the config file: a file that cannot be used, and a context that is not in it.
-import { advice, blank, seq, type NextStep } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
+import { advice, blank, seq, type NextStep } from '../../core/errors/steps.js';
+import { SeqError } from '../../core/errors/errors.js';
 import type { ConfigFile } from './config-types.js';
-import { suggest } from '../support/suggest.js';
+import { suggest } from '../support/flags/suggest.js';
 
 export function badConfig(
   path: string,

@@ -1,9 +1,9 @@
 // How `seq context set` applies its flags to an existing context: given values replace, all others stay. Pure.
-import { advice, blank, seq } from '../../core/base/steps.js';
+import { advice, blank, seq } from '../../core/errors/steps.js';
 import type { ContextEntry, NodeEntry } from './config-types.js';
-import { usageError } from '../support/failure.js';
-import { asLane } from '../support/setting-types.js';
-import { parseNodeFlag, splitNodes } from '../support/node-url.js';
+import { usageError } from '../support/terminal/failure.js';
+import { asLane } from '../support/flags/setting-types.js';
+import { parseNodeFlag, splitNodes } from '../support/flags/node-url.js';
 
 type Flags = Record<string, unknown>;
 

@@ -1,9 +1,9 @@
 // Checks the values and the combinations of settings against the settings table, whatever their source.
-import { SeqError } from '../../core/base/errors.js';
-import { advice, seq } from '../../core/base/steps.js';
-import { usageError } from '../support/failure.js';
-import { asList } from '../support/setting-types.js';
-import { declarationOf, RULES, type Rule, type SettingName } from '../support/settings-table.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { advice, seq } from '../../core/errors/steps.js';
+import { usageError } from '../support/terminal/failure.js';
+import { asList } from '../support/flags/setting-types.js';
+import { declarationOf, RULES, type Rule, type SettingName } from '../support/flags/settings-table.js';
 import { HTTP_PROTECTION, setting, settingText, type Setting, type Sources } from './settings.js';
 
 export interface Violation {

@@ -1,16 +1,16 @@
 // The form of the config file, checked with zod. Loaded only when there is a file to read, because yaml and zod cost
 // start-up time. For the same reason it uses zod/mini, of which the build keeps only what is used.
-import { LANE_NAME_OR_DEFAULT } from '../../core/base/lane-name.js';
-import { blank, seq } from '../../core/base/steps.js';
+import { LANE_NAME_OR_DEFAULT } from '../../core/text/lane-name.js';
+import { blank, seq } from '../../core/errors/steps.js';
 import { parseDocument } from './yaml.js';
 import * as z from 'zod/mini';
 import english from 'zod/v4/locales/en.js';
-import { SeqError } from '../../core/base/errors.js';
-import { formatNewer } from '../../core/format/newer.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { formatNewer } from '../../core/format/versions/newer.js';
 import { badConfig } from './config-errors.js';
 import type { ConfigFile } from './config-types.js';
-import { checkUrl } from '../support/node-url.js';
-import { SETTINGS } from '../support/settings-table.js';
+import { checkUrl } from '../support/flags/node-url.js';
+import { SETTINGS } from '../support/flags/settings-table.js';
 
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 

@@ -1,10 +1,10 @@
 // One rule for every setting: flag → SEQ_* → context → config file → default. The origin is kept, so that `config show
 // --origin` can show it.
-import { seq } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
+import { seq } from '../../core/errors/steps.js';
+import { SeqError } from '../../core/errors/errors.js';
 import type { ConfigFile, ContextEntry } from './config-types.js';
-import type { Parser } from '../support/setting-types.js';
-import { declarationOf, type SettingName, type SettingValue } from '../support/settings-table.js';
+import type { Parser } from '../support/flags/setting-types.js';
+import { declarationOf, type SettingName, type SettingValue } from '../support/flags/settings-table.js';
 
 type Origin = 'flag' | 'environment' | 'context' | 'config file' | 'default';
 

@@ -1,8 +1,8 @@
 // Which variables of the environment look like settings and are none? Ignored silently, a near miss does harm:
 // SEQ_NODES names no nodes.
-import { equivalentFlags } from '../support/habits.js';
-import { SETTINGS } from '../support/settings-table.js';
-import { suggest } from '../support/suggest.js';
+import { equivalentFlags } from '../support/flags/habits.js';
+import { SETTINGS } from '../support/flags/settings-table.js';
+import { suggest } from '../support/flags/suggest.js';
 
 /** How nodes are reached. With `_2` after it, one of these belongs to the second node of SEQ_NODE alone. */
 export const NODE_VARIABLES = [

@@ -1,6 +1,6 @@
 // Which alert does each code raise: how bad it is, which page of docs/RUNBOOKS.md is about it, and which command comes
 // first. The alerts of findings come from their declarations.
-import { blank, seq, type SeqStep } from '../../core/base/steps.js';
+import { blank, seq, type SeqStep } from '../../core/errors/steps.js';
 import { FINDINGS } from '../../core/inspect/view/findings/registry.js';
 import { isFault } from '../../core/inspect/view/findings/topic.js';
 import { CLUSTER, cutOffSequencers, LANE, unlessCutOff, withOwnCluster } from './promql.js';

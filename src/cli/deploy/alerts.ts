@@ -1,8 +1,8 @@
 // Prometheus rules made from the codes of the program. Each rule has the code, a severity, a plain summary, the page of
 // docs/RUNBOOKS.md and the command to begin with. A rule waits 15 s (critical) or 30 s (warning), so that a takeover
 // raises none; at the usual 15 s between scrapes it fires within a minute.
-import { asksCluster, namesLanes, stepLine } from '../../core/base/step-lines.js';
-import type { SeqStep } from '../../core/base/steps.js';
+import { asksCluster, namesLanes, stepLine } from '../../core/errors/step-lines.js';
+import type { SeqStep } from '../../core/errors/steps.js';
 import type { Explained } from '../codes/codes.js';
 import { FINDING_ALERTS, OTHER_ALERTS, PAGING, type Paging, type Severity } from './alert-table.js';
 import { jobMatcher, LANE, unlessCutOff } from './promql.js';

@@ -1,9 +1,9 @@
 // What would keep a printed service from working, as far as it can be seen on the host where it is printed.
 import { statSync } from 'node:fs';
-import { shellWord } from '../../core/base/step-lines.js';
-import { isLoopback } from '../../core/base/loopback.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { parseBound, parseSize } from '../support/units.js';
+import { shellWord } from '../../core/errors/step-lines.js';
+import { isLoopback } from '../../core/net/loopback.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { parseBound, parseSize } from '../support/flags/units.js';
 import { USER } from './containers.js';
 import { NODE_VOLUME_BYTES } from './kubernetes-nodes.js';
 import { formatQuantity } from './kubernetes-parts.js';

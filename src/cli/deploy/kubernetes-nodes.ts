@@ -2,9 +2,9 @@
 // re-admitted it. If the next one restarted before that, the quorum would lose its data. So the controller restarts
 // no pod by itself, and a pod is ready only while its node is admitted, which holds back evictions. OrderedReady would
 // not do: it creates a pod only when the one before is ready, and no node is admitted before all of them exist.
-import { seq } from '../../core/base/steps.js';
+import { seq } from '../../core/errors/steps.js';
 import { quorumOf } from '../../core/protocol/quorum.js';
-import { usageError } from '../support/failure.js';
+import { usageError } from '../support/terminal/failure.js';
 import { escapeDollars, SECRETS } from './containers.js';
 import {
   disruptionBudget,

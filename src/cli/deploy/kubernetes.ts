@@ -1,6 +1,6 @@
 // Kubernetes manifests for the sequencers of this cluster. Plain objects; the caller writes them as YAML.
 import { createHash } from 'node:crypto';
-import { shellWord } from '../../core/base/step-lines.js';
+import { shellWord } from '../../core/errors/step-lines.js';
 import { adminOn, ask, escapeDollars, SECRETS, STORE, TMP, type ContainerOptions } from './containers.js';
 import { nodeBudget, ownNodes } from './kubernetes-nodes.js';
 import {

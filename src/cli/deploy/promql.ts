@@ -1,5 +1,5 @@
 // The PromQL that the alerts and the dashboard share.
-import { printable } from '../../core/base/printable.js';
+import { printable } from '../../core/text/printable.js';
 
 /** If a scrape adds its own label `cluster`, Prometheus renames that of the sequencer to `exported_cluster`. */
 export const CLUSTER = 'cluster, exported_cluster';

@@ -1,11 +1,11 @@
 // What one sequencer of this cluster needs, whatever starts it: its environment, and the files that hold secrets. A
 // unit or manifest is made from this. It names where a secret is, and never holds one.
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { advice, seq } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { advice, seq } from '../../core/errors/steps.js';
+import { SeqError } from '../../core/errors/errors.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import { credentialsOf, given, type SecretFile } from './credentials.js';
-import { usesTls } from '../support/node-url.js';
+import { usesTls } from '../support/flags/node-url.js';
 
 const MIN_STOP_SECONDS = 30;
 const AFTER_DRAIN_SECONDS = 20;

@@ -2,10 +2,10 @@
 // and from then on that its main loop turns (sd_notify). Secrets come as credentials, so the unit runs under a user of
 // its own that may read nothing else.
 import { secretComments, secretVariables, type Service } from './service.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { printable } from '../../core/base/printable.js';
-import { advice } from '../../core/base/steps.js';
-import { usageError } from '../support/failure.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { printable } from '../../core/text/printable.js';
+import { advice } from '../../core/errors/steps.js';
+import { usageError } from '../support/terminal/failure.js';
 
 export interface SystemdOptions {
   /** The program and its first argument, as absolute paths. */

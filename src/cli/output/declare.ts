@@ -1,7 +1,7 @@
 // What declares the output of a command, besides the vocabulary that it shares with the HTTP bodies.
 import type { z } from 'zod';
 
-export * from '../../core/format/declare.js';
+export * from '../../core/format/schema/declare.js';
 
 export interface Output {
   /** The JSON Schema draft of the file. A released file keeps its draft, and a new one takes 2020. */

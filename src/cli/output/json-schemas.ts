@@ -1,5 +1,5 @@
 // Makes the files in schemas/ from the declarations. Each file is self-contained, and open to added fields.
-import { jsonSchema, type Schema } from '../../core/format/json-schema.js';
+import { jsonSchema, type Schema } from '../../core/format/schema/json-schema.js';
 import type { Output } from './declare.js';
 import { envelope } from './envelope.js';
 import { OUTPUTS } from './outputs.js';

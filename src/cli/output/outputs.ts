@@ -1,7 +1,7 @@
 // Every kind of output, with its declaration. The build writes schemas/ from this table. Commands import only its
 // types, so that none of them loads zod.
 import type { z } from 'zod';
-import type { Presented } from '../../core/format/presented.js';
+import type { Presented } from '../../core/format/schema/presented.js';
 import { APPLICATION_OUTPUTS } from './application.js';
 import { BACKUPS_OUTPUTS } from './backups.js';
 import { DIAGNOSIS_OUTPUTS } from './diagnosis.js';

@@ -1,4 +1,4 @@
-import type { Scalar } from '../../core/format/presented.js';
+import type { Scalar } from '../../core/format/schema/presented.js';
 
 type KeysOfAny<T> = T extends Scalar | readonly unknown[] ? never : keyof T;
 

@@ -1,11 +1,11 @@
 // What `seq backup prune` asks and answers. The names in `data` are a contract (schemas/backup.prune.json).
 import { describeDamage, describeDamages, laneName } from '../../core/backup/errors.js';
-import type { KeptFor } from '../../core/backup/expire.js';
-import type { PrunePlan, Pruned } from '../../core/backup/prune.js';
-import { lanesLeftBehind } from '../../core/backup/recoveries.js';
-import { namesText } from '../../core/base/names-text.js';
-import { seq, type NextStep } from '../../core/base/steps.js';
-import { formatSize } from '../../core/base/units.js';
+import type { KeptFor } from '../../core/backup/prune/expire.js';
+import type { PrunePlan, Pruned } from '../../core/backup/prune/prune.js';
+import { lanesLeftBehind } from '../../core/backup/catalog/recoveries.js';
+import { namesText } from '../../core/text/names-text.js';
+import { seq, type NextStep } from '../../core/errors/steps.js';
+import { formatSize } from '../../core/text/units.js';
 import { FIRST, LANE, count, named, number, ok, sum } from './backup.js';
 import type { ResultOf } from './result.js';
 import { allKeys } from './all-keys.js';

@@ -1,5 +1,5 @@
 // What the backup commands answer.
-import type { Catalog } from '../../core/backup/catalog.js';
+import type { Catalog } from '../../core/backup/catalog/catalog.js';
 import { describeDamage, describeDamages, describeShortOfKeys, laneName } from '../../core/backup/errors.js';
 import type { Damage } from '../../core/backup/errors.js';
 import {
@@ -12,15 +12,15 @@ import {
   missingOf,
   trimmedGaps,
   type BackedChain,
-} from '../../core/backup/holdings.js';
+} from '../../core/backup/catalog/holdings.js';
 import { sizeOf } from '../../core/backup/ranges.js';
-import { doubtsOf, lacksKeys, type PlannedLane } from '../../core/backup/restore-plan.js';
-import type { SavedRound } from '../../core/backup/save.js';
-import { surplusOf } from '../../core/backup/surplus.js';
-import { namesText } from '../../core/base/names-text.js';
-import { advice, blank, seq } from '../../core/base/steps.js';
-import { EXIT } from '../../core/base/errors.js';
-import { formatSize } from '../../core/base/units.js';
+import { doubtsOf, lacksKeys, type PlannedLane } from '../../core/backup/restore/restore-plan.js';
+import type { SavedRound } from '../../core/backup/save/save.js';
+import { surplusOf } from '../../core/backup/catalog/surplus.js';
+import { namesText } from '../../core/text/names-text.js';
+import { advice, blank, seq } from '../../core/errors/steps.js';
+import { EXIT } from '../../core/errors/errors.js';
+import { formatSize } from '../../core/text/units.js';
 import type { Data } from '../output/outputs.js';
 import { allKeys } from './all-keys.js';
 import type { Column, Display, ResultOf } from './result.js';

@@ -1,6 +1,6 @@
 // A measurement → Result. Pure. The names in `data` are a contract (schemas/bench.json).
-import type { GivenStep } from '../../core/base/steps.js';
-import { EXIT } from '../../core/base/errors.js';
+import type { GivenStep } from '../../core/errors/steps.js';
+import { EXIT } from '../../core/errors/errors.js';
 import type { BenchReport, Timing } from '../../core/bench/bench.js';
 import type { ResultOf } from './result.js';
 

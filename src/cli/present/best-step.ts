@@ -1,7 +1,7 @@
 // Chooses the steps that a terminal shows below a finding. Pure.
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { stepLine, stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
-import { blank, isSeq, seqIn, type NextStep } from '../../core/base/steps.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { stepLine, stepLines, type Aim, type StepLine } from '../../core/errors/step-lines.js';
+import { blank, isSeq, seqIn, type NextStep } from '../../core/errors/steps.js';
 import { effectOf, stageOf } from '../../core/inspect/view/planner/stages.js';
 import type { Display } from './result.js';
 

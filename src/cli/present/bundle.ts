@@ -1,7 +1,7 @@
 // An export → Result. Pure. The names in `data` are a contract (schemas/stream.export.json).
-import { seq } from '../../core/base/steps.js';
-import type { Exported } from '../../core/adapters/bundle/export.js';
-import type { BundleFile } from '../../core/adapters/bundle/file.js';
+import { seq } from '../../core/errors/steps.js';
+import type { Exported } from '../../adapters/bundle/export.js';
+import type { BundleFile } from '../../adapters/bundle/file.js';
 import type { ResultOf } from './result.js';
 import { rangeData } from './range.js';
 

@@ -1,5 +1,5 @@
 // The report of a chaos run: verdict, injected faults, counts, and each anomaly with its witness. Pure.
-import { program, seq, type NextStep } from '../../core/base/steps.js';
+import { program, seq, type NextStep } from '../../core/errors/steps.js';
 import { defaultFaults } from '../../lab/chaos/faults/index.js';
 import type { ChaosReport } from '../../lab/chaos/report.js';
 import type { Cell, ResultOf } from './result.js';

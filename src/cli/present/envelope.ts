@@ -1,7 +1,7 @@
 // Builds the JSON envelope `seq/v1`. Invariant: `ok` is false exactly when `error` is not null.
-import type { SeqError } from '../../core/base/errors.js';
-import { stepFields, type Aim } from '../../core/base/step-lines.js';
-import { orExplain } from '../../core/base/steps.js';
+import type { SeqError } from '../../core/errors/errors.js';
+import { stepFields, type Aim } from '../../core/errors/step-lines.js';
+import { orExplain } from '../../core/errors/steps.js';
 import type { Envelope, ErrorBody, Meta } from '../output/envelope.js';
 import type { Kind } from '../output/outputs.js';
 import type { AnyResult } from './result.js';

@@ -1,10 +1,10 @@
 // A failure for people: five parts (code and sentence, why, changed, next), on stderr. Pure.
-import { printable } from '../../core/base/printable.js';
-import type { SeqError } from '../../core/base/errors.js';
+import { printable } from '../../core/text/printable.js';
+import type { SeqError } from '../../core/errors/errors.js';
 import { paint, whole } from './text.js';
 import type { Wrap } from './wrap.js';
-import { stepLines, type Aim } from '../../core/base/step-lines.js';
-import { orExplain } from '../../core/base/steps.js';
+import { stepLines, type Aim } from '../../core/errors/step-lines.js';
+import { orExplain } from '../../core/errors/steps.js';
 
 export function renderError(error: SeqError, colour: boolean, wrap: Wrap = whole, aim: Aim = {}): string {
   const changed =

@@ -1,5 +1,5 @@
 // Chooses the steps that are printed below each finding that follows the verdict. Pure.
-import { stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
+import { stepLines, type Aim, type StepLine } from '../../core/errors/step-lines.js';
 import { bestSteps, withoutFallback } from './best-step.js';
 import type { AnyResult, ListedFinding } from './result.js';
 

@@ -1,7 +1,7 @@
 // The lab's answers: rows of processes, and what was done to one of them. Pure.
-import { seq, type NextStep } from '../../core/base/steps.js';
-import { quorumOf } from '../../core/base/config.js';
-import { EXIT } from '../../core/base/errors.js';
+import { seq, type NextStep } from '../../core/errors/steps.js';
+import { quorumOf } from '../../core/timings/config.js';
+import { EXIT } from '../../core/errors/errors.js';
 import type { ActResult } from '../../lab/act.js';
 import type { DemoReport } from '../../lab/demo.js';
 import type { FleetDemoReport } from '../../lab/fleet/demo.js';

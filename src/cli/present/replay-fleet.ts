@@ -1,6 +1,6 @@
 // What `seq replay --lanes` found: one row for each lane, and the details of the first lane that did not pass.
-import type { FleetReplay, LaneReplay, ReplayOutcome } from '../../core/base/replayed.js';
-import { ok } from '../../core/base/verdicts.js';
+import type { FleetReplay, LaneReplay, ReplayOutcome } from '../../core/ports/replayed.js';
+import { ok } from '../../core/errors/verdicts.js';
 import { agreementText, blocksOf, comparedText, count, NO_ITEM_AFTER_SNAPSHOT, presentReplay } from './replay.js';
 import type { Data } from '../output/outputs.js';
 import type { ResultOf, Table } from './result.js';

@@ -1,14 +1,14 @@
 // What `seq replay` found: how much it compared, and the first block that differs or that the child fails at.
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import type { ReplayOutcome } from '../../core/base/replayed.js';
-import { EXIT } from '../../core/base/errors.js';
-import type { CommittedBlock } from '../../core/base/ports.js';
-import { advice, seq } from '../../core/base/steps.js';
-import { ok } from '../../core/base/verdicts.js';
-import { NOT_DETERMINISTIC } from '../../core/format/child-report.js';
-import { decodeBlockData } from '../../core/format/items.js';
-import { differences } from '../../core/format/state-history.js';
-import type { Applied } from '../../core/base/state-history.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import type { ReplayOutcome } from '../../core/ports/replayed.js';
+import { EXIT } from '../../core/errors/errors.js';
+import type { CommittedBlock } from '../../core/ports/ports.js';
+import { advice, seq } from '../../core/errors/steps.js';
+import { ok } from '../../core/errors/verdicts.js';
+import { NOT_DETERMINISTIC } from '../../core/format/heartbeat/child-report.js';
+import { decodeBlockData } from '../../core/format/chain/items.js';
+import { differences } from '../../core/format/chain/state-history.js';
+import type { Applied } from '../../core/ports/state-history.js';
 import type { Display, ResultOf } from './result.js';
 
 const KEYS_IN_JSON = 1000;

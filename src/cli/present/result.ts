@@ -1,8 +1,8 @@
 // What a command returns for display: data for machines, and verdict, facts, rows and next commands for people. Pure
 // values, no printing.
-import type { NextStep } from '../../core/base/steps.js';
-import type { ExitCode } from '../../core/base/errors.js';
-import type { Judgement, Verdict } from '../../core/base/verdicts.js';
+import type { NextStep } from '../../core/errors/steps.js';
+import type { ExitCode } from '../../core/errors/errors.js';
+import type { Judgement, Verdict } from '../../core/errors/verdicts.js';
 import type { Meta } from '../output/envelope.js';
 import type { Data, Kind, Line } from '../output/outputs.js';
 
@@ -83,7 +83,7 @@ export interface Display {
   text?: string;
   /** The text is not prose (a script, a log, a screen): its lines are never broken. */
   asIs?: boolean;
-  /** Steps, shown last: commands as `next`, sentences as `advice` (core/base/steps.ts). */
+  /** Steps, shown last: commands as `next`, sentences as `advice` (core/errors/steps.ts). */
   next?: readonly NextStep[];
   nextOfCauses?: ListedFinding['nextOfCauses'];
   /** A summary for one screen: only the best step is shown, directly below the verdict. `-o wide` has the rest. */

@@ -1,11 +1,11 @@
 // What `seq snapshot` answers.
 import { groupBy } from '../../core/base/group-by.js';
-import { isErrorCode } from '../../core/base/error-codes.js';
-import { EXIT, SeqError, type ExitCode } from '../../core/base/errors.js';
-import { advice, seq } from '../../core/base/steps.js';
+import { isErrorCode } from '../../core/errors/error-codes.js';
+import { EXIT, SeqError, type ExitCode } from '../../core/errors/errors.js';
+import { advice, seq } from '../../core/errors/steps.js';
 import type { SnapshotOutcome } from '../../core/change/take-snapshots.js';
-import { namesText } from '../../core/base/names-text.js';
-import { SNAPSHOT_RESTARTED_CHILD } from '../../core/format/snapshot.js';
+import { namesText } from '../../core/text/names-text.js';
+import { SNAPSHOT_RESTARTED_CHILD } from '../../core/format/chain/snapshot.js';
 import { allKeys } from './all-keys.js';
 import type { Column, ResultOf } from './result.js';
 

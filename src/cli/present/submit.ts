@@ -1,6 +1,6 @@
 // The summary of `seq submit`: how many items, where the first and the last are, how fast. Items that were sequenced
 // before are never counted as sent anew.
-import { advice, type NextStep } from '../../core/base/steps.js';
+import { advice, type NextStep } from '../../core/errors/steps.js';
 import type { SubmitSummary } from '../../core/submit/submit.js';
 import { allKeys } from './all-keys.js';
 import type { ResultOf } from './result.js';

@@ -4,10 +4,10 @@ import { stripVTControlCharacters } from 'node:util';
 import { bestSteps } from './best-step.js';
 import { stepsOfFindings } from './finding-steps.js';
 import type { drawTable as DrawTable } from './draw-table.js';
-import { csvCell, printable, printableLines } from '../../core/base/printable.js';
+import { csvCell, printable, printableLines } from '../../core/text/printable.js';
 import type { AnyResult, Cell, Column, Display, ListedFinding, Table } from './result.js';
 import type { Wrap } from './wrap.js';
-import { stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
+import { stepLines, type Aim, type StepLine } from '../../core/errors/step-lines.js';
 
 export interface TextStyle {
   format: 'table' | 'wide' | 'plain' | 'csv';

@@ -1,13 +1,13 @@
 // What `seq trace` shows: where the item is, and what happened to it, in the order of time.
-import { advice, blank, seq, type NextStep } from '../../core/base/steps.js';
-import { duration } from '../../core/base/duration.js';
-import { searchForKey } from '../../core/base/remedies.js';
-import { EXIT } from '../../core/base/errors.js';
-import type { ItemTrace, TraceStep, TraceSource } from '../../core/inspect/report/trace.js';
+import { advice, blank, seq, type NextStep } from '../../core/errors/steps.js';
+import { duration } from '../../core/text/duration.js';
+import { searchForKey } from '../../core/errors/remedies.js';
+import { EXIT } from '../../core/errors/errors.js';
+import type { ItemTrace, TraceStep, TraceSource } from '../../core/inspect/trace/trace.js';
 import type { Display, ResultOf } from './result.js';
 import { isoTime } from './text.js';
-import type { WantedItem } from '../../core/format/trace.js';
-import { count } from '../../core/inspect/view/words.js';
+import type { WantedItem } from '../../core/format/http/trace.js';
+import { count } from '../../core/inspect/view/text/words.js';
 
 /** A difference of clocks that is worth a warning: the order of the steps may be wrong by that much. */
 const CLOCK_WARNING_MS = 50;

@@ -1,9 +1,9 @@
 // Turns what a presenter supplies into the JSON that its kind declares. A field that is not declared is left out, so an
 // internal field never becomes public by accident. The declarations are read from schemas/, which needs no zod.
 import { createRequire } from 'node:module';
-import { stepFields, type Aim } from '../../core/base/step-lines.js';
-import type { NextStep } from '../../core/base/steps.js';
-import { itemWithOldFields, withOldFields } from '../../core/format/old-names.js';
+import { stepFields, type Aim } from '../../core/errors/step-lines.js';
+import type { NextStep } from '../../core/errors/steps.js';
+import { itemWithOldFields, withOldFields } from '../../core/format/versions/old-names.js';
 import type { Kind } from '../output/outputs.js';
 
 /** The keywords of a generated schema that decide what is printed. */

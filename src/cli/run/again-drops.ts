@@ -1,6 +1,6 @@
 // With `seq run --again`, an empty flag such as `--backup=` drops a remembered setting, and those that depend on it.
 import { HTTP_PROTECTION, type Sources } from '../config/settings.js';
-import { RULES, type SettingName } from '../support/settings-table.js';
+import { RULES, type SettingName } from '../support/flags/settings-table.js';
 import { REMEMBERED_SETTINGS, type RunRecord } from './run-record.js';
 
 /**

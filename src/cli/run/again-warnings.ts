@@ -1,12 +1,12 @@
 // What `seq run --again` ignores although the original command, typed again in this shell, would apply it.
 import { isDeepStrictEqual } from 'node:util';
-import { SeqError } from '../../core/base/errors.js';
-import { clusterIdOf } from '../../core/format/generation.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { clusterIdOf } from '../../core/format/chain/generation.js';
 import { clusterSettings, type ClusterSettings, type NodeSettings } from '../cluster/settings.js';
 import type { ConfigFile } from '../config/config-types.js';
 import { settingText, type Sources } from '../config/settings.js';
 import { NODE_VARIABLES } from '../config/variables.js';
-import { SETTINGS, type SettingName } from '../support/settings-table.js';
+import { SETTINGS, type SettingName } from '../support/flags/settings-table.js';
 import { recordedCluster, recordedText, REMEMBERED_SETTINGS, S3_VARIABLES, type RunRecord } from './run-record.js';
 
 /** `given` are the sources of this shell, and `config` is the file that the last start has read, as it is now. */

@@ -1,13 +1,13 @@
 // `seq run --again`: the settings come from the flags and from the store's record, and from nowhere else. The shell's
 // SEQ_* variables and current context may belong to another cluster.
-import { SeqError } from '../../core/base/errors.js';
-import { advice, seq } from '../../core/base/steps.js';
-import { clusterIdOf } from '../../core/format/generation.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { advice, seq } from '../../core/errors/steps.js';
+import { clusterIdOf } from '../../core/format/chain/generation.js';
 import { surroundings, type ClusterSettings, type Surroundings } from '../cluster/settings.js';
 import type { ConfigFile } from '../config/config-types.js';
 import { setting, type Sources } from '../config/settings.js';
-import { usesTls } from '../support/node-url.js';
-import type { SettingName } from '../support/settings-table.js';
+import { usesTls } from '../support/flags/node-url.js';
+import type { SettingName } from '../support/flags/settings-table.js';
 import { applyDrops } from './again-drops.js';
 import { ignoredWarnings } from './again-warnings.js';
 import { mapTexts, passwordCommandsOf, S3_VARIABLES, type RunRecord } from './run-record.js';

@@ -1,8 +1,8 @@
 // Reads the settings that a cluster agrees on (core/host/start/agreed-settings.ts) from flags, variables and files.
 import type { Interfaces } from '@oclif/core';
-import { seq } from '../../core/base/steps.js';
-import { formatSettingValue } from '../../core/base/setting-text.js';
-import { SeqError } from '../../core/base/errors.js';
+import { seq } from '../../core/errors/steps.js';
+import { formatSettingValue } from '../../core/text/setting-text.js';
+import { SeqError } from '../../core/errors/errors.js';
 import type { AgreedGiven } from '../../core/host/start/agreed-settings.js';
 import {
   mapNumericSettings,
@@ -12,8 +12,8 @@ import {
 } from '../../core/protocol/lane-settings.js';
 import { AGREED_PRODUCERS } from '../../core/protocol/producers.js';
 import { setting, type Sources } from '../config/settings.js';
-import { usageError } from '../support/failure.js';
-import { durationFlag, positiveFlag, sizeFlag } from '../support/flags.js';
+import { usageError } from '../support/terminal/failure.js';
+import { durationFlag, positiveFlag, sizeFlag } from '../support/flags/flags.js';
 
 export { firstSettings } from '../../core/host/start/agreed-settings.js';
 

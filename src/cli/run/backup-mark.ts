@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { union, type Range } from '../../core/backup/ranges.js';
-import type { SavedRanges } from '../../core/backup/saved-ranges.js';
-import { parseObject } from '../../core/base/http-answer.js';
-import { readRange, writeRange } from '../../core/format/copy-reports.js';
+import type { SavedRanges } from '../../core/backup/save/saved-ranges.js';
+import { parseObject } from '../../core/net/http-answer.js';
+import { readRange, writeRange } from '../../core/format/heartbeat/copy-reports.js';
 
 const FILE = 'backup-mark.json';
 

@@ -1,9 +1,9 @@
 // Announces every certificate of a sequencer that expires or no longer verifies, in its log, metrics and heartbeat.
 // Open connections survive both, so nothing else would show them before the next reconnect fails.
-import { warningTimeMs, type CertificateInUse, type CertificateSource } from '../../core/base/certificates.js';
-import type { HostLog } from '../../core/base/log.js';
-import type { Clock } from '../../core/base/ports.js';
-import type { HostFacts } from '../../core/format/presence.js';
+import { warningTimeMs, type CertificateInUse, type CertificateSource } from '../../core/net/certificates.js';
+import type { HostLog } from '../../core/ports/log.js';
+import type { Clock } from '../../core/ports/ports.js';
+import type { HostFacts } from '../../core/format/heartbeat/presence.js';
 
 const MIN_CHECK_MS = 1000;
 const MAX_CHECK_MS = 60_000;

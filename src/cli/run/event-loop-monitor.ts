@@ -1,7 +1,7 @@
 // Measures the delays of the event loop with a periodic timer. Node's own `monitorEventLoopDelay` does not record when
 // a delay happened, which is needed to tell a slow disk or node from a process that did not run meanwhile.
-import type { EventLoopDelays } from '../../core/base/load.js';
-import type { Clock } from '../../core/base/ports.js';
+import type { EventLoopDelays } from '../../core/ports/load.js';
+import type { Clock } from '../../core/ports/ports.js';
 
 const TICK_MS = 100;
 const MAX_TICKS = 100;

@@ -1,5 +1,5 @@
 // The settings of `seq run` as other commands see them: which ones a printed service gets, and what is wrong with them.
-import { SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/errors/errors.js';
 import { findViolations, lowValues } from '../config/rules.js';
 import { logLevelOf } from './settings.js';
 import { settingAs, settingText, type Sources } from '../config/settings.js';
@@ -10,7 +10,7 @@ import {
   SETTINGS,
   type DeclaredSetting,
   type SettingName,
-} from '../support/settings-table.js';
+} from '../support/flags/settings-table.js';
 
 /** As text by flag name. Throws for a value that cannot be parsed, because the service would fail with it. */
 export function runFlagsOf(sources: Sources): Record<string, string> {

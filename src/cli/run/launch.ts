@@ -2,7 +2,7 @@
 // or a container counts only if this process is its main process, or is started by its entry script.
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import type { Launch } from '../../core/base/launch.js';
+import type { Launch } from '../../core/errors/launch.js';
 import { mayExist } from '../../core/base/missing-file.js';
 import { readProc, statOf } from '../../core/base/processes.js';
 import { labDirectory } from '../../lab/state.js';

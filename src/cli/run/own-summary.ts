@@ -1,8 +1,8 @@
 // What a sequencer publishes of its settings. The settings table says which values stay on the host.
-import type { Launch } from '../../core/base/launch.js';
+import type { Launch } from '../../core/errors/launch.js';
 import type { GivenSettings, RunHistory } from '../../core/base/run-history.js';
-import type { OwnSummary } from '../../core/format/settings-summary.js';
-import { defaultText, SETTINGS } from '../support/settings-table.js';
+import type { OwnSummary } from '../../core/format/node-records/settings-summary.js';
+import { defaultText, SETTINGS } from '../support/flags/settings-table.js';
 
 /** These bounds keep a summary below the size that the nodes accept. */
 const MAX_VALUE_LENGTH = 512;

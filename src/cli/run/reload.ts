@@ -2,10 +2,10 @@
 // changes. The passwords and certificates of nodes are read at every connect anyway. SIGHUP reads them too, so that it
 // reports at once which of them cannot be used.
 import { isDeepStrictEqual } from 'node:util';
-import { SeqError } from '../../core/base/errors.js';
-import type { HostLog } from '../../core/base/log.js';
-import type { HttpFiles } from '../../core/adapters/serve/http-files.js';
-import type { HttpServer } from '../../core/adapters/serve/server.js';
+import { SeqError } from '../../core/errors/errors.js';
+import type { HostLog } from '../../core/ports/log.js';
+import type { HttpFiles } from '../../adapters/http-server/auth/http-files.js';
+import type { HttpServer } from '../../adapters/http-server/server.js';
 import { unusableCredentials, type NodeAddress } from '../cluster/address.js';
 
 const POLL_MS = 1000;

@@ -1,11 +1,11 @@
 // Starts a sequencer again after a failure that may pass by itself. The printed systemd unit never restarts after the
 // exit codes of these errors, so under a service manager the sequencer waits for as long as it takes. Otherwise it
 // waits briefly, and then ends with the error.
-import type { ErrorCode } from '../../core/base/error-codes.js';
-import { SeqError } from '../../core/base/errors.js';
-import type { HostLog } from '../../core/base/log.js';
-import type { Clock } from '../../core/base/ports.js';
-import { pause } from '../../core/nodes/pause.js';
+import type { ErrorCode } from '../../core/errors/error-codes.js';
+import { SeqError } from '../../core/errors/errors.js';
+import type { HostLog } from '../../core/ports/log.js';
+import type { Clock } from '../../core/ports/ports.js';
+import { pause } from '../../core/base/pause.js';
 import { backoffMs, type Backoff } from '../../core/protocol/backoff.js';
 import type { StartObstacle } from '../../core/host/start/ports.js';
 

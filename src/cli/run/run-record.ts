@@ -3,16 +3,16 @@
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod/mini';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { SeqError } from '../../core/base/errors.js';
-import { readLaunch, type Launch } from '../../core/base/launch.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { readLaunch, type Launch } from '../../core/errors/launch.js';
 import type { GivenSettings, RunHistory } from '../../core/base/run-history.js';
-import { withoutPasswords } from '../../core/base/url-password.js';
+import { withoutPasswords } from '../../core/text/url-password.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import { setting, settingText, type Sources } from '../config/settings.js';
-import type { SettingType } from '../support/setting-types.js';
-import { declarationOf, RUN_SETTINGS, type SettingName } from '../support/settings-table.js';
-import { formatDuration } from '../support/units.js';
+import type { SettingType } from '../support/flags/setting-types.js';
+import { declarationOf, RUN_SETTINGS, type SettingName } from '../support/flags/settings-table.js';
+import { formatDuration } from '../support/flags/units.js';
 
 export const RUN_RECORD_FORMAT = 1;
 

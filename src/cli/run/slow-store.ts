@@ -1,8 +1,8 @@
 // What `seq run` does when its store takes long: it logs a copy's progress, and does not wait for a disk that hangs.
-import type { SeqLog } from '../../core/adapters/log/log.js';
-import { pause } from '../../core/nodes/pause.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
-import { threadHangs } from '../support/hung-threads.js';
+import type { SeqLog } from '../../adapters/log/log.js';
+import { pause } from '../../core/base/pause.js';
+import { systemClock } from '../../core/base/system-clock.js';
+import { threadHangs } from '../support/process/hung-threads.js';
 
 const CLOSE_LIMIT_MS = 2000;
 const PROGRESS_MS = 2000;

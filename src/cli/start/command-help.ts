@@ -3,7 +3,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { Command } from '@oclif/core';
 import { CommandHelp } from '@oclif/core/help';
-import { GLOBAL_FLAGS } from '../support/flags.js';
+import { GLOBAL_FLAGS } from '../support/flags/flags.js';
 
 type Flag = Command.Flag.Any;
 

@@ -1,6 +1,6 @@
 // Decides what fits at the cursor: a command, a flag, or a value as its flag or argument declares it (completes.ts).
 import type { Command, Config } from '@oclif/core';
-import { printable } from '../../core/base/printable.js';
+import { printable } from '../../core/text/printable.js';
 import {
   completionsOf,
   takesList,
@@ -8,8 +8,8 @@ import {
   type Completion,
   type NameKind,
   type PathKind,
-} from '../support/completes.js';
-import { GLOBAL_FLAGS } from '../support/flags.js';
+} from '../support/flags/completes.js';
+import { GLOBAL_FLAGS } from '../support/flags/flags.js';
 import type { TypedLine } from './completion-line.js';
 
 interface Candidate {

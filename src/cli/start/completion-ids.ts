@@ -1,7 +1,7 @@
 // Looks up the names that completion offers. Contexts come from the config file, a lab's processes from its record,
 // codes from the catalogue of `explain`, and the rest from the nodes (completion-nodes.ts).
 import type { Surroundings } from '../cluster/settings.js';
-import type { NameKind } from '../support/completes.js';
+import type { NameKind } from '../support/flags/completes.js';
 
 /** Counted from the start of the process, so that the shell has its answer within a second of the key. */
 const GIVE_UP_AT_MS = 800;

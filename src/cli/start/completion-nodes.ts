@@ -1,12 +1,12 @@
 // Reads names from the listed nodes for completion. A suggestion needs no quorum, so this skips discovery, which waits
 // for a silent node several times. Every node is asked at once, and the first one that responds is enough.
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import type { NodePort } from '../../core/base/ports.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import type { NodePort } from '../../core/ports/ports.js';
 import { mergeLanes, parseEntries } from '../../core/fleet/entries.js';
 import { liveProcesses } from '../../core/fleet/processes.js';
-import { isOrder } from '../../core/format/presence.js';
-import { PROCESS_LANE } from '../../core/format/process-lane.js';
-import { nameNodes } from '../../core/nodes/identity.js';
+import { isOrder } from '../../core/format/heartbeat/presence.js';
+import { PROCESS_LANE } from '../../core/format/heartbeat/process-lane.js';
+import { nameNodes } from '../../core/nodes/discovery/identity.js';
 import { newest } from '../../core/protocol/configuration.js';
 import { sequencerOf, type LaneText, type NodeReply, type NodeView } from '../../core/protocol/types.js';
 import { addressOf, knownUrl } from '../cluster/address.js';

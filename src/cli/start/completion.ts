@@ -1,8 +1,8 @@
 // The completion scripts, and the reply that they read. A script passes the typed line to `seq completion line` and
 // knows no command itself, so it stays correct after an upgrade. The line travels in variables, because it may contain
 // a password. Installed scripts outlive a release, so the variables and the reply must stay compatible. Pure.
-import { blanked } from '../../core/base/printable.js';
-import { shellWord } from '../../core/base/step-lines.js';
+import { blanked } from '../../core/text/printable.js';
+import { shellWord } from '../../core/errors/step-lines.js';
 import type { Offer } from './completion-candidates.js';
 import { bashReply, type Word } from './completion-line.js';
 

@@ -2,8 +2,8 @@
 // commands and fits a screen of 80×24. `seq --help --all` describes every command.
 import type { Command } from '@oclif/core';
 import { Help } from '@oclif/core/help';
-import { asksCluster } from '../../core/base/step-lines.js';
-import { seq } from '../../core/base/steps.js';
+import { asksCluster } from '../../core/errors/step-lines.js';
+import { seq } from '../../core/errors/steps.js';
 import { OneCommandHelp } from './command-help.js';
 
 /** A wider line is hard to read. */

@@ -1,19 +1,19 @@
 // Starts a command: finds it, or shows help. An unknown command gets exit code 64, a suggestion and (under -o json) the
 // envelope. Replaces the framework's own runner, whose unknown-command and crash paths print text and exit 2 or 1.
 import { Config } from '@oclif/core';
-import { printableDocument } from '../../core/base/printable.js';
-import { EXIT } from '../../core/base/errors.js';
+import { printableDocument } from '../../core/text/printable.js';
+import { EXIT } from '../../core/errors/errors.js';
 import { askedFormat } from '../command/asked-format.js';
 import { identify, indexed } from './command-index.js';
 import { disabledShortcuts } from '../../core/base/shortcuts.js';
-import { noteDefaulted, noteDescriptors } from '../support/environment.js';
-import { toSeqError } from '../support/failure.js';
-import { anyThreadHangs } from '../support/hung-threads.js';
-import { listenForSignals, passCtrlCToShell } from '../support/interrupt.js';
-import { flushed, ReaderGone, watchStreams, writeErr, writeOut } from '../support/output.js';
+import { noteDefaulted, noteDescriptors } from '../support/process/environment.js';
+import { toSeqError } from '../support/terminal/failure.js';
+import { anyThreadHangs } from '../support/process/hung-threads.js';
+import { listenForSignals, passCtrlCToShell } from '../support/process/interrupt.js';
+import { flushed, ReaderGone, watchStreams, writeErr, writeOut } from '../support/terminal/output.js';
 import { envelope } from '../present/envelope.js';
 import { renderError } from '../present/error-text.js';
-import { terminalWrap } from '../support/terminal-wrap.js';
+import { terminalWrap } from '../support/terminal/terminal-wrap.js';
 import { refuseMisplaced, unknownCommand } from './unknown-command.js';
 import { takesColour } from '../command/terminal.js';
 

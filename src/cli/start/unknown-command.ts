@@ -1,14 +1,14 @@
 // Errors for a command line that names no command. Each suggests the command that was probably meant, on the cluster
 // that was typed. An address may have been typed where a command belongs, so passwords are masked.
 import type { Config } from '@oclif/core';
-import { asksCluster } from '../../core/base/step-lines.js';
-import { given, seq, shellLine, type NextStep } from '../../core/base/steps.js';
-import type { SeqError } from '../../core/base/errors.js';
-import { usageError } from '../support/failure.js';
-import { GLOBAL_FLAGS } from '../support/flags.js';
-import { equivalentCommand } from '../support/habits.js';
-import { commandFirst, positionals, repeatable, scopeFlags, withGlobalFlagsCorrected } from '../support/meant.js';
-import { suggest } from '../support/suggest.js';
+import { asksCluster } from '../../core/errors/step-lines.js';
+import { given, seq, shellLine, type NextStep } from '../../core/errors/steps.js';
+import type { SeqError } from '../../core/errors/errors.js';
+import { usageError } from '../support/terminal/failure.js';
+import { GLOBAL_FLAGS } from '../support/flags/flags.js';
+import { equivalentCommand } from '../support/flags/habits.js';
+import { commandFirst, positionals, repeatable, scopeFlags, withGlobalFlagsCorrected } from '../support/flags/meant.js';
+import { suggest } from '../support/flags/suggest.js';
 
 type Commands = Pick<Config, 'commands'>;
 

@@ -1,10 +1,10 @@
 // Writes the rows of a long matrix as lines, as they arrive. Short matrices, tables and JSON are one answer. This class
 // decides which, and keeps memory bounded.
-import { blanked, csvCell, printableDocument } from '../../core/base/printable.js';
-import { advice } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
-import type { OutputFormat } from '../support/flags.js';
-import { usageError } from '../support/failure.js';
+import { blanked, csvCell, printableDocument } from '../../core/text/printable.js';
+import { advice } from '../../core/errors/steps.js';
+import { SeqError } from '../../core/errors/errors.js';
+import type { OutputFormat } from '../support/flags/flags.js';
+import { usageError } from '../support/terminal/failure.js';
 import { pickFields } from '../present/fields.js';
 import type { Kind, Line } from '../output/outputs.js';
 import { wireLine } from '../present/wire.js';

@@ -1,6 +1,6 @@
 // Shows how far a long read is, on stderr after 300 ms: a bar on a terminal, otherwise one line every 10 s.
-import { formatPace, formatProgress, PROGRESS_LINE_INTERVAL_MS, ProgressMeter } from '../../core/base/progress.js';
-import { ProgressBar } from '../support/progress-bar.js';
+import { formatPace, formatProgress, PROGRESS_LINE_INTERVAL_MS, ProgressMeter } from '../../core/text/progress.js';
+import { ProgressBar } from '../support/terminal/progress-bar.js';
 
 const SHOWN_AFTER_MS = 300;
 

@@ -1,11 +1,11 @@
 // `seq stream tail --lanes`: prints the feed of many lanes, which any process of a fleet serves.
 import { LaneFeedReader, saveCursor, type LaneFeedRange, type LaneFeedSources } from '../../client/lane-feed.js';
 import type { LaneNotice, LaneProblem } from '../../client/lane-events.js';
-import { EXIT, SeqError, type ExitCode } from '../../core/base/errors.js';
-import { namesText } from '../../core/base/names-text.js';
-import { printable } from '../../core/base/printable.js';
-import { seq } from '../../core/base/steps.js';
-import { formatPosition } from '../../core/format/lane-position.js';
+import { EXIT, SeqError, type ExitCode } from '../../core/errors/errors.js';
+import { namesText } from '../../core/text/names-text.js';
+import { printable } from '../../core/text/printable.js';
+import { seq } from '../../core/errors/steps.js';
+import { formatPosition } from '../../core/format/chain/lane-position.js';
 import type { TailWriter } from './tail-writer.js';
 
 export interface TailLanesOptions extends Pick<LaneFeedRange, 'pattern' | 'start' | 'follow' | 'signal'> {

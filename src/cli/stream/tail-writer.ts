@@ -1,11 +1,11 @@
 // Writes a stream of blocks or items in one of the formats, in pieces of bounded size, and waits for a slow reader.
 // json and yaml are one document and therefore bounded. All other formats can run for ever in constant memory.
-import { csvQuoted } from '../../core/base/printable.js';
-import { advice } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
-import type { CommittedBlock } from '../../core/base/ports.js';
-import { cursorText } from '../../core/format/cursor.js';
-import type { OutputFormat } from '../support/flags.js';
+import { csvQuoted } from '../../core/text/printable.js';
+import { advice } from '../../core/errors/steps.js';
+import { SeqError } from '../../core/errors/errors.js';
+import type { CommittedBlock } from '../../core/ports/ports.js';
+import { cursorText } from '../../core/format/chain/cursor.js';
+import type { OutputFormat } from '../support/flags/flags.js';
 import { pickFields } from '../present/fields.js';
 import {
   BLOCK_COLUMNS,

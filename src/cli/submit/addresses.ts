@@ -1,11 +1,11 @@
 // Where do `seq submit` and `seq query` send? To the addresses named with --http, else to those of the context and
 // those that sequencers announce on the nodes.
-import type { NodePort } from '../../core/base/ports.js';
+import type { NodePort } from '../../core/ports/ports.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
-import { targetOf } from '../../core/base/http-call.js';
-import { advice } from '../../core/base/steps.js';
+import { targetOf } from '../../core/net/http-call.js';
+import { advice } from '../../core/errors/steps.js';
 import type { SequencersOptions } from '../../core/submit/sequencers.js';
-import { usageError } from '../support/failure.js';
+import { usageError } from '../support/terminal/failure.js';
 
 interface AskedCluster {
   nodes: readonly NodePort[];

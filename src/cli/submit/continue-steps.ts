@@ -1,7 +1,7 @@
 // How a run continues after a sequencer has refused a late retry. Lines are committed in order, so the operator only
 // has to find the last committed one, and to submit the lines after it under new keys. Pure.
-import { shellWord, stepLine, type Aim } from '../../core/base/step-lines.js';
-import { advice, seq, type NextStep } from '../../core/base/steps.js';
+import { shellWord, stepLine, type Aim } from '../../core/errors/step-lines.js';
+import { advice, seq, type NextStep } from '../../core/errors/steps.js';
 import { callerFlags, type HttpFlags } from './http-steps.js';
 import type { SubmitJob } from './plan.js';
 

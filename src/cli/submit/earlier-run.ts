@@ -2,10 +2,10 @@
 // has grown since is recognised only through the state of that run, and without it every line would be sequenced again.
 // Where a run may have existed and its state cannot be used, this refuses.
 import { basename, dirname } from 'node:path';
-import { advice, program, type NextStep } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
-import { formatNewer } from '../../core/format/newer.js';
-import { familyOf, generationOf } from '../../core/format/generation.js';
+import { advice, program, type NextStep } from '../../core/errors/steps.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { formatNewer } from '../../core/format/versions/newer.js';
+import { familyOf, generationOf } from '../../core/format/chain/generation.js';
 import { isRecorded, type Attempt } from '../../core/submit/attempts.js';
 import { NOTHING_DONE } from '../../core/submit/checkpoint.js';
 import { readStates, statePath, type ResumeState, type Run, type StateFile } from '../../core/submit/state-files.js';

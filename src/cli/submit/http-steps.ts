@@ -1,7 +1,7 @@
 // Next steps that reach the same sequencers as the command that suggests them.
-import { shellWord } from '../../core/base/step-lines.js';
-import { isSeq, seq, shellLine, type NextStep, type StepFlags } from '../../core/base/steps.js';
-import { withoutSecrets } from '../support/node-url.js';
+import { shellWord } from '../../core/errors/step-lines.js';
+import { isSeq, seq, shellLine, type NextStep, type StepFlags } from '../../core/errors/steps.js';
+import { withoutSecrets } from '../support/flags/node-url.js';
 
 const FILE_FLAGS = ['http-token-file', 'http-ca', 'http-cert', 'http-key'] as const;
 

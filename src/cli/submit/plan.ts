@@ -1,9 +1,9 @@
 // What does `seq submit` read, under which keys, and from which position? Decided once the cluster is known, because a
 // run on one cluster says nothing about another. Keeps the state file that --resume continues from.
-import { advice, blank, seq } from '../../core/base/steps.js';
-import { duration } from '../../core/base/duration.js';
-import { amended, SeqError } from '../../core/base/errors.js';
-import { keyProblem } from '../../core/format/items.js';
+import { advice, blank, seq } from '../../core/errors/steps.js';
+import { duration } from '../../core/text/duration.js';
+import { amended, SeqError } from '../../core/errors/errors.js';
+import { keyProblem } from '../../core/format/chain/items.js';
 import { stateHome } from '../../core/base/home.js';
 import { isRecorded, withAttempt, type Attempt } from '../../core/submit/attempts.js';
 import { NOTHING_DONE, inputChanged, type Checkpoint } from '../../core/submit/checkpoint.js';
@@ -11,7 +11,7 @@ import type { FoundChain, SubmitPlan } from '../../core/submit/submit.js';
 import { identifySource, keyPrefixOf, readSource, type SourceIdentity } from '../../core/submit/source.js';
 import { prepareState, readState, statePath, writeState, type ResumeState } from '../../core/submit/state-files.js';
 import { asLines, cautionOf, reportingForms } from '../../core/submit/text-form.js';
-import { usageError } from '../support/failure.js';
+import { usageError } from '../support/terminal/failure.js';
 import { earlierRun, inheritedAttempts } from './earlier-run.js';
 import { resumeWarning, windowWarning } from './window-warning.js';
 

@@ -1,9 +1,9 @@
 // Progress of `seq submit` on stderr. A bar with rate and ETA on a terminal when the total is known, else a line every
 // 10 s. Nothing in the first 300 ms, and nothing with -q. A wait is reported as soon as it begins, with its reason.
 import { performance } from 'node:perf_hooks';
-import { printable } from '../../core/base/printable.js';
+import { printable } from '../../core/text/printable.js';
 import type { SubmitProgress } from '../../core/submit/submit.js';
-import { ProgressBar } from '../support/progress-bar.js';
+import { ProgressBar } from '../support/terminal/progress-bar.js';
 
 const QUIET_MS = 300;
 const LINE_EVERY_MS = 10_000;

@@ -1,12 +1,12 @@
 // What `seq submit` shows of single lines: their results, and those that the producer has refused. With --results, text
 // and NDJSON have one line of output for each line of input, written as it comes. A document gathers them.
-import { EXIT, SeqError } from '../../core/base/errors.js';
-import { printable, printableDocument } from '../../core/base/printable.js';
-import { advice } from '../../core/base/steps.js';
-import { fieldOf } from '../../core/format/json-text.js';
+import { EXIT, SeqError } from '../../core/errors/errors.js';
+import { printable, printableDocument } from '../../core/text/printable.js';
+import { advice } from '../../core/errors/steps.js';
+import { fieldOf } from '../../core/format/json/json-text.js';
 import type { Outgoing, Settled } from '../../core/submit/call.js';
-import type { OutputFormat } from '../support/flags.js';
-import { ReaderGone, writeOut } from '../support/output.js';
+import type { OutputFormat } from '../support/flags/flags.js';
+import { ReaderGone, writeOut } from '../support/terminal/output.js';
 import type { Line } from '../output/outputs.js';
 import { allKeys } from '../present/all-keys.js';
 import { wireLine } from '../present/wire.js';

@@ -1,8 +1,8 @@
 // Which item does somebody mean who asks what happened to it?
-import { blank, seq } from '../../core/base/steps.js';
-import { keyProblem } from '../../core/format/items.js';
-import { usageError } from '../support/failure.js';
-import type { WantedItem } from '../../core/format/trace.js';
+import { blank, seq } from '../../core/errors/steps.js';
+import { keyProblem } from '../../core/format/chain/items.js';
+import { usageError } from '../support/terminal/failure.js';
+import type { WantedItem } from '../../core/format/http/trace.js';
 
 /** Throws a usage error unless the item is named in exactly one way. */
 export function wantedItem(key: string | undefined, height: number | undefined, index = 0): WantedItem {

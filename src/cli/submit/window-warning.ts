@@ -1,5 +1,5 @@
 // Warns before `seq submit` sends lines that an earlier run may have committed under keys that are now forgotten. Pure.
-import { duration } from '../../core/base/duration.js';
+import { duration } from '../../core/text/duration.js';
 import type { ResumeState } from '../../core/submit/state-files.js';
 import type { FoundChain } from '../../core/submit/submit.js';
 import { isFinishedOlderRun } from './earlier-run.js';

@@ -5,15 +5,15 @@ import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 import { warnOfAcceptedLoss } from '../../cli/compose/stores.js';
 import { presentSaved } from '../../cli/present/backup.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { EarlyRounds } from '../../cli/support/early-round.js';
-import { WATCH_FLAGS } from '../../cli/support/flags.js';
-import { readAbandonedChains } from '../../cli/support/supervisor.js';
-import { peerSource } from '../../core/adapters/backup/peer-source.js';
+import { EarlyRounds } from '../../cli/support/process/early-round.js';
+import { WATCH_FLAGS } from '../../cli/support/flags/flags.js';
+import { readAbandonedChains } from '../../cli/support/process/supervisor.js';
+import { peerSource } from '../../adapters/backup/peer-source.js';
 import { nothingToSave, outerTarget } from '../../core/backup/errors.js';
-import { BackupWriter } from '../../core/backup/save.js';
+import { BackupWriter } from '../../core/backup/save/save.js';
 import { hasTombstones, withoutChains } from '../../core/backup/source.js';
-import { namesText } from '../../core/base/names-text.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
+import { namesText } from '../../core/text/names-text.js';
+import { systemClock } from '../../core/base/system-clock.js';
 
 export default class BackupCreate extends BackupCommand<'backup.create'> {
   static override summary = 'Back up the chains of a store or a running sequencer';

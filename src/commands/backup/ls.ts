@@ -1,7 +1,7 @@
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { presentCatalog } from '../../cli/present/backup.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { requireCatalog } from '../../core/backup/catalog.js';
+import { requireCatalog } from '../../core/backup/catalog/catalog.js';
 
 export default class BackupLs extends BackupCommand<'backup.ls'> {
   static override summary = 'List the lanes, heights and snapshots in a backup';

@@ -1,16 +1,16 @@
 import { Flags } from '@oclif/core';
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
-import { asAge } from '../../cli/support/setting-types.js';
+import { asAge } from '../../cli/support/flags/setting-types.js';
 import { pruneQuestion, presentPruned } from '../../cli/present/backup-prune.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { confirmChange, givenCommand } from '../../cli/support/confirm.js';
-import { usageError } from '../../cli/support/failure.js';
-import { shortBackupAgeWarning } from '../../cli/support/short-age.js';
-import { ACT_FLAGS } from '../../cli/support/flags.js';
-import { requireCatalog } from '../../core/backup/catalog.js';
-import { estimatePrune, planPrune, pruneBackup } from '../../core/backup/prune.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
-import { withFlags } from '../../core/base/given-step.js';
+import { confirmChange, givenCommand } from '../../cli/support/terminal/confirm.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
+import { shortBackupAgeWarning } from '../../cli/support/flags/short-age.js';
+import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
+import { requireCatalog } from '../../core/backup/catalog/catalog.js';
+import { estimatePrune, planPrune, pruneBackup } from '../../core/backup/prune/prune.js';
+import { systemClock } from '../../core/base/system-clock.js';
+import { withFlags } from '../../core/errors/given-step.js';
 
 export default class BackupPrune extends BackupCommand<'backup.prune'> {
   static override summary = 'Compact a backup, and optionally delete old blocks';

@@ -3,9 +3,9 @@ import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { restoreBackup } from '../../cli/compose/backup-restore.js';
 import { presentRestored } from '../../cli/present/backup.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { heightFlag } from '../../cli/support/flags.js';
-import { parseTime } from '../../cli/support/time-window.js';
-import { parseCount } from '../../cli/support/units.js';
+import { heightFlag } from '../../cli/support/flags/flags.js';
+import { parseTime } from '../../cli/support/flags/time-window.js';
+import { parseCount } from '../../cli/support/flags/units.js';
 
 export default class BackupRestore extends BackupCommand<'backup.restore'> {
   static override summary = 'Restore a backup into a new store';

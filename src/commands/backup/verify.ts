@@ -1,9 +1,9 @@
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { presentVerified } from '../../cli/present/backup.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { requireCatalog } from '../../core/backup/catalog.js';
-import { mustHaveBegun } from '../../core/backup/restore-plan.js';
-import { verifyBackup } from '../../core/backup/verify.js';
+import { requireCatalog } from '../../core/backup/catalog/catalog.js';
+import { mustHaveBegun } from '../../core/backup/restore/restore-plan.js';
+import { verifyBackup } from '../../core/backup/verify/verify.js';
 
 export default class BackupVerify extends BackupCommand<'backup.verify'> {
   static override summary = 'Check a backup for damaged or missing data';

@@ -1,16 +1,16 @@
 import { Flags } from '@oclif/core';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { advice, seq, type NextStep } from '../../core/base/steps.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { advice, seq, type NextStep } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { isStoreDeleted } from '../../cli/compose/deleted-store.js';
-import { marginText } from '../../core/inspect/view/restart-safety.js';
+import { marginText } from '../../core/inspect/view/nodes/restart-safety.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { agreedGiven, firstSettings, laneSettingFlags } from '../../cli/run/agreed-given.js';
-import { givenCommand } from '../../cli/support/confirm.js';
-import { usageError } from '../../cli/support/failure.js';
-import { bootstrap } from '../../core/change/operate/bootstrap.js';
+import { givenCommand } from '../../cli/support/terminal/confirm.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
+import { bootstrap } from '../../core/change/init/bootstrap.js';
 import { firstHttpAddress, runStep } from '../../core/inspect/view/findings/facts.js';
-import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
+import { systemClock, systemRandom } from '../../core/base/system-clock.js';
 import { lowValues } from '../../cli/config/rules.js';
 import { setting } from '../../cli/config/settings.js';
 

@@ -6,13 +6,13 @@ import { confirmRecovery, recoveryOf } from '../../cli/compose/recovery.js';
 import { askOptions, startAgain } from '../../cli/compose/target.js';
 import { lanesRecoveryResult, recoveryResult } from '../../cli/present/cluster/recover.js';
 import { KindedResult, type ResultOf } from '../../cli/present/result.js';
-import { completes } from '../../cli/support/completes.js';
-import { usageError } from '../../cli/support/failure.js';
-import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
-import { unconfirmed } from '../../core/base/given-step.js';
-import { advice, isSeq, manual, seq, type NextStep } from '../../core/base/steps.js';
-import { amended, SeqError } from '../../core/base/errors.js';
-import { requireFinished } from '../../core/change/members/every-lane.js';
+import { completes } from '../../cli/support/flags/completes.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
+import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags/flags.js';
+import { unconfirmed } from '../../core/errors/given-step.js';
+import { advice, isSeq, manual, seq, type NextStep } from '../../core/errors/steps.js';
+import { amended, SeqError } from '../../core/errors/errors.js';
+import { requireFinished } from '../../core/change/every-lane.js';
 import { MAX_FENCE_BASE } from '../../core/protocol/fence.js';
 import { lanePattern, requireFit } from '../../core/fleet/pattern.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from '../../core/change/recovery/recovery.js';
@@ -25,11 +25,11 @@ import {
   withoutSequencerStarts,
 } from '../../core/change/recovery/next-steps.js';
 import { stepsAfterAbandoning, stepsOutOfGaps, type LaneGap } from '../../core/change/recovery/lane-gaps.js';
-import { isLaneName } from '../../core/base/lane-name.js';
+import { isLaneName } from '../../core/text/lane-name.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
 import { findUnusedCluster } from '../../cli/compose/unused-cluster.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 
 export default class ClusterRecover extends ChangeCommand<'cluster.recover'> {
   static override summary = 'Restore the cluster after a quorum of nodes has restarted or lost its data';

@@ -3,12 +3,12 @@ import { ChangeCommand } from '../../cli/command/change-command.js';
 import { changeInLanes } from '../../cli/command/change-lanes.js';
 import { membersChange } from '../../cli/present/cluster/members.js';
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
-import { completes } from '../../cli/support/completes.js';
-import { usageError } from '../../cli/support/failure.js';
-import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
-import { parseNodeFlag } from '../../cli/support/node-url.js';
-import { blank, seq } from '../../core/base/steps.js';
-import { resizing } from '../../core/change/members/lane-changes.js';
+import { completes } from '../../cli/support/flags/completes.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
+import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags/flags.js';
+import { parseNodeFlag } from '../../cli/support/flags/node-url.js';
+import { blank, seq } from '../../core/errors/steps.js';
+import { resizing } from '../../core/change/membership/lane-changes.js';
 
 export default class ClusterResize extends ChangeCommand<'cluster.resize'> {
   static override summary = 'Add or remove one node while the cluster is running';

@@ -1,16 +1,16 @@
 import { Flags } from '@oclif/core';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { namesText } from '../../core/base/names-text.js';
-import { seq } from '../../core/base/steps.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { namesText } from '../../core/text/names-text.js';
+import { seq } from '../../core/errors/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { agreedGiven, laneSettingFlags } from '../../cli/run/agreed-given.js';
 import { changeInLanes } from '../../cli/command/change-lanes.js';
-import { switchAutoRecover } from '../../core/change/auto-recover.js';
+import { switchAutoRecover } from '../../core/change/roster/auto-recover.js';
 import { changeText, membersChange } from '../../cli/present/cluster/members.js';
 import { KindedResult, type ResultOf } from '../../cli/present/result.js';
-import { usageError } from '../../cli/support/failure.js';
-import { ACT_FLAGS } from '../../cli/support/flags.js';
-import { changingSettings } from '../../core/change/members/lane-changes.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
+import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
+import { changingSettings } from '../../core/change/membership/lane-changes.js';
 import { NUMERIC_SETTINGS } from '../../core/protocol/lane-settings.js';
 
 export default class ClusterSet extends ChangeCommand<'cluster.set'> {

@@ -2,11 +2,11 @@ import { ChangeCommand } from '../../cli/command/change-command.js';
 import { fleetOf, laneAccess } from '../../core/fleet/lane-access.js';
 import { upgradeQuestion, upgradeResult } from '../../cli/present/cluster/upgrade.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { ACT_FLAGS } from '../../cli/support/flags.js';
+import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
 import { upgradeCluster } from '../../core/change/upgrade.js';
 import { lanesHeld } from '../../core/fleet/lanes-held.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { unconfirmed, withFlags } from '../../core/base/given-step.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { unconfirmed, withFlags } from '../../core/errors/given-step.js';
 
 export default class ClusterUpgrade extends ChangeCommand<'cluster.upgrade'> {
   static override summary = 'Raise the format level, once every sequencer runs this release';

@@ -6,8 +6,8 @@ import { offerFor, type TypedFlags } from '../../cli/start/completion-candidates
 import { lookUpNames } from '../../cli/start/completion-ids.js';
 import { readLine } from '../../cli/start/completion-line.js';
 import { completionReply, SHELLS, type Shell } from '../../cli/start/completion.js';
-import type { NameKind } from '../../cli/support/completes.js';
-import { resolveInChildProcesses } from '../../cli/support/child-lookup.js';
+import type { NameKind } from '../../cli/support/flags/completes.js';
+import { resolveInChildProcesses } from '../../cli/support/process/child-lookup.js';
 
 export default class CompletionLine extends SeqCommand<'completion.line'> {
   static override summary = 'Print what fits at the cursor, for the completion scripts';

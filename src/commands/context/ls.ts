@@ -1,5 +1,5 @@
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { blank, seq } from '../../core/base/steps.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { blank, seq } from '../../core/errors/steps.js';
 import { configPath } from '../../cli/config/file.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import type { ResultOf } from '../../cli/present/result.js';

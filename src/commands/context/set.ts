@@ -1,11 +1,11 @@
 import { Args, Flags } from '@oclif/core';
-import { seq } from '../../core/base/steps.js';
+import { seq } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { allKeys } from '../../cli/present/all-keys.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { configPath, updateConfig } from '../../cli/config/file.js';
 import { contextFromFlags } from '../../cli/config/context-edit.js';
-import { completes } from '../../cli/support/completes.js';
+import { completes } from '../../cli/support/flags/completes.js';
 
 export default class ContextSet extends SeqCommand<'context.set'> {
   static override summary = 'Create a context, or change some of its settings';

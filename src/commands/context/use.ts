@@ -1,10 +1,10 @@
 import { Args } from '@oclif/core';
-import { seq } from '../../core/base/steps.js';
+import { seq } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { configPath, updateConfig } from '../../cli/config/file.js';
 import { contextNotFound } from '../../cli/config/config-errors.js';
-import { completes } from '../../cli/support/completes.js';
+import { completes } from '../../cli/support/flags/completes.js';
 
 export default class ContextUse extends SeqCommand<'context.use'> {
   static override summary = 'Set the default context';

@@ -1,9 +1,9 @@
 import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { ACT_FLAGS, epochFlag } from '../../cli/support/flags.js';
+import { ACT_FLAGS, epochFlag } from '../../cli/support/flags/flags.js';
 import { healEffect, healResult } from '../../cli/present/cluster/epoch.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { healEpochs } from '../../core/change/operate/epoch.js';
+import { healEpochs } from '../../core/change/leadership/epoch.js';
 
 export default class EpochHeal extends ChangeCommand<'epoch.heal'> {
   static override summary = 'Raise the epoch on nodes where it is behind';

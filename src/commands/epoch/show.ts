@@ -1,9 +1,9 @@
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { READ_FLAGS } from '../../cli/support/flags.js';
+import { READ_FLAGS } from '../../cli/support/flags/flags.js';
 import { epochResult } from '../../cli/present/cluster/epoch.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
-import { readEpochs } from '../../core/change/operate/epoch.js';
+import { readEpochs } from '../../core/change/leadership/epoch.js';
 
 export default class EpochShow extends SeqCommand<'epoch.show'> {
   static override summary = "Show each node's epoch and compare it with the leader's";

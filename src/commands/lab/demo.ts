@@ -1,14 +1,14 @@
 import { Args } from '@oclif/core';
-import { seq } from '../../core/base/steps.js';
+import { seq } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { inspectLab, openLabCluster } from '../../cli/compose/lab.js';
 import { LAB_CONTEXT } from '../../cli/config/lab-context.js';
 import { withoutSettings } from '../../lab/environment.js';
 import { demoText, fleetDemoResult } from '../../cli/present/lab.js';
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
-import { completes } from '../../cli/support/completes.js';
-import { positiveFlag } from '../../cli/support/flags.js';
-import { EXIT } from '../../core/base/errors.js';
+import { completes } from '../../cli/support/flags/completes.js';
+import { positiveFlag } from '../../cli/support/flags/flags.js';
+import { EXIT } from '../../core/errors/errors.js';
 import { rejectApplicationLab } from '../../lab/application.js';
 import { chooseDemoFile } from '../../lab/demo-file.js';
 import { demoHolds, labDemo } from '../../lab/demo.js';

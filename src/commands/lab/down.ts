@@ -1,5 +1,5 @@
 import { Flags } from '@oclif/core';
-import { seq } from '../../core/base/steps.js';
+import { seq } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { removeLabContext } from '../../cli/config/lab-context.js';
 import type { ResultOf } from '../../cli/present/result.js';

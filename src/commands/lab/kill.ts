@@ -1,9 +1,9 @@
 import { constants } from 'node:os';
 import { Args, Flags } from '@oclif/core';
-import { advice, seq } from '../../core/base/steps.js';
+import { advice, seq } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { completes } from '../../cli/support/completes.js';
-import { usageError } from '../../cli/support/failure.js';
+import { completes } from '../../cli/support/flags/completes.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
 import { resolveName } from '../../cli/compose/lab.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { labKill } from '../../lab/act.js';

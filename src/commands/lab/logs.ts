@@ -1,7 +1,7 @@
 import { Args, Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { completes } from '../../cli/support/completes.js';
-import { countFlag } from '../../cli/support/flags.js';
+import { completes } from '../../cli/support/flags/completes.js';
+import { countFlag } from '../../cli/support/flags/flags.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { find } from '../../lab/act.js';
 import { pathsOf } from '../../lab/plan.js';

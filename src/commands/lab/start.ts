@@ -1,11 +1,11 @@
 import { Args } from '@oclif/core';
-import { seq } from '../../core/base/steps.js';
+import { seq } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { actResult } from '../../cli/present/lab.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { labStart } from '../../lab/act.js';
 import { labDirectory } from '../../lab/state.js';
-import { completes } from '../../cli/support/completes.js';
+import { completes } from '../../cli/support/flags/completes.js';
 
 export default class LabStart extends SeqCommand<'lab.start'> {
   static override summary = 'Restart a dead process of the lab, with the same name, port and data';

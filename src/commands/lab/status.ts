@@ -1,6 +1,6 @@
-import { seq } from '../../core/base/steps.js';
+import { seq } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { WATCH_FLAGS } from '../../cli/support/flags.js';
+import { WATCH_FLAGS } from '../../cli/support/flags/flags.js';
 import { LAB_CONTEXT } from '../../cli/config/lab-context.js';
 import { nextForLab, processTable } from '../../cli/present/lab.js';
 import { allKeys } from '../../cli/present/all-keys.js';

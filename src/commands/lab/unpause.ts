@@ -1,12 +1,12 @@
 import { Args } from '@oclif/core';
-import { seq } from '../../core/base/steps.js';
+import { seq } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { resolveName } from '../../cli/compose/lab.js';
 import { actResult } from '../../cli/present/lab.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { labUnpause } from '../../lab/act.js';
 import { labDirectory } from '../../lab/state.js';
-import { completes } from '../../cli/support/completes.js';
+import { completes } from '../../cli/support/flags/completes.js';
 
 export default class LabUnpause extends SeqCommand<'lab.unpause'> {
   static override summary = 'Resume a paused process of the lab (SIGCONT)';

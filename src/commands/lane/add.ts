@@ -2,12 +2,12 @@ import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { fleetOf } from '../../core/fleet/lane-access.js';
 import { laneNames, refuseLaneFlag } from '../../cli/command/lane-names.js';
-import { acceptedViews } from '../../core/nodes/found-cluster.js';
-import { ACT_FLAGS } from '../../cli/support/flags.js';
+import { acceptedViews } from '../../core/nodes/discovery/found-cluster.js';
+import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
 import { addedResult } from '../../cli/present/cluster/lanes.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { addLanes, newLaneDefaults } from '../../core/change/members/add-lanes.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { addLanes, newLaneDefaults } from '../../core/change/lanes/add-lanes.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 
 export default class LaneAdd extends ChangeCommand<'lane.add'> {
   static override summary = 'Add lanes (independent chains) to the cluster';

@@ -2,8 +2,8 @@ import { Flags } from '@oclif/core';
 import { ACROSS_GROUPS_FLAG, groupOptions, STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { balancedResult } from '../../cli/present/cluster/steer.js';
-import { advice } from '../../core/base/steps.js';
-import { placeLanes } from '../../core/change/steer/place-lanes.js';
+import { advice } from '../../core/errors/steps.js';
+import { placeLanes } from '../../core/change/placement/place-lanes.js';
 
 const RETIRE_GROUP = advice(
   'removed lanes do not move, so first let their consumers finish; then retire each process with seq lane drain, or ' +

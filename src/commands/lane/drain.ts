@@ -2,9 +2,9 @@ import { Args, Flags } from '@oclif/core';
 import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { drainedResult, drainEffect } from '../../cli/present/cluster/steer.js';
-import { completes } from '../../cli/support/completes.js';
-import { ACT_FLAGS } from '../../cli/support/flags.js';
-import { drainProcess, undoDrain } from '../../core/change/steer/drain-process.js';
+import { completes } from '../../cli/support/flags/completes.js';
+import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
+import { drainProcess, undoDrain } from '../../core/change/placement/drain-process.js';
 
 export default class LaneDrain extends SteerCommand<'lane.drain'> {
   static override summary = 'Move all lanes off a process, and shut it down';

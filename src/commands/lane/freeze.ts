@@ -1,10 +1,10 @@
 import { Args, Flags } from '@oclif/core';
 import { FreezeCommand } from '../../cli/command/freeze-command.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { completes } from '../../cli/support/completes.js';
-import { usageError } from '../../cli/support/failure.js';
-import { ACT_FLAGS, durationFlag } from '../../cli/support/flags.js';
-import { advice } from '../../core/base/steps.js';
+import { completes } from '../../cli/support/flags/completes.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
+import { ACT_FLAGS, durationFlag } from '../../cli/support/flags/flags.js';
+import { advice } from '../../core/errors/steps.js';
 
 const MAX_FREEZE_MS = 365 * 86_400_000;
 

@@ -1,8 +1,8 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { refuseLaneFlag } from '../../cli/command/lane-names.js';
-import { completes } from '../../cli/support/completes.js';
-import { LANES_FLAG, WATCH_FLAGS } from '../../cli/support/flags.js';
+import { completes } from '../../cli/support/flags/completes.js';
+import { LANES_FLAG, WATCH_FLAGS } from '../../cli/support/flags/flags.js';
 import { listResult } from '../../cli/present/cluster/overview.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { overviewOf, type LaneOrder } from '../../core/inspect/survey/overview.js';

@@ -1,11 +1,11 @@
 import { Flags } from '@oclif/core';
-import { seq } from '../../core/base/steps.js';
+import { seq } from '../../core/errors/steps.js';
 import { ACROSS_GROUPS_FLAG, groupOptions, STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { laneNames } from '../../cli/command/lane-names.js';
 import { placedResult } from '../../cli/present/cluster/steer.js';
-import { placeLanes } from '../../core/change/steer/place-lanes.js';
-import { completes, type Completion } from '../../cli/support/completes.js';
+import { placeLanes } from '../../core/change/placement/place-lanes.js';
+import { completes, type Completion } from '../../cli/support/flags/completes.js';
 
 export default class LaneMove extends SteerCommand<'lane.move'> {
   static override summary = 'Move lanes to another seq run --lanes process';

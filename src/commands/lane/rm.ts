@@ -2,14 +2,14 @@ import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { fleetOf } from '../../core/fleet/lane-access.js';
 import { laneNames, refuseLaneFlag } from '../../cli/command/lane-names.js';
-import type { Completion } from '../../cli/support/completes.js';
-import { ACT_FLAGS } from '../../cli/support/flags.js';
+import type { Completion } from '../../cli/support/flags/completes.js';
+import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
 import { removedResult, removeEffect, removeText } from '../../cli/present/cluster/lanes.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { removeLanes } from '../../core/change/members/remove-lanes.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { levelOf } from '../../core/format/level.js';
-import { acceptedViews } from '../../core/nodes/found-cluster.js';
+import { removeLanes } from '../../core/change/lanes/remove-lanes.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { levelOf } from '../../core/format/versions/level.js';
+import { acceptedViews } from '../../core/nodes/discovery/found-cluster.js';
 
 /** How long running stores get to delete the lanes before the result lists them as pending. */
 const DELETION_MS = 5000;

@@ -1,8 +1,8 @@
 import { Args, Flags } from '@oclif/core';
 import { FreezeCommand } from '../../cli/command/freeze-command.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { completes } from '../../cli/support/completes.js';
-import { ACT_FLAGS } from '../../cli/support/flags.js';
+import { completes } from '../../cli/support/flags/completes.js';
+import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
 
 export default class LaneUnfreeze extends FreezeCommand {
   static override summary = 'Accept new items again (same as lane freeze --undo)';

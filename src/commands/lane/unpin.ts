@@ -1,10 +1,10 @@
-import { seq } from '../../core/base/steps.js';
+import { seq } from '../../core/errors/steps.js';
 import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { laneNames } from '../../cli/command/lane-names.js';
 import { placedResult } from '../../cli/present/cluster/steer.js';
-import { placeLanes } from '../../core/change/steer/place-lanes.js';
-import type { Completion } from '../../cli/support/completes.js';
+import { placeLanes } from '../../core/change/placement/place-lanes.js';
+import type { Completion } from '../../cli/support/flags/completes.js';
 
 export default class LaneUnpin extends SteerCommand<'lane.unpin'> {
   static override summary = 'Return pinned or moved lanes to automatic placement';

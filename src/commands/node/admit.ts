@@ -1,18 +1,18 @@
 import { Flags } from '@oclif/core';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { withFlags } from '../../core/base/given-step.js';
-import { blank, seq } from '../../core/base/steps.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { withFlags } from '../../core/errors/given-step.js';
+import { blank, seq } from '../../core/errors/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
-import { usageError } from '../../cli/support/failure.js';
+import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags/flags.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
-import { scopeOf } from '../../core/change/members/cluster-change.js';
+import { scopeOf } from '../../core/change/membership/cluster-change.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
 import { withLanes, type HomeResult } from '../../cli/present/cluster/every-lane.js';
-import { admittedInLanes } from '../../core/change/members/admitted-lanes.js';
-import { askReplacement } from '../../core/change/operate/readmit-damaged.js';
-import { awaitAdmission } from '../../core/change/operate/await-admission.js';
+import { admittedInLanes } from '../../core/change/membership/admitted-lanes.js';
+import { askReplacement } from '../../core/change/membership/readmit-damaged.js';
+import { awaitAdmission } from '../../core/change/membership/await-admission.js';
 
 export default class NodeAdmit extends ChangeCommand<'node.admit'> {
   static override summary = 'Wait for nodes to be re-admitted, or rebuild a damaged one';

@@ -1,10 +1,10 @@
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { READ_FLAGS } from '../../cli/support/flags.js';
+import { READ_FLAGS } from '../../cli/support/flags/flags.js';
 import { nodeListResult } from '../../cli/present/cluster/cluster-view.js';
-import { everyNamed } from '../../core/nodes/found-cluster.js';
+import { everyNamed } from '../../core/nodes/discovery/found-cluster.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
-import { refuseNoAnswer } from '../../core/inspect/view/no-answer.js';
+import { refuseNoAnswer } from '../../core/inspect/view/nodes/no-answer.js';
 
 export default class NodeList extends SeqCommand<'node.list'> {
   static override summary = 'List the Redis nodes with their state, epoch and lag';

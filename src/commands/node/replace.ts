@@ -3,11 +3,11 @@ import { ChangeCommand } from '../../cli/command/change-command.js';
 import { changeInLanes } from '../../cli/command/change-lanes.js';
 import { replaceChange } from '../../cli/present/cluster/replace.js';
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
-import { usageError } from '../../cli/support/failure.js';
-import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
-import { parseNodeFlag } from '../../cli/support/node-url.js';
-import { blank, seq } from '../../core/base/steps.js';
-import { replacing } from '../../core/change/members/lane-changes.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
+import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags/flags.js';
+import { parseNodeFlag } from '../../cli/support/flags/node-url.js';
+import { blank, seq } from '../../core/errors/steps.js';
+import { replacing } from '../../core/change/membership/lane-changes.js';
 
 export default class NodeReplace extends ChangeCommand<'node.replace'> {
   static override summary = 'Move a node to a new, empty Redis server';

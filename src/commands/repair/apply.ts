@@ -1,4 +1,4 @@
-import { ACT_FLAGS } from '../../cli/support/flags.js';
+import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { REPAIR_FLAGS, RepairCommand } from '../../cli/command/repair-command.js';
 

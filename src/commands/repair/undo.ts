@@ -1,5 +1,5 @@
 import { Flags } from '@oclif/core';
-import { ACT_FLAGS } from '../../cli/support/flags.js';
+import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
 import { undoneResult } from '../../cli/present/stream/repair.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { REPAIR_FLAGS, RepairCommand } from '../../cli/command/repair-command.js';

@@ -1,4 +1,4 @@
-import { READ_FLAGS } from '../../cli/support/flags.js';
+import { READ_FLAGS } from '../../cli/support/flags/flags.js';
 import { provenResult } from '../../cli/present/stream/repair.js';
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { REPAIR_FLAGS, REPAIR_LANES_FLAG, RepairCommand, type RepairFlags } from '../../cli/command/repair-command.js';

@@ -1,14 +1,14 @@
 import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { Args, Flags, type Interfaces } from '@oclif/core';
-import { printable } from '../../core/base/printable.js';
-import { advice, seq } from '../../core/base/steps.js';
+import { printable } from '../../core/text/printable.js';
+import { advice, seq } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { checkServiceSettings, omittedSettings, runFlagsOf } from '../../cli/run/flags.js';
 import { groupOf } from '../../cli/run/settings.js';
 import { setting, settingText, withoutEmptyProtection } from '../../cli/config/settings.js';
-import { completes } from '../../cli/support/completes.js';
-import { RUN_GROUPS, type SettingName } from '../../cli/support/settings-table.js';
+import { completes } from '../../cli/support/flags/completes.js';
+import { RUN_GROUPS, type SettingName } from '../../cli/support/flags/settings-table.js';
 import {
   backupWarnings,
   composeSecretComments,
@@ -23,9 +23,9 @@ import { DEFAULT_VOLUME_BYTES, kubernetesFile } from '../../cli/deploy/kubernete
 import { systemdUnit } from '../../cli/deploy/systemd.js';
 import { serviceOf, secretComments, type Service } from '../../cli/deploy/service.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { usageError } from '../../cli/support/failure.js';
-import { positiveFlag, sizeFlag } from '../../cli/support/flags.js';
-import { checkListen, parseListen } from '../../core/adapters/serve/listen.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
+import { positiveFlag, sizeFlag } from '../../cli/support/flags/flags.js';
+import { checkListen, parseListen } from '../../adapters/http-server/listener/listen.js';
 
 const KINDS = ['systemd', 'compose', 'kubernetes'] as const;
 const MIN_VOLUME_BYTES = 2 ** 30;

@@ -2,7 +2,7 @@ import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { downgradeStore } from '../../cli/compose/stores.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 
 const RELEASES = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'] as const;
 

@@ -1,27 +1,27 @@
 import { Args } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { rosterAt } from '../../core/change/auto-recover.js';
+import { rosterAt } from '../../core/change/roster/auto-recover.js';
 import type { Data } from '../../cli/output/outputs.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import type { Completion } from '../../cli/support/completes.js';
-import { usageError } from '../../cli/support/failure.js';
-import { ACT_FLAGS } from '../../cli/support/flags.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { namesText } from '../../core/base/names-text.js';
-import { advice, seq } from '../../core/base/steps.js';
+import type { Completion } from '../../cli/support/flags/completes.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
+import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { namesText } from '../../core/text/names-text.js';
+import { advice, seq } from '../../core/errors/steps.js';
 import {
   forgetStores,
   forkWarnings,
   readRoster,
   refusalWithoutQuorum,
   requireAbsent,
-} from '../../core/change/edit-roster.js';
-import { onlyCopyWarnings, readLaneCopies } from '../../core/change/steer/only-copies.js';
+} from '../../core/change/roster/edit-roster.js';
+import { onlyCopyWarnings, readLaneCopies } from '../../core/change/roster/only-copies.js';
 import { Fleet } from '../../core/inspect/survey/fleet.js';
-import { auditChange } from '../../core/nodes/audit-record.js';
-import type { LaneAccess } from '../../core/nodes/find-lane.js';
-import type { OpenCluster } from '../../core/nodes/found-cluster.js';
-import { seatText } from '../../core/nodes/roster-posts.js';
+import { auditChange } from '../../core/nodes/records/audit-record.js';
+import type { LaneAccess } from '../../core/nodes/discovery/find-lane.js';
+import type { OpenCluster } from '../../core/nodes/discovery/found-cluster.js';
+import { seatText } from '../../core/nodes/records/roster-posts.js';
 import { openForks } from '../../core/protocol/roster.js';
 
 export default class StoreForget extends ChangeCommand<'store.forget'> {

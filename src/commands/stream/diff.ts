@@ -1,13 +1,13 @@
 import { Flags } from '@oclif/core';
 import { diffResult } from '../../cli/present/stream/stream-diff.js';
-import { advice, seq } from '../../core/base/steps.js';
+import { advice, seq } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { usageError } from '../../cli/support/failure.js';
-import { FUEL_FLAGS, READ_FLAGS, positiveFlag, RANGE_FLAGS } from '../../cli/support/flags.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
+import { FUEL_FLAGS, READ_FLAGS, positiveFlag, RANGE_FLAGS } from '../../cli/support/flags/flags.js';
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
 import { diffStreams } from '../../core/inspect/stream/matrix-diff.js';
-import { EXIT } from '../../core/base/errors.js';
+import { EXIT } from '../../core/errors/errors.js';
 
 export default class StreamDiff extends SeqCommand<'stream.diff'> {
   static override summary = 'Compare one node with the committed chain, or two nodes with each other';

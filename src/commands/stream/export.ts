@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { Flags } from '@oclif/core';
-import { advice } from '../../core/base/steps.js';
+import { advice } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { usageError } from '../../cli/support/failure.js';
-import { LANES_FLAG, RANGE_FLAGS } from '../../cli/support/flags.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
+import { LANES_FLAG, RANGE_FLAGS } from '../../cli/support/flags/flags.js';
 import { exportResult } from '../../cli/present/bundle.js';
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { writeBundle } from '../../cli/compose/write-bundle.js';
-import type { ExportOptions } from '../../core/adapters/bundle/export.js';
+import type { ExportOptions } from '../../adapters/bundle/export.js';
 import { makeFolder } from '../../core/base/home.js';
 
 type Wanted = Record<'from' | 'to', number | undefined> & { 'no-payloads': boolean };

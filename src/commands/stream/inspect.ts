@@ -1,8 +1,8 @@
 import { Flags } from '@oclif/core';
-import { advice } from '../../core/base/steps.js';
+import { advice } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { usageError } from '../../cli/support/failure.js';
-import { FUEL_FLAGS, heightFlag, READ_FLAGS, positiveFlag, RANGE_FLAGS } from '../../cli/support/flags.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
+import { FUEL_FLAGS, heightFlag, READ_FLAGS, positiveFlag, RANGE_FLAGS } from '../../cli/support/flags/flags.js';
 import type { FuelRow } from '../../core/fuel/matrix.js';
 import type { FuelCluster } from '../../cli/compose/fuel-nodes.js';
 import { MatrixWriter } from '../../cli/stream/matrix-writer.js';

@@ -1,5 +1,5 @@
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { READ_FLAGS, positiveFlag } from '../../cli/support/flags.js';
+import { READ_FLAGS, positiveFlag } from '../../cli/support/flags/flags.js';
 import { orphansResult } from '../../cli/present/stream/orphans.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { readOrphans } from '../../core/read/orphans.js';

@@ -1,19 +1,19 @@
 import { Flags } from '@oclif/core';
-import { advice } from '../../core/base/steps.js';
-import type { SeqError } from '../../core/base/errors.js';
-import type { CommittedBlock } from '../../core/base/ports.js';
+import { advice } from '../../core/errors/steps.js';
+import type { SeqError } from '../../core/errors/errors.js';
+import type { CommittedBlock } from '../../core/ports/ports.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { usageError } from '../../cli/support/failure.js';
-import { BUNDLE_FLAG, heightFlag, LANES_FLAG, positiveFlag } from '../../cli/support/flags.js';
+import { usageError } from '../../cli/support/terminal/failure.js';
+import { BUNDLE_FLAG, heightFlag, LANES_FLAG, positiveFlag } from '../../cli/support/flags/flags.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { parseTimeWindow } from '../../cli/support/time-window.js';
-import { parseCount } from '../../cli/support/units.js';
+import { parseTimeWindow } from '../../cli/support/flags/time-window.js';
+import { parseCount } from '../../cli/support/flags/units.js';
 import { openArchives, readOffline } from '../../cli/compose/archives.js';
 import { warnOfAcceptedLoss } from '../../cli/compose/stores.js';
 import { nodesAfterRecovery } from '../../core/read/tail-recovered.js';
 import { TailWriter } from '../../cli/stream/tail-writer.js';
 import type { TailLanesOptions } from '../../cli/stream/tail-lanes.js';
-import { parseCursor } from '../../core/format/cursor.js';
+import { parseCursor } from '../../core/format/chain/cursor.js';
 import { tailBlocks, tailFromCursor, tailSince, type TailOptions } from '../../core/read/tail.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 

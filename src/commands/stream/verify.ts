@@ -1,13 +1,13 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { verifyResult } from '../../cli/present/stream/stream-verify.js';
-import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS, RANGE_FLAGS } from '../../cli/support/flags.js';
+import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS, RANGE_FLAGS } from '../../cli/support/flags/flags.js';
 import type { FuelCluster } from '../../cli/compose/fuel-nodes.js';
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { askOptions } from '../../cli/compose/target.js';
 import { verifyStreams, type VerifyOptions } from '../../core/inspect/stream/verify.js';
-import { EXIT } from '../../core/base/errors.js';
+import { EXIT } from '../../core/errors/errors.js';
 
 export default class StreamVerify extends SeqCommand<'stream.verify'> {
   static override summary = 'Verify every block on every node, and that no two nodes contradict each other';

@@ -1,6 +1,6 @@
 // A bucket answers each request after tens of milliseconds, so several are under way at a time. Their results are given
 // out in order, and their number and bytes are bounded.
-import { MOST_FILE_BYTES } from './files.js';
+import { MOST_FILE_BYTES } from './layout/files.js';
 import type { BackupTarget, ListedFile } from './target.js';
 
 const AHEAD_BYTES = 12 * 1024 ** 2;

@@ -1,7 +1,7 @@
 // The errors of backups. A backup that is refused is not changed.
-import { DEFAULT_LANE } from '../base/default-lane.js';
-import { advice, blank, seq, type NextStep } from '../base/steps.js';
-import { amended, SeqError } from '../base/errors.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
+import { advice, blank, seq, type NextStep } from '../errors/steps.js';
+import { amended, SeqError } from '../errors/errors.js';
 import type { Height } from '../protocol/types.js';
 
 export const laneName = (lane: string): string => (lane === DEFAULT_LANE ? 'the default lane' : `lane ${lane}`);

@@ -1,13 +1,13 @@
 // The port from which a backup is written: the chains of a store, or of a sequencer that is asked over HTTP.
-import type { SeqError } from '../base/errors.js';
-import type { ClusterIdentity, CommittedBlock, RegistryCopy } from '../base/ports.js';
-import type { SnapshotSource } from '../base/snapshots.js';
-import type { HistoryReader } from '../base/state-history.js';
-import type { EarlierWindow } from '../base/store-folder.js';
-import type { TombstoneReader } from '../base/tombstones.js';
-import { clusterIdOf } from '../format/generation.js';
+import type { SeqError } from '../errors/errors.js';
+import type { ClusterIdentity, CommittedBlock, RegistryCopy } from '../ports/ports.js';
+import type { SnapshotSource } from '../ports/snapshots.js';
+import type { HistoryReader } from '../ports/state-history.js';
+import type { EarlierWindow } from '../ports/store-folder.js';
+import type { TombstoneReader } from '../ports/tombstones.js';
+import { clusterIdOf } from '../format/chain/generation.js';
 import type { Height } from '../protocol/types.js';
-import type { ChainNote } from './files.js';
+import type { ChainNote } from './layout/files.js';
 
 export interface SourceChain {
   note: ChainNote;

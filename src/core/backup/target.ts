@@ -1,6 +1,6 @@
 // The port to the storage of a backup: a directory or a bucket. Names are paths with `/`, relative to the target.
-import { advice } from '../base/steps.js';
-import { SeqError } from '../base/errors.js';
+import { advice } from '../errors/steps.js';
+import { SeqError } from '../errors/errors.js';
 
 export interface ListedFile {
   name: string;

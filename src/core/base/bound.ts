@@ -1,7 +1,7 @@
 // Reads the value of `--keep`, from a flag or from a sequencer's summary.
-import { tryParseDuration } from './time-text.js';
-import type { Bound } from './trimmed.js';
-import { tryParseSize } from './units.js';
+import { tryParseDuration } from '../text/time-text.js';
+import type { Bound } from '../ports/trimmed.js';
+import { tryParseSize } from '../text/units.js';
 
 /** `30d`, `10GiB` or `100000`: an age, a size or a number of blocks. Invalid text yields undefined. */
 export function tryParseBound(text: string): Bound | undefined {

@@ -1,8 +1,8 @@
 // Logs the progress of a sequencer's long work, and keeps the latest line for `seq status`.
-import type { HostLog } from './log.js';
-import type { Clock } from './ports.js';
-import { formatProgress, PROGRESS_LINE_INTERVAL_MS, ProgressMeter, type BeginPhase } from './progress.js';
-import type { Cancel } from './schedule.js';
+import type { HostLog } from '../ports/log.js';
+import type { Clock } from '../ports/ports.js';
+import { formatProgress, PROGRESS_LINE_INTERVAL_MS, ProgressMeter, type BeginPhase } from '../text/progress.js';
+import type { Cancel } from '../ports/schedule.js';
 
 export class ProgressLog {
   /** Undefined during the first interval, and after `end`. */

@@ -1,7 +1,7 @@
 // Shortcuts: code that makes seq faster and changes nothing else. The environment variable SEQ_DISABLE switches each
 // one off. So its gain can be measured, and the plain code path can be tested (docs/ARCHITECTURE.md, "Shortcuts").
-import { advice } from './steps.js';
-import { SeqError } from './errors.js';
+import { advice } from '../errors/steps.js';
+import { SeqError } from '../errors/errors.js';
 
 export const SHORTCUTS = ['fast-append', 'own-resp', 'command-index'] as const;
 export type Shortcut = (typeof SHORTCUTS)[number];

@@ -1,11 +1,11 @@
 // Finds where a read from a time begins, for `stream tail`, the HTTP feeds and the client. A binary search is exact,
 // because a block's timestamp is never below its parent's (I5). Many blocks may have the same timestamp.
 import type { Height } from '../protocol/types.js';
-import { SeqError } from './errors.js';
-import type { CommittedBlock } from './ports.js';
-import { advice, seq } from './steps.js';
-import { BlockPending } from './store-backfill.js';
-import { BlockTrimmed } from './trimmed.js';
+import { SeqError } from '../errors/errors.js';
+import type { CommittedBlock } from '../ports/ports.js';
+import { advice, seq } from '../errors/steps.js';
+import { BlockPending } from '../ports/store-backfill.js';
+import { BlockTrimmed } from '../ports/trimmed.js';
 
 export interface TimestampSource {
   head: Height;

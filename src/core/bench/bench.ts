@@ -2,15 +2,15 @@
 // run in turns, one operation at a time, no faster than the requested rate. The lane is bootstrapped, led, and always
 // deleted at the end. Its keys have a lifetime, in case this process is killed. The cluster's own lanes are not
 // touched; they only feel the load.
-import { seq } from '../base/steps.js';
-import { pause } from '../nodes/pause.js';
+import { seq } from '../errors/steps.js';
+import { pause } from '../base/pause.js';
 import { tellAll } from '../nodes/ask-all.js';
-import { familyOf } from '../format/generation.js';
-import { SeqError } from '../base/errors.js';
-import { genesisHash, makeBlock } from '../format/block.js';
-import type { BenchServer, Clock, NodePort, Random } from '../base/ports.js';
+import { familyOf } from '../format/chain/generation.js';
+import { SeqError } from '../errors/errors.js';
+import { genesisHash, makeBlock } from '../format/chain/block.js';
+import type { BenchServer, Clock, NodePort, Random } from '../ports/ports.js';
 import type { Block, NodeCall, ReplyTo } from '../protocol/types.js';
-import { bootstrap } from '../change/operate/bootstrap.js';
+import { bootstrap } from '../change/init/bootstrap.js';
 
 export interface BenchOptions {
   servers: readonly { node: NodePort; server: BenchServer }[];

@@ -1,7 +1,7 @@
 // Handles what killed measurements have left. A key can get a lifetime only once it exists. A process that dies in
 // between leaves a key without one. So the lane is recorded before it is created, and the next measurement gives its
 // remaining keys a lifetime. Nothing is deleted, because the other measurement may still run.
-import type { BenchServer, Clock, NodePort } from '../base/ports.js';
+import type { BenchServer, Clock, NodePort } from '../ports/ports.js';
 import { askAll } from '../nodes/ask-all.js';
 
 const RECORDS = 200;

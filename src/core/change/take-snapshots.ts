@@ -1,10 +1,10 @@
 // `seq snapshot`: asks sequencers to take a snapshot now, and reports what each did. Every sequencer keeps its own,
 // so one that fails does not hold up the others.
-import type { SeqError } from '../base/errors.js';
-import { callRoute, type Reply } from '../nodes/call-route.js';
-import { digestOfSnapshot, heightOfSnapshot } from '../format/snapshot.js';
-import { laneAddress } from '../format/process-lane.js';
-import { askStoreStatus, type SequencerAccess } from '../nodes/sequencer-client.js';
+import type { SeqError } from '../errors/errors.js';
+import { callRoute, type Reply } from '../sequencer-api/call-route.js';
+import { digestOfSnapshot, heightOfSnapshot } from '../format/chain/snapshot.js';
+import { laneAddress } from '../format/heartbeat/process-lane.js';
+import { askStoreStatus, type SequencerAccess } from '../sequencer-api/sequencer-client.js';
 import type { Height } from '../protocol/types.js';
 
 const ASK_MS = 3000;

@@ -2,9 +2,9 @@
 // the records of the nodes are raised first, which locks older releases out. Then the leader lets the nodes note the
 // level in the configuration, so that nodes that are admitted later get it. A lane without a leader leaves that to its
 // next one. No progress is stored: a second run finds on the nodes what is done.
-import { DEFAULT_LANE } from '../base/default-lane.js';
-import { advice, seq, type NextStep } from '../base/steps.js';
-import { SeqError } from '../base/errors.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
+import { advice, seq, type NextStep } from '../errors/steps.js';
+import { SeqError } from '../errors/errors.js';
 import {
   planLanes,
   changeEveryLane,
@@ -12,23 +12,23 @@ import {
   type EveryLaneOptions,
   type LaneOutcome,
   type LanePlan,
-} from './members/every-lane.js';
-import { findLane, memberViews, openFound, type FoundLane } from '../nodes/find-lane.js';
-import type { SharedOptions } from './members/lane-changes.js';
+} from './every-lane.js';
+import { findLane, memberViews, openFound, type FoundLane } from '../nodes/discovery/find-lane.js';
+import type { SharedOptions } from './membership/lane-changes.js';
 import { hasNoMembers } from '../fleet/lanes-held.js';
-import { FORMAT_LEVEL } from '../format/level.js';
-import { refuseNewerNodes } from '../format/newer.js';
-import { releasesOf, releasesText, type SequencerRelease } from '../format/skew.js';
+import { FORMAT_LEVEL } from '../format/versions/level.js';
+import { refuseNewerNodes } from '../format/versions/newer.js';
+import { releasesOf, releasesText, type SequencerRelease } from '../format/versions/skew.js';
 import { askAll } from '../nodes/ask-all.js';
-import { auditChange } from '../nodes/audit-record.js';
-import { changeMembers } from './operate/change-members.js';
-import { requireNoAdmission } from './operate/new-server.js';
-import type { NodePort } from '../base/ports.js';
-import { PROCESS_LANE } from '../format/process-lane.js';
+import { auditChange } from '../nodes/records/audit-record.js';
+import { changeMembers } from './membership/change-members.js';
+import { requireNoAdmission } from './membership/new-server.js';
+import type { NodePort } from '../ports/ports.js';
+import { PROCESS_LANE } from '../format/heartbeat/process-lane.js';
 import { incarnationNamed, parseConfiguration, quorumFor } from '../protocol/configuration.js';
 import { quorumOf } from '../protocol/quorum.js';
 import type { NodeView } from '../protocol/types.js';
-import { absentSequencers } from '../inspect/view/presence.js';
+import { absentSequencers } from '../inspect/view/sequencers/presence.js';
 
 export interface UpgradeOptions extends SharedOptions {
   /** The lane whose nodes the command was given. */

@@ -1,7 +1,7 @@
 // A consumer's checkpoint across changes of its pattern and scopes (docs/decisions/0015). Each coverage is verified
 // with the filter that it was made with. A removed lane is then finished, is delivered, or is named as in doubt. Pure.
 import { createHash } from 'node:crypto';
-import type { Interruptible } from '../base/interruptible.js';
+import type { Interruptible } from '../ports/interruptible.js';
 import {
   formatCheckpoint,
   isStorableFilter,
@@ -13,8 +13,8 @@ import {
   type FinishedLane,
   type RemovalCheckpoint,
   type RemovalKey,
-} from '../format/removal-checkpoint.js';
-import { LIST_WAS_LOST } from '../format/process-lane.js';
+} from '../format/chain/removal-checkpoint.js';
+import { LIST_WAS_LOST } from '../format/heartbeat/process-lane.js';
 import type { Lanes } from './entries.js';
 import { alternativesOf, includesPattern, uncheckedPattern } from './pattern.js';
 import { compareKeys, RemovalLedger, type RemovalLog } from './removal-ledger.js';

@@ -1,10 +1,10 @@
 // One entry of the lane registry, and how the registries of several nodes are merged (docs/decisions/0015). The
 // registry says which lanes there are. No rule of consensus depends on it. Pure, but for a cache.
-import { quorumOf } from '../base/config.js';
-import { isLaneName } from '../base/lane-name.js';
-import { formatNewer } from '../format/newer.js';
-import { parseServices, type Service } from '../format/presence.js';
-import { LIST_WAS_LOST } from '../format/process-lane.js';
+import { quorumOf } from '../timings/config.js';
+import { isLaneName } from '../text/lane-name.js';
+import { formatNewer } from '../format/versions/newer.js';
+import { parseServices, type Service } from '../format/heartbeat/presence.js';
+import { LIST_WAS_LOST } from '../format/heartbeat/process-lane.js';
 import { MAX_NUMBER, type Height, type LaneText } from '../protocol/types.js';
 
 /**

@@ -1,6 +1,6 @@
 // The two registry changes that move a lane between groups (docs/PROTOCOL.md section 2, "Groups"). The first adds the
 // new group to those that run the lane. The second removes the others, once the new group can do without them. Pure.
-import { factOf } from '../format/presence.js';
+import { factOf } from '../format/heartbeat/presence.js';
 import type { Presence } from '../protocol/types.js';
 import type { LaneEntry } from './entries.js';
 import { ALL_GROUPS, FULL_COPIES, sourcesOf, targetsOf, type Assignment, type GroupMember } from './groups.js';

@@ -1,6 +1,6 @@
 // Which processes run a lane that the registry assigns to a group (docs/PROTOCOL.md section 2, "Groups"). Assignments
 // only decide who does the work. Consensus does not depend on them, and they never cause a deletion. Pure.
-import { SERVICES, type Service } from '../format/presence.js';
+import { SERVICES, type Service } from '../format/heartbeat/presence.js';
 import type { LaneEntry } from './entries.js';
 import { placementOrder, type Candidate } from './placement.js';
 

@@ -1,6 +1,6 @@
 // Keeps the lane registry in the data of the nodes (docs/PROTOCOL.md section 2): gives a member what it lacks, and a
 // member that lost its data the whole registry. Such a member counts again from then on.
-import { SeqError } from '../base/errors.js';
+import { SeqError } from '../errors/errors.js';
 import { judgeLanes, mergeLanes, missingFrom, refuseNewerEntries, type LaneEntry, type Lanes } from './entries.js';
 import {
   noteOn,

@@ -1,9 +1,9 @@
 // The lanes of a cluster as the commands need them: their names, and their nodes over shared connections.
 import { keepRegistry } from './keep-registry.js';
-import type { LaneAccess } from '../nodes/find-lane.js';
-import { requireCluster, type OpenCluster } from '../nodes/found-cluster.js';
-import { DEFAULT_LANE } from '../base/default-lane.js';
-import type { Clock, NodePort } from '../base/ports.js';
+import type { LaneAccess } from '../nodes/discovery/find-lane.js';
+import { requireCluster, type OpenCluster } from '../nodes/discovery/found-cluster.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
+import type { Clock, NodePort } from '../ports/ports.js';
 
 /** A call of many lanes at once waits for the others. */
 const LANE_LIMIT_MS = 1000;

@@ -1,15 +1,15 @@
 // Finds the lanes on a set of servers, and those that still have a given server as a member. Lanes are found through
 // the nodes of the default lane. If it moved away from a lane, nobody would find that lane, and its name could be given
 // to a second chain. So the default lane leaves a server last (docs/decisions/0015).
-import { advice, seq } from '../base/steps.js';
-import { quorumOf } from '../base/config.js';
-import { EXIT, SeqError } from '../base/errors.js';
-import type { LanesScanned } from '../base/ports.js';
-import { clusterIdOf, isOfRemovedLane, isRetired } from '../format/generation.js';
+import { advice, seq } from '../errors/steps.js';
+import { quorumOf } from '../timings/config.js';
+import { EXIT, SeqError } from '../errors/errors.js';
+import type { LanesScanned } from '../ports/ports.js';
+import { clusterIdOf, isOfRemovedLane, isRetired } from '../format/chain/generation.js';
 import { describeReply } from '../protocol/describe.js';
 import { serverOf, type NodeReply, type NodeView } from '../protocol/types.js';
 import { entriesOf, judgeLanes, mergeLanes, type Lanes } from './entries.js';
-import { inTurns } from '../nodes/in-turns.js';
+import { inTurns } from '../base/in-turns.js';
 import type { RegistryNodes } from './registry.js';
 import {
   findLane,
@@ -18,7 +18,7 @@ import {
   type FoundLane,
   type LaneAccess,
   type NodeAt,
-} from '../nodes/find-lane.js';
+} from '../nodes/discovery/find-lane.js';
 
 export const LANES_AT_ONCE = 32;
 /** A command that only judges scans this many keys of a server for lanes. The server may be full of other data. */

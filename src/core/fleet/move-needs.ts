@@ -1,7 +1,7 @@
 // A move never takes a lane's child process or backup away (docs/PROTOCOL.md section 2, "Groups"). This file compares
 // the old group with the new one. A process whose settings are unknown neither adds a need nor holds up a move. Pure.
-import { namesText } from '../base/names-text.js';
-import { SERVICES, type Service } from '../format/presence.js';
+import { namesText } from '../text/names-text.js';
+import { SERVICES, type Service } from '../format/heartbeat/presence.js';
 import type { LaneEntry } from './entries.js';
 import {
   ALL_GROUPS,

@@ -1,7 +1,7 @@
 // Warns of a move to a group that keeps less history, or that has another backup target. Neither holds up the move,
 // because an operator may move a lane for exactly that reason. Pure.
 import { tryParseBound } from '../base/bound.js';
-import { namesText } from '../base/names-text.js';
+import { namesText } from '../text/names-text.js';
 import { sourcesOf, targetsOf, type Assignment } from './groups.js';
 import { asRunning, type MoveContext } from './move-needs.js';
 

@@ -1,6 +1,6 @@
 // A new lane should get the child process and the backup that it would have in another group of its application.
 // Groups belong to one application if they have the same pattern, or if one could run a lane of the other. Pure.
-import { namesText } from '../base/names-text.js';
+import { namesText } from '../text/names-text.js';
 import type { LaneEntry } from './entries.js';
 import type { GroupMember } from './groups.js';
 import { asRunning, missingServices, type AbsentMember } from './move-needs.js';

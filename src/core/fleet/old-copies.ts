@@ -1,7 +1,7 @@
 // A store keeps the chain of a lane that has moved to another group. Such an old copy is valid as far as it goes, but
 // a backup or a recovery must not take it for the whole lane. Pure.
-import { parseObject } from '../base/http-answer.js';
-import type { RegistryCopy } from '../base/ports.js';
+import { parseObject } from '../net/http-answer.js';
+import type { RegistryCopy } from '../ports/ports.js';
 import { entriesOf } from './entries.js';
 import { runsLane, type Assignment } from './groups.js';
 

@@ -1,8 +1,8 @@
 // Matches lane names against the pattern of `--lanes`, as in a shell: `*` is any text, `?` one character. Several
 // patterns have commas between them. Pure.
-import { LANE_NAME_RULE } from '../base/lane-name.js';
-import { advice, seq } from '../base/steps.js';
-import { SeqError } from '../base/errors.js';
+import { LANE_NAME_RULE } from '../text/lane-name.js';
+import { advice, seq } from '../errors/steps.js';
+import { SeqError } from '../errors/errors.js';
 
 const PATTERN = /^[a-z0-9*?-]{1,64}$/;
 

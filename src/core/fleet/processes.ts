@@ -1,12 +1,12 @@
 // The processes of a fleet, and the operators' orders to them (docs/PROTOCOL.md section 2). Both are presence records
 // of the lane PROCESS_LANE, which has nothing else. The id of an order begins with `!`, as no sequencer's does. Pure.
-import { factOf, isOrder, presenceRecord, type OrderFacts } from '../format/presence.js';
-import { expiresAsRecordsDo, recordTtl } from '../nodes/announced.js';
+import { factOf, isOrder, presenceRecord, type OrderFacts } from '../format/heartbeat/presence.js';
+import { expiresAsRecordsDo, recordTtl } from '../nodes/records/announced.js';
 import type { NodeCall, NodeView, Presence } from '../protocol/types.js';
 import { lanePattern } from './pattern.js';
 import type { GroupMember } from './groups.js';
-import { DEFAULT_LANE } from '../base/default-lane.js';
-import { HOST_TIMES } from '../base/times.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
+import { HOST_TIMES } from '../timings/times.js';
 
 /** What still depends on a process: lanes without another leader, submissions without an answer, open feeds. */
 export interface Remaining {

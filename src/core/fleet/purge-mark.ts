@@ -1,7 +1,7 @@
 // The rules of a purge (docs/PROTOCOL.md section 2, "Purges"). A purge mark is a word in the registry entry of a
 // removed lane. It is the only thing that makes a store delete a chain. Pure.
-import { quorumOf } from '../base/config.js';
-import { clusterIdOf } from '../format/generation.js';
+import { quorumOf } from '../timings/config.js';
+import { clusterIdOf } from '../format/chain/generation.js';
 import { isNewer, type LaneEntry, type Lanes } from './entries.js';
 
 /** From this format level on, no release that would drop a mark can write the registry. */

@@ -1,6 +1,6 @@
 // One reading of a node's lane registry (lua/read_lanes.lua), which may first have to build the node's index in steps.
-import type { Clock, NodePort } from '../base/ports.js';
-import { HOST_TIMES } from '../base/times.js';
+import type { Clock, NodePort } from '../ports/ports.js';
+import { HOST_TIMES } from '../timings/times.js';
 import { bounded } from '../nodes/ask-all.js';
 import type { CallResult, NodeCall, NodeReply } from '../protocol/types.js';
 

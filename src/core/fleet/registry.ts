@@ -1,11 +1,11 @@
 // Reads and changes the lane registry on the nodes (docs/PROTOCOL.md section 2, docs/decisions/0015). A change counts
 // when q members that remember the registry stored it, and a reader needs the answers of q such members. So a reader
 // sees every change that counted. Who the members are is agreed by the default lane.
-import { advice, seq, type NextStep } from '../base/steps.js';
-import { quorumOf } from '../base/config.js';
-import { SeqError } from '../base/errors.js';
-import { LIST_WAS_LOST, PROCESS_LANE } from '../format/process-lane.js';
-import type { Clock, NodePort } from '../base/ports.js';
+import { advice, seq, type NextStep } from '../errors/steps.js';
+import { quorumOf } from '../timings/config.js';
+import { SeqError } from '../errors/errors.js';
+import { LIST_WAS_LOST, PROCESS_LANE } from '../format/heartbeat/process-lane.js';
+import type { Clock, NodePort } from '../ports/ports.js';
 import { rejectIfDenied } from '../nodes/denied-write.js';
 import { incarnationNamed, newest, versionText, whyStray, type Configuration } from '../protocol/configuration.js';
 import { describeReply } from '../protocol/describe.js';
@@ -22,7 +22,7 @@ import {
 } from './entries.js';
 import { orderCall, REREAD } from './processes.js';
 import { readLanesOn, type ReadCall } from './read-lanes.js';
-import { HOST_TIMES } from '../base/times.js';
+import { HOST_TIMES } from '../timings/times.js';
 
 export interface RegistryNodes {
   /** The members, as far as they are known. */

@@ -1,6 +1,12 @@
 // What the summaries of settings add to the heartbeats of a fleet: absent processes and former groups. Pure.
-import type { Service } from '../format/presence.js';
-import { hasBackup, hasChild, summaryOf, type OwnSummary, type SettingsSummary } from '../format/settings-summary.js';
+import type { Service } from '../format/heartbeat/presence.js';
+import {
+  hasBackup,
+  hasChild,
+  summaryOf,
+  type OwnSummary,
+  type SettingsSummary,
+} from '../format/node-records/settings-summary.js';
 import type { AbsentMember } from './move-needs.js';
 import type { KnownSettings } from './move-retention.js';
 import { lanePattern } from './pattern.js';

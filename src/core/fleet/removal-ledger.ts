@@ -2,7 +2,7 @@
 // (docs/decisions/0015). The time of a removal only suggests which lanes a checkpoint covers. Its digest proves it, so
 // a wrong clock or a lost name gives "unknown", and never a missed or repeated lane. Pure.
 import { createHash } from 'node:crypto';
-import type { Interruptible } from '../base/interruptible.js';
+import type { Interruptible } from '../ports/interruptible.js';
 import {
   MAX_HINTS,
   MAX_UNFINISHED,
@@ -11,7 +11,7 @@ import {
   type LogHint,
   type NameSet,
   type RemovalKey,
-} from '../format/removal-checkpoint.js';
+} from '../format/chain/removal-checkpoint.js';
 import { removalTimeOf, type LaneEntry } from './entries.js';
 
 export interface LoggedRemoval {

@@ -1,7 +1,7 @@
 // Reads the names of removed lanes in pages, so that no call and no turn of the event loop grows with their number.
-import { SeqError } from '../base/errors.js';
-import { seq } from '../base/steps.js';
-import { hasReached } from '../format/purge-report.js';
+import { SeqError } from '../errors/errors.js';
+import { seq } from '../errors/steps.js';
+import { hasReached } from '../format/node-records/purge-report.js';
 import { describeReply } from '../protocol/describe.js';
 import type { LaneText } from '../protocol/types.js';
 import { readLanesOn } from './read-lanes.js';

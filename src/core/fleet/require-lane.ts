@@ -1,11 +1,11 @@
 // Can any sequencer ever answer for the lane of this command? In a cluster with lanes, a wrong or missing `--lane` is
 // told at once: waiting for a leader would not help. Whatever is not certain is left to the command.
-import { DEFAULT_LANE } from '../base/default-lane.js';
-import { SeqError } from '../base/errors.js';
-import { seq } from '../base/steps.js';
-import { formatNewer } from '../format/newer.js';
-import { runsManyLanes } from '../format/presence.js';
-import type { FoundCluster } from '../nodes/found-cluster.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
+import { SeqError } from '../errors/errors.js';
+import { seq } from '../errors/steps.js';
+import { formatNewer } from '../format/versions/newer.js';
+import { runsManyLanes } from '../format/heartbeat/presence.js';
+import type { FoundCluster } from '../nodes/discovery/found-cluster.js';
 import { newest } from '../protocol/configuration.js';
 import { whyNewerEntry } from './entries.js';
 import type { Registry } from './registry.js';

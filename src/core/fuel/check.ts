@@ -1,8 +1,8 @@
 // The checks over the nodes of the fuel dialect. They have the same questions, answers and numbers as the checks of our
 // own protocol (inspect/report/check.ts), but follow the dialect's rules (docs/FUEL.md). Pure, except for the reading
 // at the top.
-import { seq } from '../base/steps.js';
-import { ok, type Judgement } from '../base/verdicts.js';
+import { seq } from '../errors/steps.js';
+import { ok, type Judgement } from '../errors/verdicts.js';
 import {
   type CheckAnswer,
   type CheckName,

@@ -1,7 +1,7 @@
 // Separates the verdicts that are reported from those that are normal in the fuel dialect (docs/FUEL.md). Holes,
 // disorder, the same bytes twice, heights that older scripts did not index, and minority orphans below the committed
 // head are normal. Pure.
-import type { Finding } from '../base/verdicts.js';
+import type { Finding } from '../errors/verdicts.js';
 import type { FuelVerdict } from './classify.js';
 
 export type ConcernCode =

@@ -1,6 +1,6 @@
 // Compares a node of the fuel dialect with the committed blocks, or with another node (docs/FUEL.md). Holes are normal
 // there, but still a difference: `lacks` and `other` tell them apart. Trimmed entries of either side are not compared.
-import { pause } from '../nodes/pause.js';
+import { pause } from '../base/pause.js';
 import { openFuelMatrix, type FuelCell, type FuelRow, type MatrixWish } from './matrix.js';
 import type { FuelProbe, FuelOptions } from './probe.js';
 import type { FuelHeight } from './types.js';

@@ -1,6 +1,6 @@
 // What is wrong with the nodes of the fuel dialect (docs/FUEL.md)? Pure.
-import { advice, seq } from '../base/steps.js';
-import { reachCommand } from '../inspect/view/reach-command.js';
+import { advice, seq } from '../errors/steps.js';
+import { reachCommand } from '../inspect/view/nodes/reach-command.js';
 import type { FuelVerdict } from './classify.js';
 import { concernsOf, type Concern } from './concern.js';
 import { describeFuel } from './describe.js';

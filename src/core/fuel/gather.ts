@@ -3,7 +3,7 @@
 // they are few. When they are many, a second pass reads the pieces of some thousand heights at a time. Payloads are
 // dropped at once. No read waits again for a node that stayed silent.
 import { bounded } from '../nodes/ask-all.js';
-import type { Clock } from '../base/ports.js';
+import type { Clock } from '../ports/ports.js';
 import type { NodeReply } from '../protocol/types.js';
 import { classify, type FuelVerdict, type HeightOnNode } from './classify.js';
 import { HeightBag, HeightList, union } from './height-list.js';

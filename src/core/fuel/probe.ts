@@ -2,13 +2,13 @@
 // the next block. `summarizeFuel` is pure. A node that did not answer is shown and counts as missing, never as a "no"
 // and never as "empty".
 import { describeUnknown } from '../protocol/no-answer.js';
-import { advice, seq } from '../base/steps.js';
-import { refuseSameServer } from '../base/unfit-server.js';
-import { judgeFindings } from '../base/verdicts.js';
+import { advice, seq } from '../errors/steps.js';
+import { refuseSameServer } from '../errors/unfit-server.js';
+import { judgeFindings } from '../errors/verdicts.js';
 import { bounded } from '../nodes/ask-all.js';
-import { SeqError } from '../base/errors.js';
-import type { Clock } from '../base/ports.js';
-import { pause } from '../nodes/pause.js';
+import { SeqError } from '../errors/errors.js';
+import type { Clock } from '../ports/ports.js';
+import { pause } from '../base/pause.js';
 import type { NodeReply } from '../protocol/types.js';
 import type { FuelVerdict } from './classify.js';
 import { findingsOf } from './findings.js';

@@ -1,6 +1,6 @@
 // What is known of the nodes of the fuel dialect after they were asked. Only types: probe.ts computes them, and
 // findings.ts judges them.
-import type { Finding, Judgement } from '../base/verdicts.js';
+import type { Finding, Judgement } from '../errors/verdicts.js';
 import type { RefusalReason } from '../protocol/types.js';
 import type { FuelVerdict } from './classify.js';
 import type { ConcernCode } from './concern.js';

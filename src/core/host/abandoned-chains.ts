@@ -1,12 +1,12 @@
 // Finds the chains of a returning store that `seq cluster recover --abandon-gap` has given up. Until the new chain has
 // reached the backup, such a chain continues the backup's, so only the nodes can tell that it must not be saved.
-import type { ClusterIdentity } from '../base/ports.js';
+import type { ClusterIdentity } from '../ports/ports.js';
 import type { FolderAtHand } from '../change/recovery/read-store.js';
-import { clusterIdOf } from '../format/generation.js';
-import { findLane, type LaneAccess } from '../nodes/find-lane.js';
-import { inTurns } from '../nodes/in-turns.js';
+import { clusterIdOf } from '../format/chain/generation.js';
+import { findLane, type LaneAccess } from '../nodes/discovery/find-lane.js';
+import { inTurns } from '../base/in-turns.js';
 import { hasAbandonedBlocks } from '../protocol/provenance.js';
-import { idleHeads } from './recovery/idle-heads.js';
+import { idleHeads } from './auto-recovery/idle-heads.js';
 
 const LANES_AT_ONCE = 8;
 

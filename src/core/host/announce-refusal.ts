@@ -1,11 +1,11 @@
 // A host that cannot open a lane says why in that lane, as a sequencer does that ends on a failure (docs/PROTOCOL.md
 // section 2). Otherwise `seq status` would tell the operator to start what already runs, or what is refused again.
-import type { SeqError } from '../base/errors.js';
-import type { Clock } from '../base/ports.js';
-import { FINAL_RECORD_TTL_MS, lastWordOf } from '../format/final-record.js';
-import { FORMAT_LEVEL } from '../format/level.js';
-import { presenceRecord } from '../format/presence.js';
-import { BY_PROCESS } from '../format/process-lane.js';
+import type { SeqError } from '../errors/errors.js';
+import type { Clock } from '../ports/ports.js';
+import { FINAL_RECORD_TTL_MS, lastWordOf } from '../format/heartbeat/final-record.js';
+import { FORMAT_LEVEL } from '../format/versions/level.js';
+import { presenceRecord } from '../format/heartbeat/presence.js';
+import { BY_PROCESS } from '../format/heartbeat/process-lane.js';
 import { askAll } from '../nodes/ask-all.js';
 import type { LaneSeat } from './hosted-lane.js';
 import type { HostSettings } from './ports.js';

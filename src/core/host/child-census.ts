@@ -1,10 +1,10 @@
 // Does any sequencer of a lane run a child? The store notes the answer, because a backup of it gives up old blocks only
 // where no child needs them, and the sequencer that has the child need not be the one whose store is saved.
-import { SeqError } from '../base/errors.js';
-import type { Clock } from '../base/ports.js';
-import { HOST_TIMES } from '../base/times.js';
-import { levelKnownBy } from '../format/level.js';
-import { factOf } from '../format/presence.js';
+import { SeqError } from '../errors/errors.js';
+import type { Clock } from '../ports/ports.js';
+import { HOST_TIMES } from '../timings/times.js';
+import { levelKnownBy } from '../format/versions/level.js';
+import { factOf } from '../format/heartbeat/presence.js';
 import type { NodeView } from '../protocol/types.js';
 
 /** A fleet's lanes take turns, so that a thousand cost no more than these. */

@@ -1,7 +1,7 @@
 // Decides whether a fleet's process runs the default lane. That lane's configuration says which nodes hold the registry
 // and which are admitted, and only its leader re-admits a node. So the fleet runs it when no other sequencer does,
 // unless its blocks are made by a child.
-import { factOf, runsManyLanes } from '../format/presence.js';
+import { factOf, runsManyLanes } from '../format/heartbeat/presence.js';
 import { newest } from '../protocol/configuration.js';
 import { AGREED_PRODUCERS } from '../protocol/producers.js';
 import type { NodeView } from '../protocol/types.js';

@@ -1,6 +1,6 @@
 // What a host shows to its HTTP server: the process itself, and the lanes that it serves (docs/HTTP.md).
-import type { CommittedBlock, SequencerApi } from '../base/ports.js';
-import type { SnapshotSource } from '../base/snapshots.js';
+import type { CommittedBlock, SequencerApi } from '../ports/ports.js';
+import type { SnapshotSource } from '../ports/snapshots.js';
 import type { LaneEntry, Lanes, LaneState } from '../fleet/entries.js';
 import type { FleetMember } from '../fleet/processes.js';
 import type { RemovalLog } from '../fleet/removal-ledger.js';

@@ -1,10 +1,10 @@
 // How a fleet's process leaves: it hands its lanes over, waits for its callers, and logs what remains. A signal begins
 // a drain and limits it to --drain-timeout. An operator's drain has no limit, and can be taken back.
-import { namesText } from '../base/names-text.js';
+import { namesText } from '../text/names-text.js';
 import type { FleetProcess } from './fleet/fleet-process.js';
 import { remainingText } from '../fleet/processes.js';
-import { aborted, pause } from '../nodes/pause.js';
-import { HOST_TIMES } from '../base/times.js';
+import { aborted, pause } from '../base/pause.js';
+import { HOST_TIMES } from '../timings/times.js';
 import type { HostParts } from './lane-source.js';
 
 export class Drain {

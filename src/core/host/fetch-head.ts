@@ -1,15 +1,15 @@
 // Fetches an intact copy of a store's damaged head block while its lane opens (docs/PERSISTENCE.md). Other blocks are
 // repaired while the lane runs, but a lane cannot run on a head whose hash may be the damaged part.
-import { NO_PEERS } from '../base/peer-port.js';
-import type { CommittedBlock } from '../base/ports.js';
-import { feedOf } from '../format/presence.js';
+import { NO_PEERS } from '../ports/peer-port.js';
+import type { CommittedBlock } from '../ports/ports.js';
+import { feedOf } from '../format/heartbeat/presence.js';
 import { tellAll } from '../nodes/ask-all.js';
-import { backupCopy, nodeCopy, peerCopy } from '../nodes/block-copies.js';
-import { BlockSource, type SuppliedBlock } from '../nodes/block-source.js';
-import { pause } from '../nodes/pause.js';
+import { backupCopy, nodeCopy, peerCopy } from '../block-source/block-copies.js';
+import { BlockSource, type SuppliedBlock } from '../block-source/block-source.js';
+import { pause } from '../base/pause.js';
 import type { Hash, Height } from '../protocol/types.js';
-import type { EmitEvent } from '../base/events.js';
-import { TIMES } from '../base/times.js';
+import type { EmitEvent } from '../ports/events.js';
+import { TIMES } from '../timings/times.js';
 import { peersOf, type LaneSeat } from './hosted-lane.js';
 import type { HostPorts, HostSettings } from './ports.js';
 

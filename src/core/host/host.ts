@@ -1,17 +1,17 @@
 // `seq run`: one process that hosts one lane or many (docs/decisions/0015). It has one start, one store, one HTTP
 // server and one stop, and decides their order. At the stop the locks are released first. Its lane source decides which
 // lanes run (lane-source.ts).
-import { DEFAULT_LANE } from '../base/default-lane.js';
-import { SeqError } from '../base/errors.js';
-import type { EmitEvent, SeqEvent, StopCode } from '../base/events.js';
-import type { ChainStore } from '../base/ports.js';
-import { aborted } from '../nodes/pause.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
+import { SeqError } from '../errors/errors.js';
+import type { EmitEvent, SeqEvent, StopCode } from '../ports/events.js';
+import type { ChainStore } from '../ports/ports.js';
+import { aborted } from '../base/pause.js';
 import { UncopiedBudget } from '../lane/copies/uncopied-budget.js';
 import { BackfillBudget } from '../lane/follow/backfill-budget.js';
 import type { UncopiedOptions } from '../lane/options.js';
 import type { Sequencer } from '../lane/sequencer.js';
 import { clearConfigurationCache } from '../protocol/configuration.js';
-import { HOST_TIMES } from '../base/times.js';
+import { HOST_TIMES } from '../timings/times.js';
 import { announceRefusal } from './announce-refusal.js';
 import { watchChildren } from './child-census.js';
 import { CordonSync } from './cordon/cordon-sync.js';
@@ -21,19 +21,19 @@ import { EventSampler } from './events/event-sampler.js';
 import { fetchHead } from './fetch-head.js';
 import { FleetLanes } from './fleet-lanes.js';
 import { HostedLane } from './hosted-lane.js';
-import { Keeper } from './keeper.js';
+import { Keeper } from './trim/keeper.js';
 import { LaneSet } from './lane-set.js';
 import type { HostParts, LaneSource } from './lane-source.js';
 import { OneLane } from './one-lane.js';
 import type { HostPorts, HostServer, HostSettings } from './ports.js';
 import { publishStop, publishSummary } from './publish-summary.js';
 import { requireOnChain } from '../lane/require-on-chain.js';
-import { idleHeads } from './recovery/idle-heads.js';
-import { RosterKeeper } from './recovery/roster-keeper.js';
+import { idleHeads } from './auto-recovery/idle-heads.js';
+import { RosterKeeper } from './auto-recovery/roster-keeper.js';
 import { RemovalFollower } from './registry/removal-follower.js';
 import { StoredRegistry } from './registry/stored-registry.js';
 import { RegistryTurns } from './registry-turns.js';
-import { watchGrowth } from './store-growth.js';
+import { watchGrowth } from './trim/store-growth.js';
 import { StoredLanes } from './stored-lanes.js';
 
 const DROPS_PER_CACHE_CLEAR = 128;

@@ -1,24 +1,24 @@
 // One lane in a host: its sequencer, joined with its nodes, chain, inbox and producer. Every sequencer is made here, so
 // a lane has the same parts and its own agreed settings wherever it runs.
-import { DEFAULT_LANE } from '../base/default-lane.js';
-import { NO_PEERS } from '../base/peer-port.js';
-import { DEFAULT_MAX_QUEUE_MS, MIB } from '../base/config.js';
-import type { SeqError } from '../base/errors.js';
-import type { EmitEvent, StopCode } from '../base/events.js';
-import type { ChainStore, ClusterIdentity, NodePort, Producer } from '../base/ports.js';
-import { largestItem } from '../format/items.js';
-import type { SequencerFacts } from '../format/presence.js';
-import { HELD_LANE } from '../format/process-lane.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
+import { NO_PEERS } from '../ports/peer-port.js';
+import { DEFAULT_MAX_QUEUE_MS, MIB } from '../timings/config.js';
+import type { SeqError } from '../errors/errors.js';
+import type { EmitEvent, StopCode } from '../ports/events.js';
+import type { ChainStore, ClusterIdentity, NodePort, Producer } from '../ports/ports.js';
+import { largestItem } from '../format/chain/items.js';
+import type { SequencerFacts } from '../format/heartbeat/presence.js';
+import { HELD_LANE } from '../format/heartbeat/process-lane.js';
 import { configurationText, firstConfiguration, type AgreedSettings } from '../protocol/configuration.js';
-import type { Schedule } from '../base/schedule.js';
-import { TIMES } from '../base/times.js';
-import { generationOf } from '../format/generation.js';
+import type { Schedule } from '../ports/schedule.js';
+import { TIMES } from '../timings/times.js';
+import { generationOf } from '../format/chain/generation.js';
 import { Inbox } from '../lane/lead/inbox.js';
 import { QueueTime } from '../lane/lead/queue-time.js';
 import { Sequencer, type SequencerOptions } from '../lane/sequencer.js';
 import { EventRecorder } from './events/event-recorder.js';
 import type { RunningLane } from './lane-set.js';
-import { NeededBlocks } from './needed-blocks.js';
+import { NeededBlocks } from './trim/needed-blocks.js';
 import type { HostCluster, LanePorts, LaneSettings } from './ports.js';
 
 const INBOX_ITEMS = 200_000;

@@ -1,11 +1,11 @@
 // The lanes that one host runs: starts those that are wanted, and stops those that are not any more. A lane that fails
 // ends alone and is started again after a pause that grows, unless its error ends the host.
-import { DEFAULT_LANE } from '../base/default-lane.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
 import { backoffMs } from '../protocol/backoff.js';
-import type { SeqError } from '../base/errors.js';
-import type { StopCode } from '../base/events.js';
-import type { Clock } from '../base/ports.js';
-import { HOST_TIMES } from '../base/times.js';
+import type { SeqError } from '../errors/errors.js';
+import type { StopCode } from '../ports/events.js';
+import type { Clock } from '../ports/ports.js';
+import { HOST_TIMES } from '../timings/times.js';
 
 export interface RunningLane {
   /** Resolves when the lane cannot go on. */

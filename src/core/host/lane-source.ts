@@ -1,8 +1,8 @@
 // Which lanes a host runs, and with whom it shares them: the one lane that it was started for (one-lane.ts), or the
 // lanes of a fleet (fleet-lanes.ts). All that differs between `seq run` and `seq run --lanes` is behind this port.
-import type { SeqError } from '../base/errors.js';
-import type { SeqEvent } from '../base/events.js';
-import type { NodePort } from '../base/ports.js';
+import type { SeqError } from '../errors/errors.js';
+import type { SeqEvent } from '../ports/events.js';
+import type { NodePort } from '../ports/ports.js';
 import type { LaneDirectory } from './directory.js';
 import type { HostedLane, LaneSeat } from './hosted-lane.js';
 import type { LaneSet } from './lane-set.js';

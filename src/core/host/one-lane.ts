@@ -1,17 +1,17 @@
 // The source of a host without --lanes: the one lane that its cluster was opened for. That lane has the host's address
 // and log to itself, and its failure ends the process.
-import { DEFAULT_LANE } from '../base/default-lane.js';
-import type { SeqError } from '../base/errors.js';
-import type { SeqEvent } from '../base/events.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
+import type { SeqError } from '../errors/errors.js';
+import type { SeqEvent } from '../ports/events.js';
 import type { RegistryNodes } from '../fleet/registry.js';
-import { aborted, pause } from '../nodes/pause.js';
-import type { NodePort, SequencerStatus } from '../base/ports.js';
-import { currentViews, findLane } from '../nodes/find-lane.js';
-import { continues, familyOf, generationOf, losslessSince } from '../format/generation.js';
+import { aborted, pause } from '../base/pause.js';
+import type { NodePort, SequencerStatus } from '../ports/ports.js';
+import { currentViews, findLane } from '../nodes/discovery/find-lane.js';
+import { continues, familyOf, generationOf, losslessSince } from '../format/chain/generation.js';
 import { fatalError } from '../lane/fatal-error.js';
 import { loneSchedule } from '../lane/lone-schedule.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
-import { HOST_TIMES, TIMES } from '../base/times.js';
+import { HOST_TIMES, TIMES } from '../timings/times.js';
 import type { LaneSeat } from './hosted-lane.js';
 import type { HostParts, LaneSource } from './lane-source.js';
 import type { HostCluster, HostPorts } from './ports.js';

@@ -1,25 +1,25 @@
 // What a host is given: its settings, and its ports to the outside. `seq run` builds them from Redis, LMDB, HTTP and
 // child processes (cli/compose/run-host.ts), and the simulator from memory.
-import type { Limits, Timing } from '../base/config.js';
-import type { EmitEvent, SeqEvent } from '../base/events.js';
-import type { LaneAccess } from '../nodes/find-lane.js';
-import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random, RegistryCopy } from '../base/ports.js';
-import type { HostFacts } from '../format/presence.js';
-import type { OwnSummary } from '../format/settings-summary.js';
+import type { Limits, Timing } from '../timings/config.js';
+import type { EmitEvent, SeqEvent } from '../ports/events.js';
+import type { LaneAccess } from '../nodes/discovery/find-lane.js';
+import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random, RegistryCopy } from '../ports/ports.js';
+import type { HostFacts } from '../format/heartbeat/presence.js';
+import type { OwnSummary } from '../format/node-records/settings-summary.js';
 import type { AgreedSettings, Member } from '../protocol/configuration.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { NodeView } from '../protocol/types.js';
 import type { CatchUpOptions } from '../lane/follow/catch-up.js';
-import type { ClientTls } from '../base/http-call.js';
-import type { FetchBlock, PeerPort } from '../base/peer-port.js';
-import type { SnapshotPorts } from '../base/snapshots.js';
+import type { ClientTls } from '../net/http-call.js';
+import type { FetchBlock, PeerPort } from '../ports/peer-port.js';
+import type { SnapshotPorts } from '../ports/snapshots.js';
 import type { FolderAtHand } from '../change/recovery/read-store.js';
-import type { BackedBlocks } from '../base/trimmed.js';
-import type { Tombstone, TombstoneReader } from '../base/tombstones.js';
+import type { BackedBlocks } from '../ports/trimmed.js';
+import type { Tombstone, TombstoneReader } from '../ports/tombstones.js';
 import type { LaneDirectory } from './directory.js';
-import type { Bound } from './keep-plan.js';
-import type { EventLoopDelays } from '../base/load.js';
-import type { HostLog } from '../base/log.js';
+import type { Bound } from './trim/keep-plan.js';
+import type { EventLoopDelays } from '../ports/load.js';
+import type { HostLog } from '../ports/log.js';
 
 /** What all lanes of a host have alike. */
 export interface LaneSettings {
@@ -156,7 +156,7 @@ export interface RosterStore {
   folder(): FolderAtHand;
 }
 
-/** The store's copy of the host's cordon mark (format/cordon.ts). */
+/** The store's copy of the host's cordon mark (format/heartbeat/cordon.ts). */
 export interface CordonStore {
   /** '' if there is none. */
   read(): string;

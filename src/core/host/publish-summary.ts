@@ -1,13 +1,13 @@
 // Keeps the summary of this process's settings on the nodes, and records in the timeline what its start has changed.
 // The summary is written again at intervals, because a node may lose its data, and forgets a summary after a day.
-import type { ClusterIdentity, NodePort } from '../base/ports.js';
-import { HOST_TIMES } from '../base/times.js';
-import { subjectFields, writeEventRecord } from '../format/event-record.js';
-import type { HostFacts } from '../format/presence.js';
-import { describeChanges, summaryCall, type PublishedSummary } from '../format/settings-summary.js';
-import { maxLogRecords } from '../format/term-record.js';
+import type { ClusterIdentity, NodePort } from '../ports/ports.js';
+import { HOST_TIMES } from '../timings/times.js';
+import { subjectFields, writeEventRecord } from '../format/node-records/event-record.js';
+import type { HostFacts } from '../format/heartbeat/presence.js';
+import { describeChanges, summaryCall, type PublishedSummary } from '../format/node-records/settings-summary.js';
+import { maxLogRecords } from '../format/node-records/term-record.js';
 import { askAll, type AskOptions } from '../nodes/ask-all.js';
-import { pause } from '../nodes/pause.js';
+import { pause } from '../base/pause.js';
 import { backoffMs } from '../protocol/backoff.js';
 
 interface PublishOptions extends AskOptions {

@@ -1,15 +1,15 @@
 // When a host reads the lane registry, and what it logs of it. Each reading also gives the nodes the entries that they
 // lack (fleet/keep-registry.ts).
-import type { SeqError } from '../base/errors.js';
+import type { SeqError } from '../errors/errors.js';
 import type { Lanes } from '../fleet/entries.js';
 import { keepRegistry, remembersWhole } from '../fleet/keep-registry.js';
 import type { RegistryNodes } from '../fleet/registry.js';
-import { keepLocks } from '../nodes/keep-locks.js';
-import { pause } from '../nodes/pause.js';
-import type { Clock } from '../base/ports.js';
-import { HOST_TIMES } from '../base/times.js';
+import { keepLocks } from '../nodes/records/keep-locks.js';
+import { pause } from '../base/pause.js';
+import type { Clock } from '../ports/ports.js';
+import { HOST_TIMES } from '../timings/times.js';
 import type { StoredRegistry } from './registry/stored-registry.js';
-import type { HostLog } from '../base/log.js';
+import type { HostLog } from '../ports/log.js';
 
 /** After a change of a node, the registry is read at most this many times in quick succession. */
 const QUICK_TURNS = 20;

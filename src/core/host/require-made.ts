@@ -1,9 +1,9 @@
 // Checks that a lane of the registry may be started: a quorum of its members must hold it for this cluster.
-import { DEFAULT_LANE } from '../base/default-lane.js';
-import { seq } from '../base/steps.js';
-import { EXIT, SeqError } from '../base/errors.js';
-import { whatLaneShows } from '../change/members/lane-nodes.js';
-import { memberViews, type FoundLane } from '../nodes/find-lane.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
+import { seq } from '../errors/steps.js';
+import { EXIT, SeqError } from '../errors/errors.js';
+import { whatLaneShows } from '../change/lanes/lane-nodes.js';
+import { memberViews, type FoundLane } from '../nodes/discovery/find-lane.js';
 
 /** Throws when the lane may not be started. `cluster`: the one that the lane should belong to. */
 export function requireMade(found: FoundLane, cluster: string): void {

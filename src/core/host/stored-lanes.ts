@@ -1,14 +1,14 @@
 // Reads the lanes that a host's store holds and that the host does not run (docs/HTTP.md, "Removed lanes"). The
 // registry is read from a quorum for each reader, because the store may not have learned of a purge yet.
-import { DEFAULT_LANE } from '../base/default-lane.js';
-import { SeqError } from '../base/errors.js';
-import { isLaneName } from '../base/lane-name.js';
-import type { CommittedBlock, NodePort } from '../base/ports.js';
-import { BlockTrimmed } from '../base/trimmed.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
+import { SeqError } from '../errors/errors.js';
+import { isLaneName } from '../text/lane-name.js';
+import type { CommittedBlock, NodePort } from '../ports/ports.js';
+import { BlockTrimmed } from '../ports/trimmed.js';
 import type { FolderAtHand, StoreAtHand } from '../change/recovery/read-store.js';
 import { readRegistry, type Registry } from '../fleet/registry.js';
-import { clusterIdOf } from '../format/generation.js';
-import { findLane, openFound } from '../nodes/find-lane.js';
+import { clusterIdOf } from '../format/chain/generation.js';
+import { findLane, openFound } from '../nodes/discovery/find-lane.js';
 import { parseConfiguration } from '../protocol/configuration.js';
 import type { Height } from '../protocol/types.js';
 import type { StoredLane } from './directory.js';

@@ -1,7 +1,7 @@
 // Keeps the store's de-duplication window equal to that of the current configuration (docs/PROTOCOL.md section 10). A
 // sequencer that kept the window it started with could sequence a key again that the others still remember.
-import type { ChainStore } from '../base/ports.js';
-import type { SequencerFacts } from '../format/presence.js';
+import type { ChainStore } from '../ports/ports.js';
+import type { SequencerFacts } from '../format/heartbeat/presence.js';
 import { compareVersions, configurationText, type Configuration } from '../protocol/configuration.js';
 import { workingSettings, type ChosenSettings } from '../protocol/open-settings.js';
 import { latestConfiguration } from '../protocol/provenance.js';

@@ -1,8 +1,8 @@
 // Gives readers the committed blocks from any height on, each one as soon as it is synced and reported (I10).
-import { advice } from '../base/steps.js';
-import { SeqError } from '../base/errors.js';
-import type { ChainStore, CommittedBlock } from '../base/ports.js';
-import type { BackedBlocks } from '../base/trimmed.js';
+import { advice } from '../errors/steps.js';
+import { SeqError } from '../errors/errors.js';
+import type { ChainStore, CommittedBlock } from '../ports/ports.js';
+import type { BackedBlocks } from '../ports/trimmed.js';
 import type { Height } from '../protocol/types.js';
 import { olderBlocks } from './older-blocks.js';
 

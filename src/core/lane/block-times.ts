@@ -1,6 +1,6 @@
 // Records when this process saw each block. It remembers the last blocks only, so that a trace of one item can tell
 // when its block was proposed, committed and synced here. It decides nothing.
-import type { BlockTimes } from '../base/ports.js';
+import type { BlockTimes } from '../ports/ports.js';
 import type { Hash, Height } from '../protocol/types.js';
 
 export class RecentBlockTimes {

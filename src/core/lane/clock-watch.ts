@@ -1,10 +1,10 @@
 // Watches for wrong clocks. Each is logged once, and again only after it has been right meanwhile. This sequencer's own
 // offset also goes into its presence record, for `seq status` and `seq doctor`. Safety does not depend on clocks
 // (docs/PROTOCOL.md section 6), but a node whose clock jumps frees its locks too early or too late.
-import type { EmitEvent } from '../base/events.js';
-import type { SequencerFacts } from '../format/presence.js';
+import type { EmitEvent } from '../ports/events.js';
+import type { SequencerFacts } from '../format/heartbeat/presence.js';
 import { wrongClockText } from '../nodes/node-clocks.js';
-import type { Clock } from '../base/ports.js';
+import type { Clock } from '../ports/ports.js';
 import type { ChainTime, HeardTime, WrongClock } from './lead/chain-time.js';
 
 export class ClockWatch {

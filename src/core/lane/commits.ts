@@ -1,8 +1,8 @@
 // Passes each committed block, whichever sequencer committed it, to the store and, once it is synced, to receipts,
 // readers and the producer (I10).
-import { itemCountOf } from '../format/items.js';
-import { pause } from '../nodes/pause.js';
-import type { CommittedBlock } from '../base/ports.js';
+import { itemCountOf } from '../format/chain/items.js';
+import { pause } from '../base/pause.js';
+import type { CommittedBlock } from '../ports/ports.js';
 import type { Block, Epoch, Height } from '../protocol/types.js';
 import { BlockFeed } from './block-feed.js';
 import { RecentBlockTimes } from './block-times.js';

@@ -1,8 +1,8 @@
 // Detects a disk that stalls under the local store (docs/PROTOCOL.md sections 5 and 6). Receipts wait for the sync, so
 // a sequencer that cannot sync must not lead. A disk may hang for minutes and report no error. This file measures every
 // sync against one bound. After a sync that took too long, one that is in time shows that the disk has recovered.
-import { pause } from '../nodes/pause.js';
-import type { Clock } from '../base/ports.js';
+import { pause } from '../base/pause.js';
+import type { Clock } from '../ports/ports.js';
 import type { Height } from '../protocol/types.js';
 
 export interface DiskWatchOptions {

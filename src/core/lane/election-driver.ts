@@ -1,7 +1,7 @@
 // Runs the election. It carries out the effects of the pure reducer (protocol/election.ts) and decides nothing itself.
 // However a leadership ends, the sequencer is a warm follower again at once, without a restart.
 import { backoffMs } from '../protocol/backoff.js';
-import { factOf } from '../format/presence.js';
+import { factOf } from '../format/heartbeat/presence.js';
 import { admittedViews, stateOf, type ProbeResult } from '../nodes/probe.js';
 import {
   elect,
@@ -14,8 +14,8 @@ import {
   type Vote,
 } from '../protocol/election.js';
 import type { NodeView, Presence } from '../protocol/types.js';
-import type { Cancel } from '../base/schedule.js';
-import { TIMES } from '../base/times.js';
+import type { Cancel } from '../ports/schedule.js';
+import { TIMES } from '../timings/times.js';
 import type { Contradictions } from './contradictions.js';
 import type { Eligibility } from './follow/eligibility.js';
 import type { Follower } from './follow/follower.js';

@@ -1,8 +1,8 @@
 // Builds the error with which a sequencer ends when it cannot continue by itself.
-import { advice, seq } from '../base/steps.js';
-import type { ErrorCode } from '../base/error-codes.js';
-import { EXIT, SeqError } from '../base/errors.js';
-import type { EmitEvent } from '../base/events.js';
+import { advice, seq } from '../errors/steps.js';
+import type { ErrorCode } from '../errors/error-codes.js';
+import { EXIT, SeqError } from '../errors/errors.js';
+import type { EmitEvent } from '../ports/events.js';
 import type { OwnFailure } from './presence.js';
 
 export class Failure {

@@ -1,12 +1,12 @@
 // One hand-over that a process makes by itself (docs/LANES.md): checks that the successor could lead, steps down in its
 // favour, and watches until a quorum shows its lock and its first block.
-import { factOf } from '../format/presence.js';
-import { pause } from '../nodes/pause.js';
+import { factOf } from '../format/heartbeat/presence.js';
+import { pause } from '../base/pause.js';
 import { admittedViews, askMembers, type Members } from '../nodes/probe.js';
 import type { TermState } from '../protocol/term-state.js';
 import { sequencerOf, type Epoch, type NodeView, type Presence } from '../protocol/types.js';
-import type { HandOver } from '../base/schedule.js';
-import { TIMES } from '../base/times.js';
+import type { HandOver } from '../ports/schedule.js';
+import { TIMES } from '../timings/times.js';
 import type { ClusterState } from './follow/cluster-state.js';
 import type { Leadership } from './lead/leadership.js';
 import type { SequencerOptions } from './options.js';

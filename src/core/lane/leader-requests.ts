@@ -1,10 +1,10 @@
 // Carries out requests to the leader from an operator, or from a follower that found damage (docs/PROTOCOL.md sections
 // 2 and 8). A request is carried out once, when q nodes show it. The audit trail gets the outcome. A refusal says why
 // in a sentence.
-import { pause } from '../nodes/pause.js';
-import type { EmitEvent } from '../base/events.js';
-import type { ChainStore, Clock, NodePort } from '../base/ports.js';
-import { answerText, type LeaderAnswer } from '../format/leader-answer.js';
+import { pause } from '../base/pause.js';
+import type { EmitEvent } from '../ports/events.js';
+import type { ChainStore, Clock, NodePort } from '../ports/ports.js';
+import { answerText, type LeaderAnswer } from '../format/node-records/leader-answer.js';
 import { memberOf } from '../protocol/configuration.js';
 import { counts } from '../protocol/node-progress.js';
 import { isDone, isUnderWay, whyNoChange as refusalOf, whyNotNoted } from '../protocol/reconfigure.js';
@@ -14,9 +14,16 @@ import { serverOf, type LeaderRequest, type NodeView } from '../protocol/types.j
 import { admittedViews, probe } from '../nodes/probe.js';
 import type { Membership } from './lead/membership.js';
 import { carryOutOrder } from './lead/repair-order.js';
-import { admitPlan, answerRequest, changeOfRequest, nodeOfPlan, standsOn, urlOfPlan } from '../nodes/requests.js';
+import {
+  admitPlan,
+  answerRequest,
+  changeOfRequest,
+  nodeOfPlan,
+  standsOn,
+  urlOfPlan,
+} from '../nodes/records/requests.js';
 import type { TermDriver } from './lead/term-driver.js';
-import { TIMES } from '../base/times.js';
+import { TIMES } from '../timings/times.js';
 
 export interface LeaderRequestsOptions {
   id: string;

@@ -1,7 +1,7 @@
 // What a sequencer does beside its terms while it leads (docs/PROTOCOL.md section 6): it opens the inbox, keeps the
 // lane's agreed settings, watches the nodes' memory, confirms the head, and steps down when its disk hangs.
-import type { SequencerApi } from '../base/ports.js';
-import { lastingFailure, replayLine, withLastWords } from '../format/child-report.js';
+import type { SequencerApi } from '../ports/ports.js';
+import { lastingFailure, replayLine, withLastWords } from '../format/heartbeat/child-report.js';
 import { fenceOf } from '../protocol/fence.js';
 import type { Block, Epoch, Height } from '../protocol/types.js';
 import type { Commits } from './commits.js';

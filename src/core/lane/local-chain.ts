@@ -2,8 +2,8 @@
 // The nodes keep the newest retainBlocks blocks or retainBytes payload bytes, whichever is less. They always keep the
 // two newest blocks. They never trim a block that is not on this disk yet: if the leader died, the only copy would be
 // lost. Blocks without a second copy stay longer (copies/).
-import type { Limits } from '../base/config.js';
-import type { ChainStore } from '../base/ports.js';
+import type { Limits } from '../timings/config.js';
+import type { ChainStore } from '../ports/ports.js';
 import type { LocalChain } from '../protocol/term-state.js';
 import type { Height } from '../protocol/types.js';
 

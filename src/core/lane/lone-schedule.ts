@@ -1,11 +1,11 @@
 // The schedule of a lane that has its process to itself: timers are plain, and nothing queues. It knows other
 // sequencers only by their presence records. It starts no timer of its own, so there is nothing to stop.
-import type { Timing } from '../base/config.js';
-import type { Clock } from '../base/ports.js';
-import { factOf } from '../format/presence.js';
+import type { Timing } from '../timings/config.js';
+import type { Clock } from '../ports/ports.js';
+import { factOf } from '../format/heartbeat/presence.js';
 import type { NodeView } from '../protocol/types.js';
-import type { Cancel, Schedule } from '../base/schedule.js';
-import { laneTimes, TIMES } from '../base/times.js';
+import type { Cancel, Schedule } from '../ports/schedule.js';
+import { laneTimes, TIMES } from '../timings/times.js';
 
 export interface LoneScheduleOptions {
   id: string;

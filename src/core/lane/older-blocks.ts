@@ -1,11 +1,11 @@
 // Blocks below the store's first one come from the backup, for feeds and for a child (docs/DISK.md). They are given out
 // only when the backup holds every block up to the store's first one, and the two link. So a reader never gets a gap.
-import type { ChainStore, CommittedBlock } from '../base/ports.js';
-import type { LendBlocks } from '../base/snapshots.js';
-import { BlockAwaitsSource, BlockPending, expectedFrom } from '../base/store-backfill.js';
-import { BlockTrimmed, type BackedBlocks } from '../base/trimmed.js';
+import type { ChainStore, CommittedBlock } from '../ports/ports.js';
+import type { LendBlocks } from '../ports/snapshots.js';
+import { BlockAwaitsSource, BlockPending, expectedFrom } from '../ports/store-backfill.js';
+import { BlockTrimmed, type BackedBlocks } from '../ports/trimmed.js';
 import type { Height } from '../protocol/types.js';
-import { BackedHistory, type BackedHistoryOptions } from './state/backed-history.js';
+import { BackedHistory, type BackedHistoryOptions } from './app-state/backed-history.js';
 
 interface Sources {
   store: Pick<ChainStore, 'first' | 'header' | 'backfill'>;

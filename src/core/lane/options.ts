@@ -1,15 +1,15 @@
 // The parts and settings that one sequencer is made of (lane/sequencer.ts).
-import type { PeerPort } from '../base/peer-port.js';
-import type { Limits, Timing } from '../base/config.js';
-import type { EmitEvent } from '../base/events.js';
-import type { EventLoopDelays } from '../base/load.js';
-import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random } from '../base/ports.js';
-import type { HostFacts, SequencerFacts } from '../format/presence.js';
+import type { PeerPort } from '../ports/peer-port.js';
+import type { Limits, Timing } from '../timings/config.js';
+import type { EmitEvent } from '../ports/events.js';
+import type { EventLoopDelays } from '../ports/load.js';
+import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random } from '../ports/ports.js';
+import type { HostFacts, SequencerFacts } from '../format/heartbeat/presence.js';
 import type { AgreedSettings } from '../protocol/configuration.js';
-import type { BackedBlocks, Bound } from '../base/trimmed.js';
+import type { BackedBlocks, Bound } from '../ports/trimmed.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
-import type { Schedule } from '../base/schedule.js';
-import type { SnapshotPorts } from '../base/snapshots.js';
+import type { Schedule } from '../ports/schedule.js';
+import type { SnapshotPorts } from '../ports/snapshots.js';
 import type { UncopiedBudget } from './copies/uncopied-budget.js';
 import type { CatchUpOptions } from './follow/catch-up.js';
 import type { BackfillBudget } from './follow/backfill-budget.js';

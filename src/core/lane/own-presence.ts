@@ -1,9 +1,9 @@
 // The statistics in this sequencer's presence record (docs/PROTOCOL.md section 2): how fast it commits, how large its
 // blocks are, and what the nodes retain. It is for people who read the nodes. No decision depends on it.
 import { createHash } from 'node:crypto';
-import type { Limits } from '../base/config.js';
-import type { ChainStore } from '../base/ports.js';
-import type { SequencerFacts } from '../format/presence.js';
+import type { Limits } from '../timings/config.js';
+import type { ChainStore } from '../ports/ports.js';
+import type { SequencerFacts } from '../format/heartbeat/presence.js';
 import type { RetentionMargin } from './follow/retention-margin.js';
 
 /** A leader's record summarises the latency of this many commits. */

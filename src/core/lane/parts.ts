@@ -1,10 +1,10 @@
 // The parts of one sequencer, made in order. A part that is needed at once is an argument of its own, so the compiler
 // checks that it is made already. The whole record (`parts`) is for calls that come later, when everything is made.
-import { genesisHash } from '../format/block.js';
-import { familyOf } from '../format/generation.js';
+import { genesisHash } from '../format/chain/block.js';
+import { familyOf } from '../format/chain/generation.js';
 import { probe, type ProbeResult } from '../nodes/probe.js';
-import { DuplicateIdWatch } from '../nodes/duplicate-id.js';
-import { TIMES } from '../base/times.js';
+import { DuplicateIdWatch } from '../nodes/records/duplicate-id.js';
+import { TIMES } from '../timings/times.js';
 import { AgreedWindow } from './agreed-window.js';
 import { Backfill } from './backfill/backfill.js';
 import { ClockWatch } from './clock-watch.js';
@@ -39,11 +39,11 @@ import { OwnPresence } from './own-presence.js';
 import { Presences } from './presence.js';
 import { ProbeReview } from './probe-review.js';
 import { Role } from './role.js';
-import { LaneChild } from './state/lane-child.js';
+import { LaneChild } from './app-state/lane-child.js';
 import { newsOf, presenceOf, statusOf } from './status.js';
 import { StoreRepairs } from './store-repairs.js';
 import { TermRecorder } from './terms/term-recorder.js';
-import type { SequencerStatus } from '../base/public-types.js';
+import type { SequencerStatus } from '../ports/public-types.js';
 
 const KEYS_IN_DOUBT = 'its store is rebuilding its index of idempotency keys';
 /** A follower holds at most this much payload of one node, when every block is as large as allowed. */

@@ -1,18 +1,18 @@
 // Presence records say which sequencers exist, not which one leads (docs/PROTOCOL.md section 2). A record is written
 // when there is news, and again when the schedule says so.
-import { presenceRecord, type Announcement, type SequencerFacts } from '../format/presence.js';
+import { presenceRecord, type Announcement, type SequencerFacts } from '../format/heartbeat/presence.js';
 import { tellAll } from '../nodes/ask-all.js';
 import { backoffMs } from '../protocol/backoff.js';
-import type { Timing } from '../base/config.js';
-import { FORMAT_LEVEL } from '../format/level.js';
-import type { Clock, NodePort } from '../base/ports.js';
+import type { Timing } from '../timings/config.js';
+import { FORMAT_LEVEL } from '../format/versions/level.js';
+import type { Clock, NodePort } from '../ports/ports.js';
 import type { Height } from '../protocol/types.js';
-import type { Schedule } from '../base/schedule.js';
-import { TIMES } from '../base/times.js';
+import type { Schedule } from '../ports/schedule.js';
+import { TIMES } from '../timings/times.js';
 import type { HeardTime } from './lead/chain-time.js';
 import type { MemoryFact } from './lead/retention.js';
-import { FINAL_RECORD_TTL_MS, lastWordOf } from '../format/final-record.js';
-import { auditChange } from '../nodes/audit-record.js';
+import { FINAL_RECORD_TTL_MS, lastWordOf } from '../format/heartbeat/final-record.js';
+import { auditChange } from '../nodes/records/audit-record.js';
 
 export interface PresencesOptions {
   nodes(): readonly NodePort[];

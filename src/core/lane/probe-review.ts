@@ -9,8 +9,8 @@ import {
   votesOf,
   type ProbeResult,
 } from '../nodes/probe.js';
-import { factOf } from '../format/presence.js';
-import { describeDuplicate, type DuplicateIdWatch } from '../nodes/duplicate-id.js';
+import { factOf } from '../format/heartbeat/presence.js';
+import { describeDuplicate, type DuplicateIdWatch } from '../nodes/records/duplicate-id.js';
 import type { Vote } from '../protocol/election.js';
 import type { Presence } from '../protocol/types.js';
 import type { ClockWatch } from './clock-watch.js';
@@ -28,7 +28,7 @@ import type { Leader } from './leader.js';
 import type { SequencerOptions } from './options.js';
 import type { Presences } from './presence.js';
 import type { Role } from './role.js';
-import type { LaneChild } from './state/lane-child.js';
+import type { LaneChild } from './app-state/lane-child.js';
 import type { TermRecorder } from './terms/term-recorder.js';
 
 export interface ProbeReviewParts {

@@ -1,7 +1,7 @@
 // Refuses a store whose chain a recovery has abandoned, before its sequencer announces that chain or joins the roster.
 // The follower would notice it only when the nodes have passed its head, and until then nobody else could lead.
-import type { ChainStore, ClusterIdentity, NodePort } from '../base/ports.js';
-import { generationOf, losslessSince } from '../format/generation.js';
+import type { ChainStore, ClusterIdentity, NodePort } from '../ports/ports.js';
+import { generationOf, losslessSince } from '../format/chain/generation.js';
 import { fatalError } from './fatal-error.js';
 import { askAll, type AskOptions } from '../nodes/ask-all.js';
 import { admittedViews } from '../nodes/probe.js';

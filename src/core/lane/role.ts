@@ -1,6 +1,6 @@
 // What this sequencer is at the moment: follower, promoting, leader or stopping. Every change is passed to the log, the
 // presence record, and the submissions that wait for a leader.
-import type { SequencerStatus } from '../base/ports.js';
+import type { SequencerStatus } from '../ports/ports.js';
 import type { ClusterState } from './follow/cluster-state.js';
 import type { Follower } from './follow/follower.js';
 import { LeaderSearch } from './follow/leader-search.js';

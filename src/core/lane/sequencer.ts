@@ -1,7 +1,7 @@
 // One sequencer: it follows, promotes, leads, steps down and follows again (docs/PROTOCOL.md sections 5–7). This
 // class is what its host sees. The rules are in the parts (parts.ts).
-import type { SeqError } from '../base/errors.js';
-import type { StopCode } from '../base/events.js';
+import type { SeqError } from '../errors/errors.js';
+import type { StopCode } from '../ports/events.js';
 import type {
   BatchOrder,
   DedupWindow,
@@ -11,9 +11,9 @@ import type {
   SequencerStatus,
   StoredTerm,
   SubmitOutcome,
-} from '../base/ports.js';
+} from '../ports/ports.js';
 import type { Height } from '../protocol/types.js';
-import type { HandOver } from '../base/schedule.js';
+import type { HandOver } from '../ports/schedule.js';
 import type { UncopiedTail } from './copies/uncopied-tail.js';
 import type { DiskWatch } from './disk-watch.js';
 import { handOver, type HandOverOrder } from './hand-over.js';

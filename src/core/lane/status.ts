@@ -1,10 +1,10 @@
 // What a sequencer says of itself: its status, for callers in this process, and its presence record, for the nodes.
-import { DEFAULT_LANE } from '../base/default-lane.js';
-import type { NodeProblem } from '../format/node-problems.js';
-import type { Announcement, SequencerFacts } from '../format/presence.js';
-import type { DuplicateIdWatch } from '../nodes/duplicate-id.js';
-import type { SequencerStatus } from '../base/ports.js';
-import { pendingFrom } from '../base/store-backfill.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
+import type { NodeProblem } from '../format/heartbeat/node-problems.js';
+import type { Announcement, SequencerFacts } from '../format/heartbeat/presence.js';
+import type { DuplicateIdWatch } from '../nodes/records/duplicate-id.js';
+import type { SequencerStatus } from '../ports/ports.js';
+import { pendingFrom } from '../ports/store-backfill.js';
 import { fenceOf } from '../protocol/fence.js';
 import { provenanceOf } from '../protocol/provenance.js';
 import type { AgreedWindow } from './agreed-window.js';
@@ -25,7 +25,7 @@ import type { SequencerOptions } from './options.js';
 import { nodeListDigest, type OwnPresence } from './own-presence.js';
 import type { ProbeReview } from './probe-review.js';
 import type { Role } from './role.js';
-import type { LaneChild } from './state/lane-child.js';
+import type { LaneChild } from './app-state/lane-child.js';
 import type { StoreRepairs } from './store-repairs.js';
 import type { TermRecorder } from './terms/term-recorder.js';
 

@@ -1,10 +1,10 @@
 // The orderly end of a sequencer (docs/PROTOCOL.md section 6): it steps down, lets the disk catch up, writes its last
 // presence record, and passes waiting submissions on to its successor. It closes nothing that it was given.
-import type { StopCode } from '../base/events.js';
-import { pause } from '../nodes/pause.js';
+import type { StopCode } from '../ports/events.js';
+import { pause } from '../base/pause.js';
 import { probe } from '../nodes/probe.js';
 import { stepdownCode } from '../protocol/term-codes.js';
-import { TIMES } from '../base/times.js';
+import { TIMES } from '../timings/times.js';
 import type { SequencerOptions } from './options.js';
 import type { Parts } from './parts.js';
 

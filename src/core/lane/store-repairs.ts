@@ -1,18 +1,18 @@
 // Repairs damaged blocks of the local store while the sequencer runs (docs/PROTOCOL.md section 7). The store gives a
 // damaged block to nobody. Here the right bytes are fetched, from the nodes, the peers or the backup. The
 // store checks them against the hashes that it has, so no source has to be trusted.
-import type { PeerPort } from '../base/peer-port.js';
-import type { EmitEvent } from '../base/events.js';
-import { feedOf, type SequencerFacts } from '../format/presence.js';
-import type { BackedBlocks } from '../base/trimmed.js';
-import { backupCopy, nodeCopy, peerCopy } from '../nodes/block-copies.js';
-import { BlockSource, type BlockCopy } from '../nodes/block-source.js';
-import { pause } from '../nodes/pause.js';
+import type { PeerPort } from '../ports/peer-port.js';
+import type { EmitEvent } from '../ports/events.js';
+import { feedOf, type SequencerFacts } from '../format/heartbeat/presence.js';
+import type { BackedBlocks } from '../ports/trimmed.js';
+import { backupCopy, nodeCopy, peerCopy } from '../block-source/block-copies.js';
+import { BlockSource, type BlockCopy } from '../block-source/block-source.js';
+import { pause } from '../base/pause.js';
 import type { ProbeResult } from '../nodes/probe.js';
-import type { ChainStore, Clock, DamagedBlock, NodePort, Random } from '../base/ports.js';
+import type { ChainStore, Clock, DamagedBlock, NodePort, Random } from '../ports/ports.js';
 import type { Height } from '../protocol/types.js';
-import type { Schedule } from '../base/schedule.js';
-import { TIMES } from '../base/times.js';
+import type { Schedule } from '../ports/schedule.js';
+import { TIMES } from '../timings/times.js';
 
 /** How many damaged heights a presence record names. */
 const MOST_ANNOUNCED = 3;

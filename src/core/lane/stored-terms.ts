@@ -1,6 +1,6 @@
 // The terms that a store's blocks show, for `seq history`. The blocks of a term follow each other, so its first one is
 // found with a few reads however long it lasted. A block whose epoch the store does not know belongs to no term.
-import type { ChainStore, StoredTerm } from '../base/ports.js';
+import type { ChainStore, StoredTerm } from '../ports/ports.js';
 import type { Height } from '../protocol/types.js';
 
 type Headers = Pick<ChainStore, 'first' | 'head' | 'header' | 'leaderOf'>;

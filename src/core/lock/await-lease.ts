@@ -1,11 +1,11 @@
 // How long does `seq lock` wait for its lease, and what does it say meanwhile? The wait goes on across a recovery, in
 // the new generation.
-import type { Clock, Random } from '../base/ports.js';
-import { familyOf, generationOf } from '../format/generation.js';
-import { levelOf } from '../format/level.js';
-import type { Operator } from '../nodes/audit-record.js';
-import { acceptedViews, requireCluster, type OpenCluster } from '../nodes/found-cluster.js';
-import { pause } from '../nodes/pause.js';
+import type { Clock, Random } from '../ports/ports.js';
+import { familyOf, generationOf } from '../format/chain/generation.js';
+import { levelOf } from '../format/versions/level.js';
+import type { Operator } from '../nodes/records/audit-record.js';
+import { acceptedViews, requireCluster, type OpenCluster } from '../nodes/discovery/found-cluster.js';
+import { pause } from '../base/pause.js';
 import { isDenied, lockNested, notGranted, obstacleText, upgradeUnfinished } from './errors.js';
 import { acquire, Lease, type Obstacle } from './lease.js';
 import type { LockNodes } from './lock-nodes.js';

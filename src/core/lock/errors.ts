@@ -1,7 +1,7 @@
 // What `seq lock` says when it does not get its lock, or loses it.
-import { duration } from '../base/duration.js';
-import { EXIT, SeqError } from '../base/errors.js';
-import { advice, seq } from '../base/steps.js';
+import { duration } from '../text/duration.js';
+import { EXIT, SeqError } from '../errors/errors.js';
+import { advice, seq } from '../errors/steps.js';
 import { describeReply } from '../protocol/describe.js';
 import { NO_FENCE, type NodeAnswer } from '../protocol/lock.js';
 import { sequencerOf } from '../protocol/types.js';

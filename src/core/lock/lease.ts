@@ -2,9 +2,9 @@
 // two steps of a promotion. `take` wins a quorum and reads its fences. `confirm` records the new fence on nodes that
 // still show the lease, so every later holder reads it (I15).
 import { backoffMs } from '../protocol/backoff.js';
-import type { Clock, Random } from '../base/ports.js';
-import { levelOf, requireLevel } from '../format/level.js';
-import { pause } from '../nodes/pause.js';
+import type { Clock, Random } from '../ports/ports.js';
+import { levelOf, requireLevel } from '../format/versions/level.js';
+import { pause } from '../base/pause.js';
 import {
   agreedAmong,
   fenceOfLease,

@@ -1,8 +1,8 @@
 // The nodes as one `seq lock` asks them. It follows the members of the default lane while they change, and looks after
 // nodes that have lost their data, because no sequencer need run (docs/PROTOCOL.md section 13).
-import type { Clock, NodePort } from '../base/ports.js';
+import type { Clock, NodePort } from '../ports/ports.js';
 import { bounded } from '../nodes/ask-all.js';
-import { keepLocks } from '../nodes/keep-locks.js';
+import { keepLocks } from '../nodes/records/keep-locks.js';
 import { newest, type Configuration } from '../protocol/configuration.js';
 import type { NodeAnswer } from '../protocol/lock.js';
 import type { CallResult, NodeCall, NodeReply } from '../protocol/types.js';

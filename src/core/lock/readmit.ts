@@ -1,8 +1,8 @@
 // Who re-admits a node where no sequencer runs? `seq lock` does, by the term of a repair (docs/PROTOCOL.md section 5).
 // It carries out only what a leader would do by itself, and leaves every decision to `seq repair`.
-import { DEFAULT_LANE } from '../base/default-lane.js';
-import type { NodePort } from '../base/ports.js';
-import { given } from '../base/steps.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
+import type { NodePort } from '../ports/ports.js';
+import { given } from '../errors/steps.js';
 import { applyRepair, plannedRepair, type RepairOptions } from '../change/repair/repair.js';
 import type { RepairPlan } from '../change/repair/plan.js';
 import { keepRegistry } from '../fleet/keep-registry.js';

@@ -1,6 +1,6 @@
 // Asks many nodes at once, and limits how long anybody waits for the answers. Every answer is data. A node that hangs
 // or a port that fails is `unknown` after the limit, and delays nothing else.
-import type { Clock } from '../base/ports.js';
+import type { Clock } from '../ports/ports.js';
 import type { NodeReply } from '../protocol/types.js';
 import { noAnswer } from '../protocol/no-answer.js';
 

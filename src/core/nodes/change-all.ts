@@ -1,9 +1,9 @@
 // Makes one change on several nodes: the answer of each node, and the result of all. The change is done when a quorum
 // accepted it. An unknown outcome is never reported as a refusal.
-import { advice, seq, type NextStep } from '../base/steps.js';
-import type { CodeWithExit } from '../base/error-codes.js';
-import { SeqError } from '../base/errors.js';
-import type { Clock, NodePort } from '../base/ports.js';
+import { advice, seq, type NextStep } from '../errors/steps.js';
+import type { CodeWithExit } from '../errors/error-codes.js';
+import { SeqError } from '../errors/errors.js';
+import type { Clock, NodePort } from '../ports/ports.js';
 import { describeReply } from '../protocol/describe.js';
 import type { NodeReply } from '../protocol/types.js';
 import { askAll } from './ask-all.js';

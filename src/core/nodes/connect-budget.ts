@@ -1,7 +1,7 @@
 // Waits for new connections before the first requests are sent. TCP, TLS and the login take several round trips, which
 // do not fit into the timeout of one request. A dead node costs one short grace period, and is not waited for again.
-import type { Clock, NodePort } from '../base/ports.js';
-import { CONNECT_TIMEOUT_MS } from '../base/times.js';
+import type { Clock, NodePort } from '../ports/ports.js';
+import { CONNECT_TIMEOUT_MS } from '../timings/times.js';
 
 /** Once half of the nodes are connected, the others get at least this long, and a multiple of the slowest connect. */
 const MIN_GRACE_MS = 200;

@@ -1,6 +1,6 @@
 // Recognises a write that the Redis user has no right to make, so that a command neither retries nor waits for it.
-import { SeqError } from '../base/errors.js';
-import { advice } from '../base/steps.js';
+import { SeqError } from '../errors/errors.js';
+import { advice } from '../errors/steps.js';
 import { describeReply } from '../protocol/describe.js';
 import { quorumOf } from '../protocol/quorum.js';
 import type { NodeReply } from '../protocol/types.js';

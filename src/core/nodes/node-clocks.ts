@@ -1,6 +1,6 @@
 // The reference time of a cluster: the median of the nodes' own TIME. Block time, a sequencer's log, `seq status` and
 // `seq doctor` all use it. Pure.
-import { duration } from '../base/duration.js';
+import { duration } from '../text/duration.js';
 
 /** The difference between a clock and the reference clock. All readings use the same reference. */
 export interface ClockReading {

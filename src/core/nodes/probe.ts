@@ -1,9 +1,9 @@
 // A sequencer's probe of all nodes: which nodes answer, which are free, and what they hold. This is the pre-vote of
 // docs/PROTOCOL.md section 5. Only nodes that *say* that they are admitted and free count. A node without an answer is
 // not "free".
-import { clusterNamed, familyOf, generationOf, isOfRemovedLane, isRetired } from '../format/generation.js';
-import type { Clock, NodePort } from '../base/ports.js';
-import { factOf } from '../format/presence.js';
+import { clusterNamed, familyOf, generationOf, isOfRemovedLane, isRetired } from '../format/chain/generation.js';
+import type { Clock, NodePort } from '../ports/ports.js';
+import { factOf } from '../format/heartbeat/presence.js';
 import { memberOf, newest, quorumFor, type Configuration } from '../protocol/configuration.js';
 import { hasSameMembers } from '../protocol/provenance.js';
 import { quorumOf } from '../protocol/quorum.js';

@@ -115,7 +115,7 @@ const TABLE = {
     format: (names) =>
       OPENABLE_SETTINGS.flatMap((name) => (names.includes(name) ? OPENABLE[name].stored : [])).join() || undefined,
   } satisfies LaneSetting<readonly OpenableName[] | undefined>,
-  /** The format level of the lane (format/level.ts). Absent means level 1. */
+  /** The format level of the lane (format/versions/level.ts). Absent means level 1. */
   level: {
     stored: 'format',
     default: undefined,
@@ -152,7 +152,7 @@ const TABLE = {
     format: formatFreeze,
     accepts: (value) => value === null || isFreeze(value),
   } satisfies LaneSetting<Freeze | undefined>,
-  /** `<generation>@<height>,…`: where earlier generations began that may have lost blocks (format/rewinds.ts). */
+  /** `<generation>@<height>,…`: where earlier generations began that may have lost blocks (format/chain/rewinds.ts). */
   rewinds: optionalText('rewinds'),
   /** `<generation>@<height>`: an operator gave up the blocks that earlier generations have above that height. */
   abandoned: optionalText('abandoned'),

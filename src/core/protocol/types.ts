@@ -36,7 +36,7 @@ export type Owner = string & { readonly __flavour?: 'owner' };
 /** A node's data from one admission to the next. */
 export type Incarnation = string & { readonly __flavour?: 'incarnation' };
 
-/** A block without its payload. `hash` covers height, parent, timestamp and data (format/block.ts). */
+/** A block without its payload. `hash` covers height, parent, timestamp and data (format/chain/block.ts). */
 export interface Header {
   height: Height;
   hash: Hash;
@@ -107,7 +107,7 @@ export interface Presence {
   configDigest: string;
   /** ms until the record expires on that node. */
   pttlMs: number;
-  /** The further facts, as text. Read them with `factOf` of format/presence.ts, which declares them. */
+  /** The further facts, as text. Read them with `factOf` of format/heartbeat/presence.ts, which declares them. */
   extra: Record<string, string>;
 }
 
@@ -234,7 +234,7 @@ export type NodeCall =
   | { script: 'read_lanes'; part?: 'active' | 'named' | 'removed'; selector?: string }
   /** Stores the cordon mark of sequencer `id` if it is newer, and returns the stored one. '' only reads. */
   | { script: 'note_cordon'; id: string; mark: string }
-  /** Writes the summary of a sequencer's settings (format/settings-summary.ts). */
+  /** Writes the summary of a sequencer's settings (format/node-records/settings-summary.ts). */
   | { script: 'note_summary'; name: string; text: string }
   | { script: 'report_purges'; id: string; text: string }
   /** Writes the start report `name`, unless that is '', and deletes the reports in `drop`. */
@@ -302,7 +302,7 @@ export interface LaneText {
   text: string;
 }
 
-/** The two logs of a lane (format/term-record.ts, format/event-record.ts). */
+/** The two logs of a lane (format/node-records/term-record.ts, format/node-records/event-record.ts). */
 export type LogName = 'terms' | 'events';
 /** `standbys` exists only in a store, and lists the stopped sequencers that a leader retains blocks for. */
 export type StoredLogName = LogName | 'standbys';
@@ -544,13 +544,15 @@ export interface NodeView extends HeadFacts {
   absent?: readonly { id: string; seenAtMs: number; lastWord?: string; lanes?: 'many' }[];
   /** A lock of `seq lock` was granted at some time. Only a default lane without blocks says so. */
   knowsLocks?: true;
-  /** What the last leader has left of its child's history, with `announce` (format/carried-history.ts). */
+  /** What the last leader has left of its child's history, with `announce` (format/node-records/carried-history.ts). */
   history?: string;
-  /** The reports of sequencers that cannot start (format/start-report.ts). Absent when there is none. */
+  /** The reports of sequencers that cannot start (format/node-records/start-report.ts). Absent when there is none. */
   startReports?: readonly { ageMs: number; text: string }[];
-  /** The sequencers' settings (format/settings-summary.ts). Absent in a brief view, and when there is none. */
+  /**
+   * The sequencers' settings (format/node-records/settings-summary.ts). Absent in a brief view, and when there is none.
+   */
   summaries?: readonly { atMs: number; text: string }[];
-  /** The cordon marks, also those of stopped sequencers (format/cordon.ts). Absent when there is none. */
+  /** The cordon marks, also those of stopped sequencers (format/heartbeat/cordon.ts). Absent when there is none. */
   cordons?: readonly { id: string; mark: string }[];
   /** The server's clock, ms. */
   timeMs: number;

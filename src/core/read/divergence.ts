@@ -2,7 +2,7 @@
 // CHAIN_MISMATCH). A contradiction is never repaired, only reported. A person needs this height to find out which of
 // the two is this cluster's history. Every block names its parent, so every block after the first difference differs,
 // too. A few single reads find it. It only reads, and each read is bounded.
-import type { ChainStore, Clock, NodePort } from '../base/ports.js';
+import type { ChainStore, Clock, NodePort } from '../ports/ports.js';
 import type { Hash, Height, NodeReply, NodeView } from '../protocol/types.js';
 import { bounded } from '../nodes/ask-all.js';
 

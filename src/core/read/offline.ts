@@ -1,12 +1,12 @@
 // Reads the blocks of stores and backups while no node is asked.
-import { SeqError } from '../base/errors.js';
-import type { CommittedBlock } from '../base/public-types.js';
-import { advice } from '../base/steps.js';
+import { SeqError } from '../errors/errors.js';
+import type { CommittedBlock } from '../ports/public-types.js';
+import { advice } from '../errors/steps.js';
 import { findTimeStart, isSince } from '../base/time-search.js';
-import { BlockTrimmed } from '../base/trimmed.js';
-import type { Cursor } from '../format/cursor.js';
+import { BlockTrimmed } from '../ports/trimmed.js';
+import type { Cursor } from '../format/chain/cursor.js';
 import type { Height } from '../protocol/types.js';
-import { BlockSource, BlockUnavailable, type BlockSourceOptions } from '../nodes/block-source.js';
+import { BlockSource, BlockUnavailable, type BlockSourceOptions } from '../block-source/block-source.js';
 import type { Archive } from './tail-archive.js';
 
 export type LocalArchive = Archive & { first(): Height; head(): Height; backfillTo?(): Height | undefined };

@@ -1,8 +1,8 @@
 // What the nodes keep as evidence: superseded entries, and a stream that was set aside (docs/PROTOCOL.md section 2). It
 // only reads. A node that did not answer has a row; it never counts as "nothing there".
-import { seq } from '../base/steps.js';
-import { SeqError } from '../base/errors.js';
-import type { Clock, NodePort, OrphansRead } from '../base/ports.js';
+import { seq } from '../errors/steps.js';
+import { SeqError } from '../errors/errors.js';
+import type { Clock, NodePort, OrphansRead } from '../ports/ports.js';
 import { describeReply } from '../protocol/describe.js';
 import { bounded } from '../nodes/ask-all.js';
 

@@ -1,16 +1,16 @@
 // Reads blocks below the nodes' retained range from a sequencer's feed or a local store (docs/PROTOCOL.md section 7).
 // An archive alone proves nothing. Its chain must lead, hash by hash, to the block that the nodes prove (their floor).
-import { advice, blank, seq } from '../base/steps.js';
-import { SeqError } from '../base/errors.js';
-import type { CommittedBlock } from '../base/ports.js';
-import { BlockTrimmed } from '../base/trimmed.js';
+import { advice, blank, seq } from '../errors/steps.js';
+import { SeqError } from '../errors/errors.js';
+import type { CommittedBlock } from '../ports/ports.js';
+import { BlockTrimmed } from '../ports/trimmed.js';
 import {
   BlockSource,
   BlockUnavailable,
   type AnchoredRange,
   type BlockCopy,
   type BlockSourceOptions,
-} from '../nodes/block-source.js';
+} from '../block-source/block-source.js';
 import type { Height } from '../protocol/types.js';
 import { splitAtCheckpoints } from './tail-checkpoints.js';
 

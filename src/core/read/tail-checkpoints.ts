@@ -1,7 +1,12 @@
 // Lets a read of old blocks begin without following the hash chain up to the nodes first (docs/PROTOCOL.md section 7).
 // An archive holds a single chain. So one that has the anchor is trusted for the hashes of earlier blocks, which then
 // anchor short ranges. The last range ends at the original anchor, so a complete read still checks every link.
-import { BlockSource, BlockUnavailable, type AnchoredRange, type BlockSourceOptions } from '../nodes/block-source.js';
+import {
+  BlockSource,
+  BlockUnavailable,
+  type AnchoredRange,
+  type BlockSourceOptions,
+} from '../block-source/block-source.js';
 import type { Hash, Height } from '../protocol/types.js';
 
 const FIRST_RANGE_BLOCKS = 16;

@@ -1,5 +1,5 @@
 // What every part of a tail needs to ask nodes: the nodes, the limit per call, the clock, and when to stop.
-import type { Clock, NodePort } from '../base/ports.js';
+import type { Clock, NodePort } from '../ports/ports.js';
 import type { Configuration } from '../protocol/configuration.js';
 
 export interface TailContext {

@@ -3,12 +3,12 @@
 // holders say what q is: entries of an epoch that a node had not shown before count only after an `inspect` of it. On
 // each node, the next read waits until the last batch has been judged. So a slow reader holds at most one small batch
 // per node.
-import { idBelow } from '../format/block.js';
-import { pause } from '../nodes/pause.js';
+import { idBelow } from '../format/chain/block.js';
+import { pause } from '../base/pause.js';
 import { compareVersions, type Configuration } from '../protocol/configuration.js';
 import { quorumOf } from '../protocol/quorum.js';
 import { enoughCopies, shownBy, type Enough, type Shown } from '../protocol/copies.js';
-import type { CommittedBlock, NodePort } from '../base/ports.js';
+import type { CommittedBlock, NodePort } from '../ports/ports.js';
 import type { Entry, Epoch, Hash, Height } from '../protocol/types.js';
 import { bounded } from '../nodes/ask-all.js';
 import type { TailContext } from './tail-context.js';

@@ -2,7 +2,7 @@
 // nodes show a later configuration, new members are opened, removed ones are asked no more, and a replaced one is asked
 // at its new address (docs/PROTOCOL.md section 8). The caller supplies the function that opens nodes, and also closes
 // them.
-import type { NodePort } from '../base/ports.js';
+import type { NodePort } from '../ports/ports.js';
 import { compareVersions, memberOf, type Configuration } from '../protocol/configuration.js';
 
 export class TailNodes {

@@ -1,14 +1,14 @@
 // Uses a sequencer's feed as an archive. The first block here names its own parent. That is harmless, because the chain
 // is checked up to the nodes' floor.
-import type { SequencerError } from '../base/http-answer.js';
-import type { ClientTls } from '../base/http-call.js';
-import { callRoute } from '../nodes/call-route.js';
-import type { CommittedBlock } from '../base/ports.js';
-import { BlockPending } from '../base/store-backfill.js';
+import type { SequencerError } from '../net/http-answer.js';
+import type { ClientTls } from '../net/http-call.js';
+import { callRoute } from '../sequencer-api/call-route.js';
+import type { CommittedBlock } from '../ports/ports.js';
+import { BlockPending } from '../ports/store-backfill.js';
 import type { Height } from '../protocol/types.js';
-import { movedTo } from '../nodes/forwarding-addresses.js';
-import { fetchFromPeer, refuseTrimmed, type PeerRange } from '../nodes/peer-feed.js';
-import { NotReached } from '../nodes/block-source.js';
+import { movedTo } from '../sequencer-api/forwarding-addresses.js';
+import { fetchFromPeer, refuseTrimmed, type PeerRange } from '../sequencer-api/peer-feed.js';
+import { NotReached } from '../block-source/block-source.js';
 import type { Archive } from './tail-archive.js';
 
 export interface PeerAccess {

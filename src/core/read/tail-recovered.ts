@@ -1,7 +1,7 @@
 // How a tail of the nodes crosses a recovery that is recorded as lossless, and no other.
-import { continues } from '../format/generation.js';
-import type { OpenCluster } from '../nodes/found-cluster.js';
-import { showsLosslessRecovery } from '../nodes/recovered.js';
+import { continues } from '../format/chain/generation.js';
+import type { OpenCluster } from '../nodes/discovery/found-cluster.js';
+import { showsLosslessRecovery } from '../nodes/discovery/recovered.js';
 import type { TailOptions } from './tail.js';
 
 /** `open` opens the cluster anew, and closes it at the end of the command. */

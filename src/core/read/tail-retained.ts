@@ -2,10 +2,10 @@
 // and 9). One node gives the payloads. Their hashes and parent links are checked. Before any block of a batch is handed
 // out, the other nodes must prove its last block. The links then prove the rest. So an orphan at a lagging node's head
 // is never handed out.
-import { seq } from '../base/steps.js';
-import { SeqError } from '../base/errors.js';
-import { quorumOf } from '../base/config.js';
-import type { CommittedBlock, NodePort } from '../base/ports.js';
+import { seq } from '../errors/steps.js';
+import { SeqError } from '../errors/errors.js';
+import { quorumOf } from '../timings/config.js';
+import type { CommittedBlock, NodePort } from '../ports/ports.js';
 import type { Accepted, EntriesRead, Entry, Hash, Height, NodeReply, NodeView } from '../protocol/types.js';
 import { askAll, bounded } from '../nodes/ask-all.js';
 import type { TailContext } from './tail-context.js';

@@ -1,6 +1,6 @@
 // The timestamps of single blocks for `stream tail --since`: from the nodes, and below their floor from the archives.
-import { BlockTrimmed } from '../base/trimmed.js';
-import { BlockUnavailable, type BlockSource } from '../nodes/block-source.js';
+import { BlockTrimmed } from '../ports/trimmed.js';
+import { BlockUnavailable, type BlockSource } from '../block-source/block-source.js';
 import type { Height } from '../protocol/types.js';
 import type { TailContext } from './tail-context.js';
 import { readRetained, type RetainedNode, type RetainedRange } from './tail-retained.js';

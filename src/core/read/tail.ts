@@ -1,25 +1,25 @@
 // The committed chain as a stream: every block once, in order. It reads archives below the floor, then the nodes'
 // retained range, then each new head. It never yields an uncommitted block, and never leaves a gap. A block that cannot
 // be proven or read ends the stream with a reason. docs/PROTOCOL.md sections 7 and 9.
-import { advice, seq } from '../base/steps.js';
-import { pause } from '../nodes/pause.js';
-import { isErrorCode } from '../base/error-codes.js';
-import { EXIT, SeqError } from '../base/errors.js';
-import type { CommittedBlock, NodePort } from '../base/ports.js';
+import { advice, seq } from '../errors/steps.js';
+import { pause } from '../base/pause.js';
+import { isErrorCode } from '../errors/error-codes.js';
+import { EXIT, SeqError } from '../errors/errors.js';
+import type { CommittedBlock, NodePort } from '../ports/ports.js';
 import { findTimeStart, isSince, type TimestampSource } from '../base/time-search.js';
-import { cursorLost, type Cursor } from '../format/cursor.js';
+import { cursorLost, type Cursor } from '../format/chain/cursor.js';
 import type { Hash, Height } from '../protocol/types.js';
 import { inspectWithProbes } from '../inspect/view/inspect.js';
 import type { ClusterView } from '../inspect/view/cluster-view.js';
 import type { NodeProbe } from '../nodes/node-probe.js';
-import { membershipOf } from '../nodes/membership.js';
+import { membershipOf } from '../nodes/discovery/membership.js';
 import type { TailContext } from './tail-context.js';
 import {
   BlockSource,
   type AnchoredRange,
   type BlockSourceOptions,
   type BlockUnavailable,
-} from '../nodes/block-source.js';
+} from '../block-source/block-source.js';
 import { belowFloor, readArchives, type Archive, type CheckpointOptions } from './tail-archive.js';
 import { followHead, type Followed } from './tail-follow.js';
 import { TailNodes } from './tail-nodes.js';

@@ -1,8 +1,8 @@
 // The chain of a replay as a feed reads it: in order, and with only a few blocks in memory.
-import type { Clock, CommittedBlock } from '../base/ports.js';
-import type { Applied } from '../base/state-history.js';
+import type { Clock, CommittedBlock } from '../ports/ports.js';
+import type { Applied } from '../ports/state-history.js';
 import type { Height } from '../protocol/types.js';
-import type { FeedChain } from '../produce/child-feed.js';
+import type { FeedChain } from '../child/child-feed.js';
 
 export interface RecordedBlock {
   block: CommittedBlock;

@@ -1,8 +1,8 @@
 // The lanes of `seq replay`: one, or with `--lanes` every requested lane, each with a new child and a result of its
 // own.
-import { DEFAULT_LANE } from '../base/default-lane.js';
-import { amended, SeqError } from '../base/errors.js';
-import type { FleetReplay, LaneReplay, ReplayOutcome } from '../base/replayed.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
+import { amended, SeqError } from '../errors/errors.js';
+import type { FleetReplay, LaneReplay, ReplayOutcome } from '../ports/replayed.js';
 import { lanePattern } from '../fleet/pattern.js';
 import { replayOne, replayStep, type ReplayRequest } from './replay-source.js';
 

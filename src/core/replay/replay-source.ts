@@ -2,15 +2,15 @@
 // of a snapshot: it may write into the folder, and a running sequencer may remove the original.
 import type { RecordedBlock } from './read-ahead.js';
 import { replay, type ReplayOptions } from './replay.js';
-import { DEFAULT_LANE } from '../base/default-lane.js';
-import { SeqError } from '../base/errors.js';
-import type { ReplayOutcome } from '../base/replayed.js';
-import type { ScratchFolder, SnapshotSource } from '../base/snapshots.js';
-import { advice, seq, type SeqStep } from '../base/steps.js';
-import { BlockPending } from '../base/store-backfill.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
+import { SeqError } from '../errors/errors.js';
+import type { ReplayOutcome } from '../ports/replayed.js';
+import type { ScratchFolder, SnapshotSource } from '../ports/snapshots.js';
+import { advice, seq, type SeqStep } from '../errors/steps.js';
+import { BlockPending } from '../ports/store-backfill.js';
 import type { Lanes } from '../fleet/entries.js';
-import { decodeBlockData } from '../format/items.js';
-import { bytesOf, decodeManifest, heightOfSnapshot, snapshotDamaged } from '../format/snapshot.js';
+import { decodeBlockData } from '../format/chain/items.js';
+import { bytesOf, decodeManifest, heightOfSnapshot, snapshotDamaged } from '../format/chain/snapshot.js';
 import type { Height } from '../protocol/types.js';
 
 export interface ReplayRequest extends Pick<

@@ -1,18 +1,18 @@
 // `seq replay`: gives a lane's blocks to a child as a sequencer does, and holds each acknowledgement against history
 // (docs/APPLICATIONS.md). It stops at the first block that differs or that the child does not get through. The child is
 // never started again, and is asked for no block. At the end it writes one snapshot, which is thrown away.
-import type { SpawnChild } from '../base/child-process.js';
-import type { Clock, ClusterIdentity } from '../base/ports.js';
-import type { Replayed, ReplayEnd } from '../base/replayed.js';
-import type { SnapshotOffer } from '../base/snapshots.js';
-import type { Applied } from '../base/state-history.js';
-import { differences } from '../format/state-history.js';
+import type { SpawnChild } from '../ports/child-process.js';
+import type { Clock, ClusterIdentity } from '../ports/ports.js';
+import type { Replayed, ReplayEnd } from '../ports/replayed.js';
+import type { SnapshotOffer } from '../ports/snapshots.js';
+import type { Applied } from '../ports/state-history.js';
+import { differences } from '../format/chain/state-history.js';
 import { LARGEST_BLOCK_BYTES } from '../protocol/configuration.js';
 import type { Height } from '../protocol/types.js';
-import { ChildFeed } from '../produce/child-feed.js';
-import { ChildHost, type Session } from '../produce/child-host.js';
-import { appliedOf, type Ack, type LaneMessage, type SeqMessage } from '../produce/child-messages.js';
-import { applyTimeoutMs } from '../produce/timeouts.js';
+import { ChildFeed } from '../child/child-feed.js';
+import { ChildHost, type Session } from '../child/child-host.js';
+import { appliedOf, type Ack, type LaneMessage, type SeqMessage } from '../child/child-messages.js';
+import { applyTimeoutMs } from '../child/timeouts.js';
 import { ReadAhead, type RecordedBlock } from './read-ahead.js';
 
 export interface ReplayOptions {

@@ -1,10 +1,10 @@
 // Errors of the HTTP interface: one JSON shape, and one status for each kind of failure. `retryable` means that the
 // same request may be sent again: true only when nothing was accepted, or when its key makes that safe.
-import type { SubmitOutcome } from '../base/ports.js';
-import type { ErrorCode } from '../base/error-codes.js';
-import { EXIT, SeqError } from '../base/errors.js';
-import { RAISE_BLOCK_LIMIT } from '../base/remedies.js';
-import { BlockTrimmed } from '../base/trimmed.js';
+import type { SubmitOutcome } from '../ports/ports.js';
+import type { ErrorCode } from '../errors/error-codes.js';
+import { EXIT, SeqError } from '../errors/errors.js';
+import { RAISE_BLOCK_LIMIT } from '../errors/remedies.js';
+import { BlockTrimmed } from '../ports/trimmed.js';
 import type { Body, ErrorFacts } from '../format/http/bodies.js';
 import { presentBody } from '../format/http/present-body.js';
 

@@ -1,7 +1,7 @@
 // Classifies the answer to a forwarded submission. Only a complete set of receipts or sequencer errors is trusted. A
 // proxy's refusal (3xx or 4xx) proves that nothing was accepted. After any other answer the outcome is unknown, because
 // the request may have reached the leader.
-import type { ErrorCode } from '../base/error-codes.js';
+import type { ErrorCode } from '../errors/error-codes.js';
 import {
   sequencerErrorOf,
   describeForeignAnswer,
@@ -9,7 +9,7 @@ import {
   refusedOnTheWay,
   type Answered,
   type SequencerError,
-} from '../base/http-answer.js';
+} from '../net/http-answer.js';
 import { HttpError, unavailable } from './envelope.js';
 import { ID_HEADER } from './leader-port.js';
 

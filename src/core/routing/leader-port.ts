@@ -1,6 +1,6 @@
-// The port through which a follower calls the leader of its lane. adapters/serve/http-leaders.ts implements it.
-import type { Cancellation } from '../base/cancellation.js';
-import type { HttpAnswer } from '../base/http-answer.js';
+// The port through which a follower calls the leader of its lane. adapters/peer-client/http-leaders.ts implements it.
+import type { Cancellation } from '../net/cancellation.js';
+import type { HttpAnswer } from '../net/http-answer.js';
 
 /** Marks a request of a sequencer. It ends a loop of two sequencers that each take the other for the leader. */
 export const HOP_HEADER = 'seq-hop';

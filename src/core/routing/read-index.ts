@@ -1,9 +1,9 @@
 // From which height on is a read linearizable? From the head that the leader confirms on a quorum after the read began
 // (Raft's ReadIndex). No lease is trusted, so a paused or deposed leader cannot answer from an old state: its
 // confirmation fails, and it asks its successor as any follower does. Reads that wait share one confirmation.
-import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../base/http-answer.js';
-import type { Clock, SequencerApi, SequencerStatus } from '../base/ports.js';
-import { cursorLost, MOST_AHEAD, type Cursor } from '../format/cursor.js';
+import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../net/http-answer.js';
+import type { Clock, SequencerApi, SequencerStatus } from '../ports/ports.js';
+import { cursorLost, MOST_AHEAD, type Cursor } from '../format/chain/cursor.js';
 import type { Hash, Height } from '../protocol/types.js';
 import { failureFrom, HttpError, unavailable } from './envelope.js';
 import type { LeaderPort } from './leader-port.js';

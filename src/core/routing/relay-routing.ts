@@ -1,7 +1,7 @@
 // Routes a request for a lane that another group runs (docs/HTTP.md, "Groups"). The group's processes are tried in
 // order. A submission that may have been accepted is sent again only if all its items have keys, and is never reported
 // as refused afterwards (I10).
-import type { ErrorCode } from '../base/error-codes.js';
+import type { ErrorCode } from '../errors/error-codes.js';
 import {
   describeForeignAnswer,
   isBeyondWindow,
@@ -9,8 +9,8 @@ import {
   sequencerErrorOf,
   type Answered,
   type HttpAnswer,
-} from '../base/http-answer.js';
-import type { Clock } from '../base/ports.js';
+} from '../net/http-answer.js';
+import type { Clock } from '../ports/ports.js';
 import { HttpError, outcomeUnknown, unavailable } from './envelope.js';
 import { firstErrorOf, forwardDenied, readForwarded } from './forwarded-answer.js';
 import { ID_HEADER } from './leader-port.js';

@@ -3,9 +3,9 @@
 // accepted is offered again. A submission that may have been accepted is offered again only when all its items have
 // keys, because the next leader recognises keys. Otherwise its outcome is unknown (I10).
 // Such an offer states the age of the first one, because the keys may have left the de-duplication window since.
-import { Cancellation } from '../base/cancellation.js';
-import { isBeyondWindow, type Answered, type HttpAnswer } from '../base/http-answer.js';
-import type { BatchOrder, Clock, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../base/ports.js';
+import { Cancellation } from '../net/cancellation.js';
+import { isBeyondWindow, type Answered, type HttpAnswer } from '../net/http-answer.js';
+import type { BatchOrder, Clock, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../ports/ports.js';
 import { RETRY_AGE_HEADER } from '../format/http/routes.js';
 import { failureOf, HttpError, outcomeUnknown, unavailable } from './envelope.js';
 import { firstErrorOf, readForwarded } from './forwarded-answer.js';

@@ -2,8 +2,8 @@
 // size that grows while requests succeed, and shrinks when one is too large or too slow, or the inbox is full.
 // Retried and fresh items never share a batch, because the age of a retry applies to its whole request.
 import { isUtf8 } from 'node:buffer';
-import { asBuffer, itemDigest } from '../format/items.js';
-import type { RemoteStatus } from '../nodes/sequencer-client.js';
+import { asBuffer, itemDigest } from '../format/chain/items.js';
+import type { RemoteStatus } from '../sequencer-api/sequencer-client.js';
 import type { SendTime } from './attempts.js';
 import type { Call, Outgoing } from './call.js';
 import { itemChangedFault, itemTooLargeFault, type Fault } from './faults.js';

@@ -1,8 +1,8 @@
 // One call of a session: its items, how far they have got, and what is known of their outcome when the call fails.
 // Receipts are handed out in the order of the items, each once.
 import type { AsyncResource } from 'node:async_hooks';
-import { SeqError } from '../base/errors.js';
-import type { Receipt } from '../base/ports.js';
+import { SeqError } from '../errors/errors.js';
+import type { Receipt } from '../ports/ports.js';
 import { withAttempt, withSendTime, type Attempt, type SendTime } from './attempts.js';
 import type { Fault } from './faults.js';
 

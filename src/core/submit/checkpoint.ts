@@ -1,10 +1,10 @@
 // Records the progress of a stream's submission. A checkpoint counts the items with receipts, and hashes the bytes that
 // they were cut from. A later run continues after it only if its input still begins with exactly those bytes.
 import { createHash } from 'node:crypto';
-import { advice, seq } from '../base/steps.js';
-import { EXIT, SeqError } from '../base/errors.js';
-import type { Receipt } from '../base/ports.js';
-import { SUBMIT_MISSING_LINES } from '../base/remedies.js';
+import { advice, seq } from '../errors/steps.js';
+import { EXIT, SeqError } from '../errors/errors.js';
+import type { Receipt } from '../ports/ports.js';
+import { SUBMIT_MISSING_LINES } from '../errors/remedies.js';
 import type { RawItem } from './item-reader.js';
 
 /** Everything before this point has been sequenced. `--resume` goes on from here. */

@@ -1,9 +1,9 @@
 // The failures of a submission, in words. A fault becomes a SeqError once it is known what the failed call has changed:
 // one fault may end many calls, and each has made different progress.
-import { advice, seq, type NextStep } from '../base/steps.js';
-import { RAISE_BLOCK_LIMIT, searchForKey, SUBMIT_MISSING_LINES } from '../base/remedies.js';
-import { isErrorCode, type ErrorCode } from '../base/error-codes.js';
-import { EXIT, type ExitCode, type Fault } from '../base/errors.js';
+import { advice, seq, type NextStep } from '../errors/steps.js';
+import { RAISE_BLOCK_LIMIT, searchForKey, SUBMIT_MISSING_LINES } from '../errors/remedies.js';
+import { isErrorCode, type ErrorCode } from '../errors/error-codes.js';
+import { EXIT, type ExitCode, type Fault } from '../errors/errors.js';
 
 export type { Fault };
 

@@ -2,9 +2,9 @@
 // newline. A last line without a newline counts, and so does an empty line. It never holds more than one item and one
 // chunk. An item over the limit, or a frame that is cut short, ends the reading with its number, before it is read
 // whole. All earlier items are handed over first.
-import { advice, blank, seq } from '../base/steps.js';
-import { RAISE_BLOCK_LIMIT } from '../base/remedies.js';
-import { SeqError } from '../base/errors.js';
+import { advice, blank, seq } from '../errors/steps.js';
+import { RAISE_BLOCK_LIMIT } from '../errors/remedies.js';
+import { SeqError } from '../errors/errors.js';
 
 export interface RawItem {
   /** From 1: the line or frame number within the whole input. */

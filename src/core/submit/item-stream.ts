@@ -1,8 +1,8 @@
 // Submits a stream of items through a session, one call after the other. The stream is read ahead while a call is under
 // way, within a bound. A slow input (somebody types, or a pipe trickles) gives small calls at once, a fast input large
 // ones. A reading error comes only after every item before it has its receipt.
-import { SeqError } from '../base/errors.js';
-import type { RemoteStatus } from '../nodes/sequencer-client.js';
+import { SeqError } from '../errors/errors.js';
+import type { RemoteStatus } from '../sequencer-api/sequencer-client.js';
 import { isRecorded } from './attempts.js';
 import { sizeOf, type BatchSize } from './batch.js';
 import type { CallOptions, Outgoing, Progress } from './call.js';

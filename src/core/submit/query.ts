@@ -2,12 +2,12 @@
 // nothing, so it is repeated freely, except after the error that says that a child has failed at it.
 import type { RouteQuery } from '../format/http/routes.js';
 import { backoffMs, jittered } from '../protocol/backoff.js';
-import { isErrorCode } from '../base/error-codes.js';
-import { EXIT, SeqError, type ExitCode } from '../base/errors.js';
-import { sequencerErrorOf, describeForeignAnswer, parseObject, type SequencerError } from '../base/http-answer.js';
-import { advice } from '../base/steps.js';
-import { pause } from '../nodes/pause.js';
-import { systemClock } from '../nodes/system-clock.js';
+import { isErrorCode } from '../errors/error-codes.js';
+import { EXIT, SeqError, type ExitCode } from '../errors/errors.js';
+import { sequencerErrorOf, describeForeignAnswer, parseObject, type SequencerError } from '../net/http-answer.js';
+import { advice } from '../errors/steps.js';
+import { pause } from '../base/pause.js';
+import { systemClock } from '../base/system-clock.js';
 import type { Height } from '../protocol/types.js';
 import { accessFault, interruptedFault, isAccessCode, type Fault } from './faults.js';
 import { onAbort } from './on-abort.js';

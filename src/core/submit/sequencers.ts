@@ -3,17 +3,17 @@
 // because a recovery may have left out blocks. Only a recovery that is recorded as lossless is crossed.
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
-import { seq, type NextStep } from '../base/steps.js';
-import { clusterIdOf, continues, familyOf, generationOf } from '../format/generation.js';
-import type { Gateway } from '../base/gateway.js';
-import { ForwardingAddresses } from '../nodes/forwarding-addresses.js';
-import { hostOf, Probes, type Probed } from '../nodes/probes.js';
+import { seq, type NextStep } from '../errors/steps.js';
+import { clusterIdOf, continues, familyOf, generationOf } from '../format/chain/generation.js';
+import type { Gateway } from '../net/gateway.js';
+import { ForwardingAddresses } from '../sequencer-api/forwarding-addresses.js';
+import { hostOf, Probes, type Probed } from '../sequencer-api/probes.js';
 import {
   chooseSequencer,
   type RemoteStatus,
   type SequencerAccess,
   type StatusAnswer,
-} from '../nodes/sequencer-client.js';
+} from '../sequencer-api/sequencer-client.js';
 import {
   accessFault,
   laneRemovedFault,

@@ -6,8 +6,8 @@ import { createHash, randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { program } from '../base/steps.js';
-import { SeqError } from '../base/errors.js';
+import { program } from '../errors/steps.js';
+import { SeqError } from '../errors/errors.js';
 
 export interface SourceIdentity {
   /** Absolute path, '' for a pipe. */

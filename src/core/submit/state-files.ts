@@ -5,7 +5,7 @@ import { renameSync, writeFileSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { makeFolder } from '../base/home.js';
-import { parseObject } from '../base/http-answer.js';
+import { parseObject } from '../net/http-answer.js';
 import { UNKNOWN_LAST_ITEM, type Attempt } from './attempts.js';
 import type { Checkpoint } from './checkpoint.js';
 

@@ -1,8 +1,8 @@
 // The client side of `seq submit`: cuts a byte stream into items with the keys `<prefix>:<number>`, and puts them into
 // the chain through a session. Nothing is skipped: the first item that cannot be taken ends the run, and the error has
 // its number. Only an item that the producer refuses is reported and passed over.
-import { askKey, type RemoteStatus } from '../nodes/sequencer-client.js';
-import type { Receipt } from '../base/ports.js';
+import { askKey, type RemoteStatus } from '../sequencer-api/sequencer-client.js';
+import type { Receipt } from '../ports/ports.js';
 import type { Attempt } from './attempts.js';
 import { mostBytes } from './batch.js';
 import { withoutResult, type Outgoing, type Settled } from './call.js';

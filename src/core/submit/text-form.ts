@@ -2,8 +2,8 @@
 // or CR. The bytes are sequenced unchanged, because they are the sender's data. But the user is warned before the first
 // item is sent, and `--text` converts the input to UTF-8 lines.
 import { TextDecoder } from 'node:util';
-import { advice, blank, program } from '../base/steps.js';
-import { SeqError } from '../base/errors.js';
+import { advice, blank, program } from '../errors/steps.js';
+import { SeqError } from '../errors/errors.js';
 
 /** What was found in the first bytes. CR LF and blank lines are looked for everywhere. */
 export type TextForm = 'utf-16le' | 'utf-16be' | 'byte-order-mark' | 'crlf' | 'cr' | 'blank-lines';

@@ -1,10 +1,10 @@
 // What all lanes of one caller have in common: its credentials, its connections and what it knows about its network.
 import { isDeepStrictEqual } from 'node:util';
-import { SeqError } from '../base/errors.js';
-import { Gateway, type HeaderSource } from '../base/gateway.js';
-import type { ClientTls } from '../base/http-call.js';
-import { Agents, type Lender } from '../base/http-pool.js';
-import { SharedConnections } from '../base/shared-connections.js';
+import { SeqError } from '../errors/errors.js';
+import { Gateway, type HeaderSource } from '../net/gateway.js';
+import type { ClientTls } from '../net/http-call.js';
+import { Agents, type Lender } from '../net/http-pool.js';
+import { SharedConnections } from '../net/shared-connections.js';
 import { Uplink } from './uplink.js';
 
 export interface Credentials {

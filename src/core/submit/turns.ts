@@ -2,8 +2,8 @@
 // request, so that request may meet the dead one every time. After a lost request, the call therefore spends some turns
 // on further probes. Their number changes until a request gets through: with one less than the balancer has sequencers,
 // the request goes to the one that gave the status.
-import type { HttpAnswer } from '../base/http-call.js';
-import { hostOf } from '../nodes/probes.js';
+import type { HttpAnswer } from '../net/http-call.js';
+import { hostOf } from '../sequencer-api/probes.js';
 
 /** The most sequencers behind one address that are provided for. */
 export const MOST_TURNS = 8;

@@ -8,9 +8,9 @@ import {
   refusedOnTheWay,
   type Answered,
   type SequencerError,
-} from '../base/http-answer.js';
-import type { HttpAnswer } from '../base/http-call.js';
-import { isResultCode, RESULT_CODES } from '../base/state-machine.js';
+} from '../net/http-answer.js';
+import type { HttpAnswer } from '../net/http-call.js';
+import { isResultCode, RESULT_CODES } from '../ports/state-machine.js';
 import type { Call, Outgoing, Sequenced } from './call.js';
 import {
   accessFault,

@@ -2,11 +2,11 @@
 // the sequencer is silent, when it no longer leads, or when a firewall has forgotten the request's connection.
 // Silence proves nothing while the probes may be queued behind this caller's own uploads. Another sequencer that
 // answers in time rules that out.
-import { HttpExchange, transferMs, type CallStep, type HttpAnswer } from '../base/http-call.js';
+import { HttpExchange, transferMs, type CallStep, type HttpAnswer } from '../net/http-call.js';
 import { formatTarget, RETRY_AGE_HEADER, ROUTES, type RouteQuery } from '../format/http/routes.js';
-import type { Probed } from '../nodes/probes.js';
-import type { RemoteStatus } from '../nodes/sequencer-client.js';
-import { CLIENT_ROUTES } from '../nodes/sequencer-routes.js';
+import type { Probed } from '../sequencer-api/probes.js';
+import type { RemoteStatus } from '../sequencer-api/sequencer-client.js';
+import { CLIENT_ROUTES } from '../sequencer-api/sequencer-routes.js';
 import { ageMsOf, type SendTime } from './attempts.js';
 import { STATUS_MS, type Credentials, type Sequencers } from './sequencers.js';
 import { isLost } from './turns.js';

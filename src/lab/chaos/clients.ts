@@ -1,9 +1,9 @@
 // The clients, which submit during the whole run. A keyed client sends each item under the same key to any sequencer
 // that answers, until it is committed. The unkeyed client sends each item once and accepts the answer. Each client has
 // one request at a time, so its items have an order.
-import { itemDigest } from '../../core/format/items.js';
-import type { HttpAnswer } from '../../core/base/http-call.js';
-import { sendToRoute } from '../../core/nodes/call-route.js';
+import { itemDigest } from '../../core/format/chain/items.js';
+import type { HttpAnswer } from '../../core/net/http-call.js';
+import { sendToRoute } from '../../core/sequencer-api/call-route.js';
 import type { Prng } from './prng.js';
 import type { ItemFate } from './history.js';
 import type { Recorder } from './recorder.js';

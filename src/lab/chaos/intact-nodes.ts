@@ -1,10 +1,10 @@
 // Which nodes still have their data? If two of three nodes lose it at once, a quorum can promise nothing
 // (docs/PROTOCOL.md section 8). So only a power cut takes the data of a quorum. A node counts again only after a
 // leader or a recovery has admitted it.
-import { quorumOf } from '../../core/base/config.js';
+import { quorumOf } from '../../core/timings/config.js';
 import { surveyRegistry } from '../../core/fleet/registry.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
-import type { NodePort } from '../../core/base/ports.js';
+import { systemClock } from '../../core/base/system-clock.js';
+import type { NodePort } from '../../core/ports/ports.js';
 import { incarnationNamed, newest } from '../../core/protocol/configuration.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
 

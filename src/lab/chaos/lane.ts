@@ -1,7 +1,7 @@
 // One chain of a chaos run: its addresses, its nodes and its history. A run has the default lane, or the lanes of a
 // fleet. Each lane is checked by itself, by the same checkers.
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import type { NodePort } from '../../core/base/ports.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import type { NodePort } from '../../core/ports/ports.js';
 import type { PrivateCluster } from '../private-cluster.js';
 import { askStatus } from './readers.js';
 import type { Recorder } from './recorder.js';

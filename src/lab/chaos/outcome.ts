@@ -1,7 +1,7 @@
 // What is there at the end? Reads every store from its first block to its last and every node's stream, and checks each
 // entry.
-import { decodeBlockData, itemDigest } from '../../core/format/items.js';
-import type { CommittedBlock, NodePort } from '../../core/base/ports.js';
+import { decodeBlockData, itemDigest } from '../../core/format/chain/items.js';
+import type { CommittedBlock, NodePort } from '../../core/ports/ports.js';
 import type { ChainBlock, FinalNode } from './history.js';
 
 /** Opens a sequencer's store for reading. The caller of the lab decides how. */

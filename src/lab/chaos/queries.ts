@@ -1,6 +1,6 @@
 // Reads the children's state during the whole run, at every sequencer. Reads overlap: a leader that wakes from a pause
 // must find some that began after its successor's commits, because only those can show a stale answer.
-import { sendToRoute } from '../../core/nodes/call-route.js';
+import { sendToRoute } from '../../core/sequencer-api/call-route.js';
 import type { Prng } from './prng.js';
 import { rest } from './readers.js';
 import type { Recorder } from './recorder.js';

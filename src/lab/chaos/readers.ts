@@ -1,11 +1,11 @@
 // The readers, which read during the whole run: the feed of every sequencer, the nodes' streams by quorum, confirmed
 // heads, and status. A reader that was cut off continues at the next height. A reader whose next block is no longer
 // available starts over under a new name.
-import { pause } from '../../core/nodes/pause.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
+import { pause } from '../../core/base/pause.js';
+import { systemClock } from '../../core/base/system-clock.js';
 import { tailBlocks } from '../../core/read/tail.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
-import type { NodePort } from '../../core/base/ports.js';
+import { EXIT, SeqError } from '../../core/errors/errors.js';
+import type { NodePort } from '../../core/ports/ports.js';
 import { liveBlocks } from '../feed.js';
 import { getJson } from '../http-get.js';
 import { NODE_READER } from './history.js';

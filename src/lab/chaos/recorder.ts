@@ -1,8 +1,8 @@
 // Collects the history during the run: one clock, entries in memory and, line by line, in history.ndjson. The file
 // survives a crash of this process.
 import { createWriteStream, type WriteStream } from 'node:fs';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import type { CommittedBlock } from '../../core/base/ports.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import type { CommittedBlock } from '../../core/ports/ports.js';
 import type { Entry, StatusRead, Trouble } from './history.js';
 
 /** Of each sequencer. A stall of many leases has fewer changes of state. */

@@ -1,14 +1,14 @@
 // What a chaos run ends with: the history of each lane, completed from logs, stores and nodes, and the report's counts.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { genesisHash } from '../../core/format/block.js';
+import { genesisHash } from '../../core/format/chain/block.js';
 import type { PrivateCluster } from '../private-cluster.js';
 import { only, type Anomaly, type ChainBlock, type Entry, type History } from './history.js';
 import type { Lane } from './lane.js';
 import { readLogFacts } from './logs.js';
 import { readNode, readStore, type OpenStore } from './outcome.js';
 import type { LongStall } from './stalls.js';
-import { familyOf } from '../../core/format/generation.js';
+import { familyOf } from '../../core/format/chain/generation.js';
 
 export interface FaultCount {
   fault: string;

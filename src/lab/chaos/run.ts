@@ -4,8 +4,8 @@
 import { setMaxListeners } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import type { NodePort } from '../../core/base/ports.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import type { NodePort } from '../../core/ports/ports.js';
 import { PrivateCluster } from '../private-cluster.js';
 import { JOURNAL, laneNames, pathsOf, sequencerNames, TALLY } from '../plan.js';
 import { checkHistory } from './checkers/index.js';

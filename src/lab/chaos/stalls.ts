@@ -1,6 +1,6 @@
 // How long did the chain stand still although it could have gone on? It could while one sequencer was healthy, and had
 // healthy links to a quorum of healthy nodes. Pure: the run says what is healthy, and when.
-import { quorumOf } from '../../core/base/config.js';
+import { quorumOf } from '../../core/timings/config.js';
 
 export interface Stall {
   ms: number;

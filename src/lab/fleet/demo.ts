@@ -2,11 +2,11 @@
 // that leads most of them is killed under that load. Then every lane is read from the nodes and compared with its
 // lines. Each lane gets its lines in three parts: one before the kill, one that is under way at the kill, one after it.
 import { setMaxListeners } from 'node:events';
-import { seq } from '../../core/base/steps.js';
-import { EXIT, SeqError } from '../../core/base/errors.js';
-import type { OpenLane } from '../../core/change/members/lane-nodes.js';
-import { inTurns } from '../../core/nodes/in-turns.js';
-import { systemRandom } from '../../core/nodes/system-clock.js';
+import { seq } from '../../core/errors/steps.js';
+import { EXIT, SeqError } from '../../core/errors/errors.js';
+import type { OpenLane } from '../../core/change/lanes/lane-nodes.js';
+import { inTurns } from '../../core/base/in-turns.js';
+import { systemRandom } from '../../core/base/system-clock.js';
 import { submitItems } from '../../core/submit/submit.js';
 import { labKill } from '../act.js';
 import { compareItems } from '../compare.js';

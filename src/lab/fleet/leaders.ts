@@ -1,6 +1,6 @@
 // Who leads the lanes of a lab? Its sequencers are asked (`GET /v1/lanes`).
-import { seq } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
+import { seq } from '../../core/errors/steps.js';
+import { SeqError } from '../../core/errors/errors.js';
 import { getJson } from '../http-get.js';
 import { waitUntil } from '../processes.js';
 import type { LabState } from '../state.js';

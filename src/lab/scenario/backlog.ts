@@ -1,12 +1,12 @@
 // Fills the queue of the lab's leader faster than its blocks can empty it.
 import { setMaxListeners } from 'node:events';
-import { sendToRoute } from '../../core/nodes/call-route.js';
+import { sendToRoute } from '../../core/sequencer-api/call-route.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { find } from '../act.js';
 import { getJson } from '../http-get.js';
-import { DEFAULT_LIMITS } from '../../core/base/config.js';
-import { pause } from '../../core/nodes/pause.js';
-import { systemClock } from '../../core/nodes/system-clock.js';
+import { DEFAULT_LIMITS } from '../../core/timings/config.js';
+import { pause } from '../../core/base/pause.js';
+import { systemClock } from '../../core/base/system-clock.js';
 import { hasBacklog, makeHealthy, waitForView } from './baseline.js';
 import { CALL_TIMEOUT_MS, type RunningLab } from './running-lab.js';
 

@@ -1,7 +1,7 @@
 // The two known states from which scenarios start: a healthy lab, and a healthy lab whose sequencers are stopped.
 // The sequencers do the healing, so the chain and every acknowledged item survive a reset.
-import { advice, seq } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
+import { advice, seq } from '../../core/errors/steps.js';
+import { SeqError } from '../../core/errors/errors.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
 import { labUnpause } from '../act.js';

@@ -1,10 +1,10 @@
 // The scenarios of `seq lab scenario`: what each one needs, how it is staged, and what it tells the operator.
-import { quorumOf } from '../../core/base/config.js';
-import { seq, type NextStep } from '../../core/base/steps.js';
-import type { NodePort } from '../../core/base/ports.js';
-import { duration } from '../../core/base/duration.js';
-import { formatSize } from '../../core/base/units.js';
-import { laneLoad } from '../../core/inspect/view/lane-load.js';
+import { quorumOf } from '../../core/timings/config.js';
+import { seq, type NextStep } from '../../core/errors/steps.js';
+import type { NodePort } from '../../core/ports/ports.js';
+import { duration } from '../../core/text/duration.js';
+import { formatSize } from '../../core/text/units.js';
+import { laneLoad } from '../../core/inspect/view/sequencers/lane-load.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
 import { find, labPause, wipeNode } from '../act.js';
 import { getJson } from '../http-get.js';

@@ -1,5 +1,5 @@
 // What a scenario works on: the lab's own processes and nodes. No context, flag or variable of the user reaches here.
-import type { NodePort } from '../../core/base/ports.js';
+import type { NodePort } from '../../core/ports/ports.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import type { ProcessKind } from '../plan.js';
 import { stateOf, type ProcessState } from '../process-identity.js';

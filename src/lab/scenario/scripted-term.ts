@@ -1,14 +1,14 @@
 // A leader whose writes reach only the nodes that a scenario chooses. It calls the same scripts as a sequencer, so the
 // nodes end in a state that a real partition or crash produces. Pausing real processes would leave the outcome to
 // socket buffers and timing.
-import { quorumOf } from '../../core/base/config.js';
-import { seq } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
-import type { NodePort } from '../../core/base/ports.js';
-import { makeBlock } from '../../core/format/block.js';
-import { addTermRecordCall } from '../../core/format/term-record.js';
+import { quorumOf } from '../../core/timings/config.js';
+import { seq } from '../../core/errors/steps.js';
+import { SeqError } from '../../core/errors/errors.js';
+import type { NodePort } from '../../core/ports/ports.js';
+import { makeBlock } from '../../core/format/chain/block.js';
+import { addTermRecordCall } from '../../core/format/node-records/term-record.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
-import { systemRandom } from '../../core/nodes/system-clock.js';
+import { systemRandom } from '../../core/base/system-clock.js';
 import type { Block, Epoch, Header, NodeCall, NodeReply, NodeView, Owner } from '../../core/protocol/types.js';
 import { CALL_TIMEOUT_MS } from './running-lab.js';
 

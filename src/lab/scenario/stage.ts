@@ -1,6 +1,6 @@
 // `seq lab scenario NAME`: checks that the lab can show the scenario, and stages it under the lab's lock.
-import { seq } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
+import { seq } from '../../core/errors/steps.js';
+import { SeqError } from '../../core/errors/errors.js';
 import { rejectApplicationLab, REPLACE_LAB } from '../application.js';
 import { openState, withLabLock, type LabState } from '../state.js';
 import { SCENARIOS, type Scenario, type ScenarioName, type Staged } from './catalog.js';

@@ -1,6 +1,6 @@
 // A page of facts about one thing. It is a table too, so it scrolls and filters, and Enter follows a link.
 import type { ReactNode } from 'react';
-import type { NextStep } from '../../core/base/steps.js';
+import type { NextStep } from '../../core/errors/steps.js';
 import type { RowCommand } from '../model/commands.js';
 import type { EventRow } from '../model/event-log.js';
 import type { FindingRow } from '../model/findings.js';

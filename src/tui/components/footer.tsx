@@ -1,10 +1,10 @@
 // The next step and the keys for the selected row. The keys that copy or run a step are here too, so they act on
 // exactly what is shown.
 import type { ReactNode } from 'react';
-import { stepFields, stepLines } from '../../core/base/step-lines.js';
-import { isRestart } from '../../core/base/launch.js';
-import type { NextStep } from '../../core/base/steps.js';
-import { IF_IT_RUNS } from '../../core/inspect/view/why-unable.js';
+import { stepFields, stepLines } from '../../core/errors/step-lines.js';
+import { isRestart } from '../../core/errors/launch.js';
+import type { NextStep } from '../../core/errors/steps.js';
+import { IF_IT_RUNS } from '../../core/inspect/view/sequencers/why-unable.js';
 import { useKeys } from '../hooks/use-keys.js';
 import { useTerminalFits } from '../hooks/use-size.js';
 import { useWatch, type Selection } from '../hooks/use-watch.js';

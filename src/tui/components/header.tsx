@@ -1,10 +1,10 @@
 // The line that can be read from across the room: the verdict, its reason, and how many nodes may still fail.
 import type { ReactNode } from 'react';
-import { VERDICT_RANK } from '../../core/base/verdicts.js';
+import { VERDICT_RANK } from '../../core/errors/verdicts.js';
 import { describeFrozen } from '../../core/inspect/survey/scoped-report.js';
 import { countsText } from '../../core/inspect/survey/whole.js';
 import { healthyClauses } from '../../core/inspect/view/verdict.js';
-import { voterCount, whyFewerVoters } from '../../core/inspect/view/write-refusal.js';
+import { voterCount, whyFewerVoters } from '../../core/inspect/view/nodes/write-refusal.js';
 import { useWatch } from '../hooks/use-watch.js';
 import { clausesWithLanes } from '../model/findings.js';
 import { staleAgeMs, type Reading } from '../model/reading.js';

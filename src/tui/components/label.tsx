@@ -2,7 +2,7 @@
 import chalk from 'chalk';
 import { Box, Text, type BoxProps, type TextProps } from 'ink';
 import { Children, memo, type ReactNode } from 'react';
-import type { Verdict } from '../../core/base/verdicts.js';
+import type { Verdict } from '../../core/errors/verdicts.js';
 import { clean } from '../text.js';
 
 // The terminal's own sixteen colours. terminal/theme.ts decides whether they are shown, so Ink must not guess.

@@ -1,6 +1,6 @@
 // The keys that mean the same in every view.
 import { useInput } from 'ink';
-import { formatDuration } from '../../core/base/units.js';
+import { formatDuration } from '../../core/text/units.js';
 import { MAX_FILTER_LENGTH } from '../model/state.js';
 import { clockOf } from '../text.js';
 import { keyName, useKeys } from './use-keys.js';

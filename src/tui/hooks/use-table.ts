@@ -1,5 +1,5 @@
 // The behaviour of every table: cursor, filter, sort order, and Enter.
-import type { NextStep } from '../../core/base/steps.js';
+import type { NextStep } from '../../core/errors/steps.js';
 import type { Column } from '../components/columns.js';
 import { useHasFocus } from '../components/focus.js';
 import type { RowCommand } from '../model/commands.js';

@@ -1,12 +1,12 @@
 // How components reach the state, and the few things that they can do outside the screen.
 import { createContext, useContext } from 'react';
-import type { BlockContent } from '../../core/format/items.js';
+import type { BlockContent } from '../../core/format/chain/items.js';
 import type { Action } from '../model/action.js';
 import type { RowCommand } from '../model/commands.js';
 import type { Reading } from '../model/reading.js';
 import type { Page, WatchAction, WatchState } from '../model/state.js';
 import type { BlockAddress } from '../sources/source.js';
-import type { NextStep } from '../../core/base/steps.js';
+import type { NextStep } from '../../core/errors/steps.js';
 
 export interface Effects {
   quit(): void;

@@ -1,8 +1,8 @@
 // Decides what an action key runs: only the first of the given steps, and only as a typed value.
 // No text from a node or from the screen is ever parsed into a command. Pure.
-import { stepLine, stepLines, type Aim } from '../../core/base/step-lines.js';
-import { isSeq, type NextStep, type SeqStep } from '../../core/base/steps.js';
-import type { ClusterFinding } from '../../core/inspect/view/cluster-report.js';
+import { stepLine, stepLines, type Aim } from '../../core/errors/step-lines.js';
+import { isSeq, type NextStep, type SeqStep } from '../../core/errors/steps.js';
+import type { ClusterFinding } from '../../core/inspect/view/planner/cluster-report.js';
 
 export interface Action {
   step: SeqStep;

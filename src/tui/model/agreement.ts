@@ -3,7 +3,7 @@
 import { shownBy } from '../../core/protocol/copies.js';
 import { readLedger, type HeightVerdict, type NodeLedger } from '../../core/protocol/ledger.js';
 import type { Height } from '../../core/protocol/types.js';
-import { membershipOf } from '../../core/nodes/membership.js';
+import { membershipOf } from '../../core/nodes/discovery/membership.js';
 import { checked } from './entries.js';
 import { memberTracks, type LaneData, type NodeTrack } from './lane-state.js';
 

@@ -1,5 +1,5 @@
 // The different blocks that the nodes hold at one height. Pure.
-import type { BlockContent } from '../../core/format/items.js';
+import type { BlockContent } from '../../core/format/chain/items.js';
 import type { HeightVerdict } from '../../core/protocol/ledger.js';
 import type { Entry } from '../../core/protocol/types.js';
 import { agreementOf, entryAt } from './agreement.js';

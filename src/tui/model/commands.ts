@@ -1,5 +1,5 @@
 // The commands that a key runs on a node or a sequencer. Pure.
-import { seq, type SeqStep } from '../../core/base/steps.js';
+import { seq, type SeqStep } from '../../core/errors/steps.js';
 import { findingsAbout } from './findings.js';
 import type { Reading } from './reading.js';
 import type { SequencerLine } from './sequencers.js';

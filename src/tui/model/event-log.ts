@@ -1,13 +1,13 @@
 // The events on the screen: findings that began or ended between two readings, the other changes of a lane, and the
 // timeline that the cluster has recorded. Pure.
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { stepLines, type Aim } from '../../core/base/step-lines.js';
-import { eventText, groupAcrossLanes, type TimelineEntry } from '../../core/inspect/report/timeline.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { stepLines, type Aim } from '../../core/errors/step-lines.js';
+import { eventText, groupAcrossLanes, type TimelineEntry } from '../../core/inspect/history/timeline.js';
 import type { OtherLanes } from '../../core/inspect/survey/scope.js';
-import type { ClusterFinding, ClusterReport } from '../../core/inspect/view/cluster-report.js';
+import type { ClusterFinding, ClusterReport } from '../../core/inspect/view/planner/cluster-report.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { isObservable } from '../../core/inspect/view/observable.js';
-import { isMinCommitted } from '../../core/inspect/view/write-refusal.js';
+import { isMinCommitted } from '../../core/inspect/view/nodes/write-refusal.js';
 import { laneName } from '../text.js';
 import { EVENT_LIMIT, levelOf, type WatchEvent } from './lane-events.js';
 import type { LaneData } from './lane-state.js';

@@ -1,6 +1,6 @@
 // The figures that can be charted. Pure.
-import { RECEIPT_STAGES, type LatencyName } from '../../core/base/load.js';
-import { latencyText } from '../../core/inspect/view/lane-load.js';
+import { RECEIPT_STAGES, type LatencyName } from '../../core/ports/load.js';
+import { latencyText } from '../../core/inspect/view/sequencers/lane-load.js';
 import { bytes, countText } from '../text.js';
 import type { Sample } from './chart.js';
 

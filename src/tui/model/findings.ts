@@ -1,5 +1,5 @@
 // Selects from the cluster report. Pure.
-import type { ClusterFinding, ClusterNotice } from '../../core/inspect/view/cluster-report.js';
+import type { ClusterFinding, ClusterNotice } from '../../core/inspect/view/planner/cluster-report.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import {
   describeWork,
@@ -8,7 +8,7 @@ import {
   workSteps,
   type UnfinishedWork,
 } from '../../core/inspect/view/unfinished.js';
-import { findingClauses, prefixed } from '../../core/inspect/view/report-text.js';
+import { findingClauses, prefixed } from '../../core/inspect/view/text/report-text.js';
 import { lanesText } from './event-log.js';
 import type { Reading } from './reading.js';
 

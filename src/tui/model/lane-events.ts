@@ -1,9 +1,9 @@
 // What changed between two probes, as sentences that an operator would write down: leadership, fencing, admissions,
 // nodes that went and came back, blocks that do not fit the chain, holds. Pure. The events are in the model and not on
 // a connection, so that they survive every reconnect.
-import { describeNodeProblem } from '../../core/format/node-problems.js';
-import { activeLeader, connectionProblem } from '../../core/inspect/view/leader-view.js';
-import { pendingText } from '../../core/inspect/view/pending-text.js';
+import { describeNodeProblem } from '../../core/format/heartbeat/node-problems.js';
+import { activeLeader, connectionProblem } from '../../core/inspect/view/nodes/leader-view.js';
+import { pendingText } from '../../core/inspect/view/nodes/pending-text.js';
 import { serverOf } from '../../core/protocol/types.js';
 import type { ClusterView, Finding, NodeRow } from '../../core/inspect/view/cluster-view.js';
 import { age } from '../text.js';

@@ -1,5 +1,5 @@
 // What the probes of one lane add up to. lane.ts has the reducer.
-import type { Aim } from '../../core/base/step-lines.js';
+import type { Aim } from '../../core/errors/step-lines.js';
 import type { ClusterView, SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
 import type { NodeProbe } from '../../core/nodes/node-probe.js';
 import type { EntriesRead, Height, NodeReply, NodeView } from '../../core/protocol/types.js';

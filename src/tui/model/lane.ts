@@ -18,7 +18,7 @@ import {
   type LaneState,
   type Judging,
 } from './lane-state.js';
-import { stepLines } from '../../core/base/step-lines.js';
+import { stepLines } from '../../core/errors/step-lines.js';
 
 export type LaneInput =
   | { type: 'probed'; probe: NodeProbe; askedAt: number; at: number }

@@ -1,5 +1,5 @@
 // The figures of the LOAD panel at one refresh, for one lane or many. Pure.
-import { RECEIPT_STAGES, type LoadSummary } from '../../core/base/load.js';
+import { RECEIPT_STAGES, type LoadSummary } from '../../core/ports/load.js';
 
 export interface LoadSample extends Pick<
   LoadSummary,

@@ -1,9 +1,9 @@
 // The nodes of a lane or of a fleet as one kind of row. Pure.
-import type { Verdict } from '../../core/base/verdicts.js';
-import { describeNodeProblem } from '../../core/format/node-problems.js';
+import type { Verdict } from '../../core/errors/verdicts.js';
+import { describeNodeProblem } from '../../core/format/heartbeat/node-problems.js';
 import { statesText } from '../../core/inspect/survey/overview.js';
 import type { ClusterView, NodeRow } from '../../core/inspect/view/cluster-view.js';
-import { connectionProblem } from '../../core/inspect/view/leader-view.js';
+import { connectionProblem } from '../../core/inspect/view/nodes/leader-view.js';
 import { shortAge } from '../text.js';
 import { findingsAbout } from './findings.js';
 import type { NodeTrack } from './lane-state.js';

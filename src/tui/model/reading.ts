@@ -1,15 +1,15 @@
 // A reading is all that the screen knows of one lane, or of a fleet, at one moment. Each one extends the history of
 // the one before it. Pure.
-import type { Aim } from '../../core/base/step-lines.js';
-import type { Judgement } from '../../core/base/verdicts.js';
-import { factOf } from '../../core/format/presence.js';
+import type { Aim } from '../../core/errors/step-lines.js';
+import type { Judgement } from '../../core/errors/verdicts.js';
+import { factOf } from '../../core/format/heartbeat/presence.js';
 import { rateOf, type Overview } from '../../core/inspect/survey/overview.js';
 import { reportForFleet } from '../../core/inspect/survey/fleet-report.js';
 import type { OtherLanes } from '../../core/inspect/survey/scope.js';
 import { reportForLane } from '../../core/inspect/survey/scoped-report.js';
-import type { ClusterReport } from '../../core/inspect/view/cluster-report.js';
+import type { ClusterReport } from '../../core/inspect/view/planner/cluster-report.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
-import { laneLoad } from '../../core/inspect/view/lane-load.js';
+import { laneLoad } from '../../core/inspect/view/sequencers/lane-load.js';
 import { addSample, type Sample } from './chart.js';
 import { trackFindings, withAges, type EventLog } from './event-log.js';
 import type { LaneData, LaneState } from './lane-state.js';

@@ -1,5 +1,5 @@
 // The sequencers of a lane or of a fleet as one kind of row. Pure.
-import type { AbsentSequencer, SequencerRow } from '../../core/inspect/view/presence.js';
+import type { AbsentSequencer, SequencerRow } from '../../core/inspect/view/sequencers/presence.js';
 import { findingsAbout } from './findings.js';
 import { loadSample, type LoadSample } from './load.js';
 import type { Reading } from './reading.js';

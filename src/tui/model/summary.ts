@@ -1,5 +1,5 @@
 // A reading in a few words. Pure.
-import { stepLines } from '../../core/base/step-lines.js';
+import { stepLines } from '../../core/errors/step-lines.js';
 import { age, plural } from '../text.js';
 import { staleAgeMs, type Reading } from './reading.js';
 

@@ -1,5 +1,5 @@
 // A read that costs too much for every probe. It runs beside the probes, one at a time.
-import type { Clock } from '../../core/base/ports.js';
+import type { Clock } from '../../core/ports/ports.js';
 
 /** A changed trigger shortens the pause to this part. */
 const TRIGGERED_PAUSE = 0.1;

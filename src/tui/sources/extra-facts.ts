@@ -1,9 +1,9 @@
 // What `seq status` reads in addition to the probes: the roster of stores, the fleet's view of a lane that stands
 // still, and the first divergent height. `seq watch` needs the same facts to arrive at the same findings.
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import type { Clock, NodePort } from '../../core/base/ports.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import type { Clock, NodePort } from '../../core/ports/ports.js';
 import { fleetFacts } from '../../core/inspect/view/fleet-facts.js';
-import { findForks } from '../../core/inspect/view/forks.js';
+import { findForks } from '../../core/inspect/view/nodes/forks.js';
 import { postsBeside } from '../../core/inspect/view/inspect.js';
 import { summarize } from '../../core/inspect/view/model.js';
 import type { ExtraFacts, LaneState } from '../model/lane-state.js';

@@ -1,9 +1,9 @@
 // The readings of the lanes that match a pattern.
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import type { Aim } from '../../core/base/step-lines.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import type { Aim } from '../../core/errors/step-lines.js';
 import type { LaneEntry } from '../../core/fleet/entries.js';
-import { addRecordedAges } from '../../core/inspect/report/event-log.js';
-import type { Redact } from '../../core/inspect/report/history.js';
+import { addRecordedAges } from '../../core/inspect/history/event-log.js';
+import type { Redact } from '../../core/inspect/history/history.js';
 import { overviewOf } from '../../core/inspect/survey/overview.js';
 import type { LaneReader } from '../../core/inspect/survey/reader.js';
 import { reportForPattern } from '../../core/inspect/survey/scoped-report.js';

@@ -1,9 +1,9 @@
 // The recent timeline of a fleet. Reading the logs of every lane would cost more than the rest of the screen, so it
 // covers the servers' events, which are in the default lane, and the lanes that are worst at each reading.
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import type { LaneEntry } from '../../core/fleet/entries.js';
-import { readRecentTimeline, RECENT_TIMELINE, type Redact } from '../../core/inspect/report/history.js';
-import type { TimelineEntry } from '../../core/inspect/report/timeline.js';
+import { readRecentTimeline, RECENT_TIMELINE, type Redact } from '../../core/inspect/history/history.js';
+import type { TimelineEntry } from '../../core/inspect/history/timeline.js';
 import type { Overview } from '../../core/inspect/survey/overview.js';
 import type { LaneReader } from '../../core/inspect/survey/reader.js';
 import { worstFirst } from '../../core/inspect/survey/whole.js';

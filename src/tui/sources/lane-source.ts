@@ -1,8 +1,8 @@
 // The readings of one lane.
-import { decodeBlockData, type BlockContent } from '../../core/format/items.js';
-import { addRecordedAges } from '../../core/inspect/report/event-log.js';
-import { readRecentTimeline, type Redact } from '../../core/inspect/report/history.js';
-import type { TimelineEntry } from '../../core/inspect/report/timeline.js';
+import { decodeBlockData, type BlockContent } from '../../core/format/chain/items.js';
+import { addRecordedAges } from '../../core/inspect/history/event-log.js';
+import { readRecentTimeline, type Redact } from '../../core/inspect/history/history.js';
+import type { TimelineEntry } from '../../core/inspect/history/timeline.js';
 import type { OtherLanes } from '../../core/inspect/survey/scope.js';
 import type { ReadLane } from '../../core/inspect/survey/survey.js';
 import { bounded } from '../../core/nodes/ask-all.js';

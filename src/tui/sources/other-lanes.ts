@@ -1,9 +1,9 @@
 // What plain `seq status` reads besides the default lane.
-import { SeqError } from '../../core/base/errors.js';
+import { SeqError } from '../../core/errors/errors.js';
 import { Scope, type OtherLanes } from '../../core/inspect/survey/scope.js';
 import type { ReadLane } from '../../core/inspect/survey/survey.js';
 import type { StartCommands } from '../../core/inspect/view/cluster-view.js';
-import type { OpenCluster } from '../../core/nodes/found-cluster.js';
+import type { OpenCluster } from '../../core/nodes/discovery/found-cluster.js';
 import { LANES_AT_ONCE } from './source.js';
 
 /** An error becomes a finding, because a watch must go on. */

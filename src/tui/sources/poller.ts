@@ -1,19 +1,19 @@
 // Probes every node at its own pace, so that a node that hangs delays only its own row. At most five probes and reads
 // per second and node, for any interval, any number of lanes, and however often a key asks. Read-only.
-import { familyOf, generationOf } from '../../core/format/generation.js';
+import { familyOf, generationOf } from '../../core/format/chain/generation.js';
 import { bounded } from '../../core/nodes/ask-all.js';
 import type { NodeProbe } from '../../core/nodes/node-probe.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
-import { findForks, hasDivergence } from '../../core/inspect/view/forks.js';
-import { gracePeriodMs, mayBeInFlight } from '../../core/inspect/view/in-flight.js';
+import { findForks, hasDivergence } from '../../core/inspect/view/nodes/forks.js';
+import { gracePeriodMs, mayBeInFlight } from '../../core/inspect/view/nodes/in-flight.js';
 import { bothTries, headsBehind } from '../../core/inspect/view/inspect.js';
-import type { Clock, NodePort } from '../../core/base/ports.js';
+import type { Clock, NodePort } from '../../core/ports/ports.js';
 import type { Height, NodeView } from '../../core/protocol/types.js';
 import { readExtraFacts } from './extra-facts.js';
 import { wantedEntries } from '../model/entries.js';
 import { reduce, type LaneInput } from '../model/lane.js';
 import type { LaneState } from '../model/lane-state.js';
-import { pause } from '../../core/nodes/pause.js';
+import { pause } from '../../core/base/pause.js';
 import { isLate } from '../../core/protocol/no-answer.js';
 
 export interface Demand {

@@ -1,7 +1,7 @@
 // A source reads one lane or a fleet again and again. Nothing here changes the cluster.
-import type { Clock } from '../../core/base/ports.js';
-import type { BlockContent } from '../../core/format/items.js';
-import { pause } from '../../core/nodes/pause.js';
+import type { Clock } from '../../core/ports/ports.js';
+import type { BlockContent } from '../../core/format/chain/items.js';
+import { pause } from '../../core/base/pause.js';
 import type { Reading } from '../model/reading.js';
 import type { Scope } from '../model/state.js';
 import type { Demand } from './poller.js';

@@ -1,7 +1,7 @@
 // Who submits, and who reads the feeds.
 import type { ReactNode } from 'react';
-import type { CallerRow, ConsumerRow } from '../../core/format/host-reports.js';
-import { summarizeCallers } from '../../core/inspect/view/callers.js';
+import type { CallerRow, ConsumerRow } from '../../core/format/heartbeat/host-reports.js';
+import { summarizeCallers } from '../../core/inspect/view/sequencers/callers.js';
 import type { Column } from '../components/columns.js';
 import { Focusable, FocusGroup } from '../components/focus.js';
 import { Table } from '../components/table.js';

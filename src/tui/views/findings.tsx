@@ -1,7 +1,7 @@
 // The findings of the cluster report, worst first.
 import type { ReactNode } from 'react';
-import { stepLine } from '../../core/base/step-lines.js';
-import { distinct, seq } from '../../core/base/steps.js';
+import { stepLine } from '../../core/errors/step-lines.js';
+import { distinct, seq } from '../../core/errors/steps.js';
 import { declarationOf } from '../../core/inspect/view/findings/registry.js';
 import type { Column } from '../components/columns.js';
 import { Details, divergenceFact, type Fact } from '../components/details.js';

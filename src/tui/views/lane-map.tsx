@@ -1,7 +1,7 @@
 // All lanes at a glance, by name. A cell shows the worst of its lanes, so one bad lane among ten thousand is seen.
 import { Box } from 'ink';
 import type { ReactNode } from 'react';
-import type { Verdict } from '../../core/base/verdicts.js';
+import type { Verdict } from '../../core/errors/verdicts.js';
 import type { LaneRow } from '../../core/inspect/survey/overview.js';
 import { worstFirst } from '../../core/inspect/survey/whole.js';
 import { Label, Line } from '../components/label.js';

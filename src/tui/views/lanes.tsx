@@ -1,10 +1,10 @@
 // The lanes of a fleet, worst first. Opened from a sequencer, it lists the lanes which that one leads.
 import { useMemo, type ReactNode } from 'react';
-import { VERDICT_RANK } from '../../core/base/verdicts.js';
+import { VERDICT_RANK } from '../../core/errors/verdicts.js';
 import { LANE_ORDERS, type LaneRow } from '../../core/inspect/survey/overview.js';
 import { countsText } from '../../core/inspect/survey/whole.js';
-import type { ClusterReport } from '../../core/inspect/view/cluster-report.js';
-import { latencyText, worstWaitMs } from '../../core/inspect/view/lane-load.js';
+import type { ClusterReport } from '../../core/inspect/view/planner/cluster-report.js';
+import { latencyText, worstWaitMs } from '../../core/inspect/view/sequencers/lane-load.js';
 import type { Column } from '../components/columns.js';
 import { Table } from '../components/table.js';
 import { useReading, useWatch } from '../hooks/use-watch.js';

@@ -1,7 +1,7 @@
 // Who leads a lane, and what it has committed. The overview shows the first facts of each page on one line.
 import type { ReactNode } from 'react';
 import { sequencerOf } from '../../core/protocol/types.js';
-import { isMinCommitted } from '../../core/inspect/view/write-refusal.js';
+import { isMinCommitted } from '../../core/inspect/view/nodes/write-refusal.js';
 import { Details, type Fact } from '../components/details.js';
 import { Label, Line, type Tone } from '../components/label.js';
 import { useReading, useWatch } from '../hooks/use-watch.js';

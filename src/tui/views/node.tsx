@@ -1,8 +1,8 @@
 // All that is known about one node.
 import type { ReactNode } from 'react';
-import { serverName } from '../../core/base/server-name.js';
-import { describeNodeProblem } from '../../core/format/node-problems.js';
-import { leaderProblem } from '../../core/inspect/view/leader-view.js';
+import { serverName } from '../../core/text/server-name.js';
+import { describeNodeProblem } from '../../core/format/heartbeat/node-problems.js';
+import { leaderProblem } from '../../core/inspect/view/nodes/leader-view.js';
 import { shortHash } from '../../core/protocol/describe.js';
 import type { NodeView } from '../../core/protocol/types.js';
 import { barRows } from '../components/chart.js';

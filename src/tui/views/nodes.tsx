@@ -8,7 +8,7 @@ import { listNodes, uptimeMs, type NodeLine } from '../model/nodes.js';
 import { percentile } from '../model/series.js';
 import { bytes, duration, shortAge } from '../text.js';
 import { nodeCommands } from '../model/commands.js';
-import { VERDICT_RANK } from '../../core/base/verdicts.js';
+import { VERDICT_RANK } from '../../core/errors/verdicts.js';
 
 const SORTS = {
   state: (a: NodeLine, b: NodeLine) => VERDICT_RANK[b.severity] - VERDICT_RANK[a.severity],

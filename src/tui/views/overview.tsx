@@ -2,7 +2,7 @@
 import { Box } from 'ink';
 import type { ComponentType, ReactNode } from 'react';
 import { countsText } from '../../core/inspect/survey/whole.js';
-import { copiesText, laneCopies } from '../../core/inspect/view/copies.js';
+import { copiesText, laneCopies } from '../../core/inspect/view/sequencers/copies.js';
 import { Focusable, FocusGroup } from '../components/focus.js';
 import { Label, Line } from '../components/label.js';
 import { useBorderSize } from '../components/panel.js';

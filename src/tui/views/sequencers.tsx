@@ -1,8 +1,8 @@
 // The `seq run` processes, by group.
 import { useMemo, type ReactNode } from 'react';
-import { describeCordon } from '../../core/format/cordon.js';
-import { latencyText } from '../../core/inspect/view/lane-load.js';
-import type { SequencerRow } from '../../core/inspect/view/presence.js';
+import { describeCordon } from '../../core/format/heartbeat/cordon.js';
+import { latencyText } from '../../core/inspect/view/sequencers/lane-load.js';
+import type { SequencerRow } from '../../core/inspect/view/sequencers/presence.js';
 import type { Column } from '../components/columns.js';
 import { Details, eventFact, findingFact, type Fact } from '../components/details.js';
 import type { Tone } from '../components/label.js';

@@ -1,6 +1,6 @@
 // A cluster whose nodes trim and whose stores get lost, with every receipt of the one lane that a story fills.
 import assert from 'node:assert/strict';
-import { keysOf } from '../../../src/core/format/items.js';
+import { keysOf } from '../../../src/core/format/chain/items.js';
 import { wordsOf, type Answer } from '../answer.js';
 import type { MemoryStage } from '../memory/stage.js';
 import { ScriptedSite } from '../scripted.js';

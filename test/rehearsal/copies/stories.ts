@@ -1,7 +1,7 @@
 // `npm run rehearse -- --copies`: the nodes trim while a standby is stopped, and then one machine is lost. Below the cap
 // no receipt may be lost. Above it, `status` must have warned, and the printed steps must lead out (docs/PROOF.md).
 import assert from 'node:assert/strict';
-import { DEFAULT_LIMITS } from '../../../src/core/base/config.js';
+import { DEFAULT_LIMITS } from '../../../src/core/timings/config.js';
 import { Prng } from '../../sim/random.js';
 import type { Commands } from '../memory/commands.js';
 import { MemoryStage } from '../memory/stage.js';

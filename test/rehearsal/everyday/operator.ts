@@ -1,7 +1,7 @@
 // The obedient operator of everyday faults. It knows only its own machines and the text on its screen. It takes the
 // first step, and the next one below the same finding only if the first needs a host that is lost. If they all do, and
 // stay on the screen, it goes on to the next finding. It is not done before the first one has ended too.
-import type { StepLine } from '../../../src/core/base/step-lines.js';
+import type { StepLine } from '../../../src/core/errors/step-lines.js';
 import { wordsOf } from '../answer.js';
 import { nameOf } from '../ledger.js';
 import { Failure, lineOf, type Service } from '../site.js';

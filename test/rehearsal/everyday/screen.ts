@@ -1,5 +1,5 @@
 // What a person sees of a command on a terminal of 80 columns and 24 rows.
-import type { StepLine } from '../../../src/core/base/step-lines.js';
+import type { StepLine } from '../../../src/core/errors/step-lines.js';
 import type { Site } from '../site.js';
 
 const SIZE = { columns: 80, rows: 24 };

@@ -2,12 +2,12 @@
 // process, because the stage starts no other one. It does not prune.
 import { folderSource } from '../../../src/cli/compose/backups.js';
 import type { RunMachine } from '../../../src/cli/compose/run-machine.js';
-import { BackupReader } from '../../../src/core/backup/backed-blocks.js';
-import { readCatalog } from '../../../src/core/backup/catalog.js';
-import { chainFolder } from '../../../src/core/backup/files.js';
-import { headOf } from '../../../src/core/backup/holdings.js';
-import { BackupWriter } from '../../../src/core/backup/save.js';
-import { BackedSnapshots } from '../../../src/core/backup/snapshots.js';
+import { BackupReader } from '../../../src/core/backup/read/backed-blocks.js';
+import { readCatalog } from '../../../src/core/backup/catalog/catalog.js';
+import { chainFolder } from '../../../src/core/backup/layout/files.js';
+import { headOf } from '../../../src/core/backup/catalog/holdings.js';
+import { BackupWriter } from '../../../src/core/backup/save/save.js';
+import { BackedSnapshots } from '../../../src/core/backup/layout/snapshots.js';
 import type { BackupTarget } from '../../../src/core/backup/target.js';
 import { memoryTarget, watcher } from '../../support/backups.js';
 import type { Disks } from './disks.js';

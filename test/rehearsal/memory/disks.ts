@@ -1,12 +1,12 @@
 // The stores of a story: the shipped store on LMDB's tables in memory. As in LMDB, the writes of one turn share a
 // transaction, nobody reads them before it is synced, and a process that ends before that has written nothing.
-import { META } from '../../../src/core/adapters/store/chain-file.js';
-import { laneFile, type Environment } from '../../../src/core/adapters/store/environment.js';
-import { LaneStores } from '../../../src/core/adapters/store/lane-stores.js';
-import { folderIn } from '../../../src/core/adapters/store/lmdb-reader.js';
-import { readNodeList, readRosterRecord } from '../../../src/core/adapters/store/roster-record.js';
-import { absent, locked } from '../../../src/core/adapters/store/store-errors.js';
-import type { StoreFolder } from '../../../src/core/base/store-folder.js';
+import { META } from '../../../src/adapters/store/chain-file.js';
+import { laneFile, type Environment } from '../../../src/adapters/store/lmdb/environment.js';
+import { LaneStores } from '../../../src/adapters/store/lane-stores.js';
+import { folderIn } from '../../../src/adapters/store/lmdb-reader.js';
+import { readNodeList, readRosterRecord } from '../../../src/adapters/store/records/roster-record.js';
+import { absent, locked } from '../../../src/adapters/store/store-errors.js';
+import type { StoreFolder } from '../../../src/core/ports/store-folder.js';
 import { MemorySnapshots } from '../../support/memory-snapshots.js';
 import type { CopyKind } from '../stage.js';
 import type { Life } from './time.js';

@@ -1,7 +1,7 @@
 // The Redis servers of a story, and the ports to them. Each lane of a server is an in-memory node, which the contract
 // suite compares with Redis. This adds what belongs to the whole server: its process, disk, clock and `maxmemory`.
-import type { BackfillBatch, ClusterIdentity, NodeHint, NodePort } from '../../../src/core/base/ports.js';
-import { PROCESS_LANE } from '../../../src/core/format/process-lane.js';
+import type { BackfillBatch, ClusterIdentity, NodeHint, NodePort } from '../../../src/core/ports/ports.js';
+import { PROCESS_LANE } from '../../../src/core/format/heartbeat/process-lane.js';
 import type { EntriesRead, NodeCall, NodeReply, NodeView, ReplyTo } from '../../../src/core/protocol/types.js';
 import {
   applyRead,

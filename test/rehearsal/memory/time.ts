@@ -5,8 +5,8 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
 import zlib from 'node:zlib';
-import type { Clock, Random } from '../../../src/core/base/ports.js';
-import { systemClock, systemRandom } from '../../../src/core/nodes/system-clock.js';
+import type { Clock, Random } from '../../../src/core/ports/ports.js';
+import { systemClock, systemRandom } from '../../../src/core/base/system-clock.js';
 import type { SimClock } from '../../sim/sim-clock.js';
 
 const WALL_START = Date.UTC(2030, 0, 1);

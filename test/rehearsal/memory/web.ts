@@ -6,11 +6,11 @@ import net from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { FastifyRequest } from 'fastify';
 import { envelope, failureFrom, unavailable } from '../../../src/core/routing/envelope.js';
-import { blockLine } from '../../../src/core/adapters/serve/feed.js';
-import { laneNeeded, laneOf, laneUrl, storedRows } from '../../../src/core/adapters/serve/lanes.js';
-import { listenError, type Listen } from '../../../src/core/adapters/serve/listen.js';
-import type { Clock, SequencerApi } from '../../../src/core/base/ports.js';
-import { noSnapshots } from '../../../src/core/format/snapshot.js';
+import { blockLine } from '../../../src/adapters/http-server/feed/feed.js';
+import { laneNeeded, laneOf, laneUrl, storedRows } from '../../../src/adapters/http-server/lanes.js';
+import { listenError, type Listen } from '../../../src/adapters/http-server/listener/listen.js';
+import type { Clock, SequencerApi } from '../../../src/core/ports/ports.js';
+import { noSnapshots } from '../../../src/core/format/chain/snapshot.js';
 import type { LaneDirectory } from '../../../src/core/host/directory.js';
 import type { Life } from './time.js';
 

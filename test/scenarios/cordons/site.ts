@@ -1,6 +1,6 @@
 // Three sequencers under keyed load on the rehearsal's stage, and what the stories of cordons do to them.
 import assert from 'node:assert/strict';
-import { DEFAULT_TIMING } from '../../../src/core/base/config.js';
+import { DEFAULT_TIMING } from '../../../src/core/timings/config.js';
 import { sequencerOf } from '../../../src/core/protocol/types.js';
 import type { Answer } from '../../rehearsal/answer.js';
 import { ScriptedSite } from '../../rehearsal/scripted.js';

@@ -1,5 +1,5 @@
 // What happens when one host is restarted with one setting dropped or changed. That host leads, and makes the backup.
-import type { SettingName } from '../../../src/cli/support/settings-table.js';
+import type { SettingName } from '../../../src/cli/support/flags/settings-table.js';
 
 /** `harmless`: every lane commits, the child answers, and `status` is OK. A code is that of a finding or a notice of `status`. */
 export type Outcome = 'harmless' | 'refused' | Uppercase<string>;

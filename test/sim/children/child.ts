@@ -1,6 +1,6 @@
 // A child behind the process port that takes drawn times for its work, each within its timeout, and has one fault.
-import type { ChildEvents, ChildProcess } from '../../../src/core/base/child-process.js';
-import { atOnce } from '../../../src/core/base/interruptible.js';
+import type { ChildEvents, ChildProcess } from '../../../src/core/ports/child-process.js';
+import { atOnce } from '../../../src/core/ports/interruptible.js';
 import type { Prng } from '../random.js';
 import type { SimClock } from '../sim-clock.js';
 import type { Plan } from './plan.js';

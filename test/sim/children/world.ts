@@ -1,9 +1,9 @@
 // Runs the shipped supervision of one child for many lanes in virtual time, and checks whom it blames.
-import type { ChildFailure } from '../../../src/core/base/child-report.js';
-import type { CommittedBlock } from '../../../src/core/base/ports.js';
-import { applyProducer } from '../../../src/core/produce/apply.js';
-import { ChildHost } from '../../../src/core/produce/child-host.js';
-import { execProducer } from '../../../src/core/produce/exec.js';
+import type { ChildFailure } from '../../../src/core/ports/child-report.js';
+import type { CommittedBlock } from '../../../src/core/ports/ports.js';
+import { applyProducer } from '../../../src/core/child/apply.js';
+import { ChildHost } from '../../../src/core/child/child-host.js';
+import { execProducer } from '../../../src/core/child/exec.js';
 import { ChainMaker, text } from '../../support/blocks.js';
 import { Prng } from '../random.js';
 import { SimClock } from '../sim-clock.js';

@@ -1,8 +1,8 @@
 // Three nodes, the shipped hosts and their backups in virtual time, on machines that can be stopped and destroyed.
-import type { CommittedBlock, Receipt } from '../../../src/core/base/ports.js';
-import type { BackedBlocks } from '../../../src/core/base/trimmed.js';
-import { genesisHash } from '../../../src/core/format/block.js';
-import { factOf, type FactName } from '../../../src/core/format/presence.js';
+import type { CommittedBlock, Receipt } from '../../../src/core/ports/ports.js';
+import type { BackedBlocks } from '../../../src/core/ports/trimmed.js';
+import { genesisHash } from '../../../src/core/format/chain/block.js';
+import { factOf, type FactName } from '../../../src/core/format/heartbeat/presence.js';
 import type { HostSettings } from '../../../src/core/host/ports.js';
 import type { CatchUpOptions } from '../../../src/core/lane/follow/catch-up.js';
 import type { NodeView } from '../../../src/core/protocol/types.js';

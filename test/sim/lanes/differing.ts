@@ -1,18 +1,18 @@
 // A fleet whose groups differ. Every process runs a child with snapshots and `--keep`. In each group, the first one
 // keeps few blocks, and the second one keeps all and has the backup. For a while, one process of a new group lacks the
 // child or the backup. The backup is only declared, and no file is written.
-import type { PeerPort } from '../../../src/core/base/peer-port.js';
-import type { Clock } from '../../../src/core/base/ports.js';
-import type { SnapshotSource } from '../../../src/core/base/snapshots.js';
-import { BlockTrimmed, type Bound } from '../../../src/core/base/trimmed.js';
-import { keysOf } from '../../../src/core/format/items.js';
-import type { Service } from '../../../src/core/format/presence.js';
+import type { PeerPort } from '../../../src/core/ports/peer-port.js';
+import type { Clock } from '../../../src/core/ports/ports.js';
+import type { SnapshotSource } from '../../../src/core/ports/snapshots.js';
+import { BlockTrimmed, type Bound } from '../../../src/core/ports/trimmed.js';
+import { keysOf } from '../../../src/core/format/chain/items.js';
+import type { Service } from '../../../src/core/format/heartbeat/presence.js';
 import type { HostPorts } from '../../../src/core/host/ports.js';
 import { catchUpFromPeers } from '../../../src/core/lane/follow/catch-up.js';
-import { pause } from '../../../src/core/nodes/pause.js';
-import { applyProducer } from '../../../src/core/produce/apply.js';
-import { batchProducer } from '../../../src/core/produce/batch.js';
-import { ChildHost } from '../../../src/core/produce/child-host.js';
+import { pause } from '../../../src/core/base/pause.js';
+import { applyProducer } from '../../../src/core/child/apply.js';
+import { batchProducer } from '../../../src/core/child/batch.js';
+import { ChildHost } from '../../../src/core/child/child-host.js';
 import { virtualChild } from '../../support/virtual-child.js';
 import type { SeenProcess } from '../process.js';
 import { entryOnNodes } from './groups.js';

@@ -1,11 +1,11 @@
 // The operator of a fleet with groups. It runs the shipped `lane balance` and `lane move`, repeats a command that has
 // failed, and starts each move's fault when a lane reaches the planned step.
-import { SeqError } from '../../../src/core/base/errors.js';
-import { given } from '../../../src/core/base/steps.js';
-import type { SteerOptions } from '../../../src/core/change/steer/fleet-state.js';
-import { placeLanes, type PlaceWish } from '../../../src/core/change/steer/place-lanes.js';
+import { SeqError } from '../../../src/core/errors/errors.js';
+import { given } from '../../../src/core/errors/steps.js';
+import type { SteerOptions } from '../../../src/core/change/placement/fleet-state.js';
+import { placeLanes, type PlaceWish } from '../../../src/core/change/placement/place-lanes.js';
 import { mergeLanes, parseEntries, type LaneEntry } from '../../../src/core/fleet/entries.js';
-import { pause } from '../../../src/core/nodes/pause.js';
+import { pause } from '../../../src/core/base/pause.js';
 import { OneLife } from '../process.js';
 import { Prng } from '../random.js';
 import { makeMistake } from './differing.js';

@@ -1,8 +1,8 @@
 // One lane of a simulated fleet: its keys on each server, the links of each process to them, and its history. To the
 // checkers it is a cluster of its own. A fault of a server or of a connection strikes these parts of all lanes at once.
-import { genesisHash } from '../../../src/core/format/block.js';
-import { quorumOf } from '../../../src/core/base/config.js';
-import { OPERATOR, operatorPost, postDigest, postText } from '../../../src/core/format/roster-text.js';
+import { genesisHash } from '../../../src/core/format/chain/block.js';
+import { quorumOf } from '../../../src/core/timings/config.js';
+import { OPERATOR, operatorPost, postDigest, postText } from '../../../src/core/format/node-records/roster-text.js';
 import { EMPTY_ROSTER } from '../../../src/core/protocol/roster.js';
 import { firstConfig, memoryIdentity, MemoryServer, newNodeState } from '../../support/memory-node.js';
 import { CLUSTER, IDENTITY } from '../../support/virtual-cluster.js';

@@ -1,7 +1,7 @@
 // A power cut that also takes one store of the roster. The others must not recover without it, and must say that they
 // wait for it. When everything is healed the store returns, or an operator recovers without it, as `seq status` advises.
-import { generationOf } from '../../../src/core/format/generation.js';
-import { parsePost } from '../../../src/core/format/roster-text.js';
+import { generationOf } from '../../../src/core/format/chain/generation.js';
+import { parsePost } from '../../../src/core/format/node-records/roster-text.js';
 import type { Membership } from '../../../src/core/protocol/roster.js';
 import type { LostStore } from './plan.js';
 import type { FleetHost, SimFleet } from './process.js';

@@ -1,7 +1,7 @@
 // What is a run with many lanes made of? Servers, processes, lanes, and faults with their times, all drawn from a seed.
-import { DEFAULT_TIMING, type Timing } from '../../../src/core/base/config.js';
-import { HOST_TIMES } from '../../../src/core/base/times.js';
-import type { Service } from '../../../src/core/format/presence.js';
+import { DEFAULT_TIMING, type Timing } from '../../../src/core/timings/config.js';
+import { HOST_TIMES } from '../../../src/core/timings/times.js';
+import type { Service } from '../../../src/core/format/heartbeat/presence.js';
 import { Prng } from '../random.js';
 
 const KINDS = [

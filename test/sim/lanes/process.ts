@@ -1,12 +1,12 @@
 // One process of a simulated fleet, life after life: the shipped host with `--lanes '*'` on simulated ports.
-import type { SeqError } from '../../../src/core/base/errors.js';
+import type { SeqError } from '../../../src/core/errors/errors.js';
 import type { Lanes } from '../../../src/core/fleet/entries.js';
-import { generationOf } from '../../../src/core/format/generation.js';
-import type { Service } from '../../../src/core/format/presence.js';
+import { generationOf } from '../../../src/core/format/chain/generation.js';
+import type { Service } from '../../../src/core/format/heartbeat/presence.js';
 import { Host } from '../../../src/core/host/host.js';
 import type { HostCluster } from '../../../src/core/host/ports.js';
-import type { HostLog } from '../../../src/core/base/log.js';
-import type { ClusterIdentity, NodePort } from '../../../src/core/base/ports.js';
+import type { HostLog } from '../../../src/core/ports/log.js';
+import type { ClusterIdentity, NodePort } from '../../../src/core/ports/ports.js';
 import type { Sequencer } from '../../../src/core/lane/sequencer.js';
 import { configurationText, type Configuration } from '../../../src/core/protocol/configuration.js';
 import { agreedOn, hostSettings, lanePorts, logOfEvents, serverAt } from '../../support/host-parts.js';

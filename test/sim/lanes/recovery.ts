@@ -1,13 +1,13 @@
 // The operator of a simulated fleet after a power cut: `seq cluster recover` with the store of every process, again and
 // again until it has gone through. It runs the shipped recovery.
-import { given } from '../../../src/core/base/steps.js';
-import { SeqError } from '../../../src/core/base/errors.js';
+import { given } from '../../../src/core/errors/steps.js';
+import { SeqError } from '../../../src/core/errors/errors.js';
 import { entryText } from '../../../src/core/fleet/entries.js';
-import { pause } from '../../../src/core/nodes/pause.js';
-import type { ClusterIdentity, NodePort } from '../../../src/core/base/ports.js';
+import { pause } from '../../../src/core/base/pause.js';
+import type { ClusterIdentity, NodePort } from '../../../src/core/ports/ports.js';
 import type { NodeView } from '../../../src/core/protocol/types.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from '../../../src/core/change/recovery/recovery.js';
-import { postsForRecovery, rosterForRecovery } from '../../../src/core/change/edit-roster.js';
+import { postsForRecovery, rosterForRecovery } from '../../../src/core/change/roster/edit-roster.js';
 import type { FolderAtHand } from '../../../src/core/change/recovery/read-store.js';
 import { memoryIdentity } from '../../support/memory-node.js';
 import { OneLife } from '../process.js';

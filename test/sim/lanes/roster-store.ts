@@ -1,7 +1,7 @@
 // What the store of a simulated process keeps for automatic recovery. A write that was not synced dies with the life.
-import type { RegistryCopy } from '../../../src/core/base/ports.js';
+import type { RegistryCopy } from '../../../src/core/ports/ports.js';
 import type { StoreAtHand } from '../../../src/core/change/recovery/read-store.js';
-import { genesisHash } from '../../../src/core/format/block.js';
+import { genesisHash } from '../../../src/core/format/chain/block.js';
 import type { HostPorts } from '../../../src/core/host/ports.js';
 import { CLUSTER } from '../../support/virtual-cluster.js';
 import type { OneLife } from '../process.js';

@@ -1,6 +1,6 @@
 // How does a run with many lanes go? Processes, lanes, clients and faults start. Then everything is healed, and the run
 // waits until each lane is in order and led where it belongs. Each lane's history goes through all checkers.
-import { PROCESS_LANE } from '../../../src/core/format/process-lane.js';
+import { PROCESS_LANE } from '../../../src/core/format/heartbeat/process-lane.js';
 import { placementOrder } from '../../../src/core/fleet/placement.js';
 import { check } from '../checkers/index.js';
 import { Client, Reader } from '../clients.js';

@@ -14,7 +14,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { shellWord } from '../../../src/core/base/step-lines.js';
+import { shellWord } from '../../../src/core/errors/step-lines.js';
 
 interface Probe {
   exec?: { command: string[] };

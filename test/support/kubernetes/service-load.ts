@@ -1,7 +1,7 @@
 // A client that submits keyed items to the ready pods, as it would through the Service, and checks its receipts.
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { keysOf } from '../../../src/core/format/items.js';
+import { keysOf } from '../../../src/core/format/chain/items.js';
 import { eventually, until } from '../patience.js';
 
 const PACE_MS = 100;

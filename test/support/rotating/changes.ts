@@ -2,7 +2,7 @@
 // the connections cut that would hide it. No process is restarted, and only one change sends SIGHUP.
 import { X509Certificate } from 'node:crypto';
 import { expect } from 'vitest';
-import { keysOf } from '../../../src/core/adapters/redis/keys.js';
+import { keysOf } from '../../../src/adapters/redis/keys.js';
 import { Authority, type KeyPair } from './pki.js';
 import { end, NAMES, NODES, URLS, USERS, type NodeId, type Site } from './site.js';
 import { eventually } from '../patience.js';

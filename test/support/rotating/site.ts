@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { httpCall } from '../../../src/core/base/http-call.js';
+import { httpCall } from '../../../src/core/net/http-call.js';
 import { SequencerClient } from '../../../src/index.js';
 import { startNameServers, type NameServers } from '../own-network.js';
 import { eventually, STANDSTILL_MS } from '../patience.js';

@@ -1,7 +1,7 @@
 // The lines of `seq status -o wide` about callers and consumers. Pure.
-import type { CallerSummary } from '../../../core/inspect/view/callers.js';
-import { latencyText, rateText } from '../../../core/inspect/view/lane-load.js';
-import { count } from '../../../core/inspect/view/words.js';
+import type { CallerSummary } from '../../../core/inspect/view/sequencers/callers.js';
+import { latencyText, rateText } from '../../../core/inspect/view/sequencers/lane-load.js';
+import { count } from '../../../core/inspect/view/text/words.js';
 
 export function callerFacts({ callers, consumers }: CallerSummary): [name: string, value: string][] {
   return [

@@ -1,11 +1,11 @@
 // Checks → Result, a Nagios line, Prometheus text. Pure. The names in `data` are a contract (schemas/check.json).
-import { blanked, printableLines } from '../../../core/base/printable.js';
-import { distinct, type NextStep } from '../../../core/base/steps.js';
-import type { Verdict } from '../../../core/base/verdicts.js';
+import { blanked, printableLines } from '../../../core/text/printable.js';
+import { distinct, type NextStep } from '../../../core/errors/steps.js';
+import type { Verdict } from '../../../core/errors/verdicts.js';
 import { worstOf } from '../../../core/inspect/report/check.js';
 import type { CheckAnswer, Metric } from '../../../core/inspect/view/check-answer.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
-import { EXIT } from '../../../core/base/errors.js';
+import { EXIT } from '../../../core/errors/errors.js';
 import type { ScopedReport } from '../../../core/inspect/survey/scoped-report.js';
 import type { Data } from '../../output/outputs.js';
 import type { ListedFinding, ResultOf } from '../result.js';

@@ -1,20 +1,20 @@
 // One lane's details in `seq status`: its data, nodes and sequencers. Pure.
-import { remarksOn } from '../../../core/format/child-report.js';
+import { remarksOn } from '../../../core/format/heartbeat/child-report.js';
 import { groupBy } from '../../../core/base/group-by.js';
-import { namesText } from '../../../core/base/names-text.js';
-import { serverName } from '../../../core/base/server-name.js';
+import { namesText } from '../../../core/text/names-text.js';
+import { serverName } from '../../../core/text/server-name.js';
 import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
-import { laneLoad } from '../../../core/inspect/view/lane-load.js';
+import { laneLoad } from '../../../core/inspect/view/sequencers/lane-load.js';
 import type { Summary } from '../../../core/inspect/view/planner/consequences.js';
-import { type PowerCut } from '../../../core/inspect/view/power-cut.js';
-import { type RestartSafety } from '../../../core/inspect/view/restart-safety.js';
-import type { SequencerRow } from '../../../core/inspect/view/presence.js';
+import { type PowerCut } from '../../../core/inspect/view/sequencers/power-cut.js';
+import { type RestartSafety } from '../../../core/inspect/view/nodes/restart-safety.js';
+import type { SequencerRow } from '../../../core/inspect/view/sequencers/presence.js';
 import type { Data, Line } from '../../output/outputs.js';
 import { allKeys } from '../all-keys.js';
 import type { Column, Result, ResultOf, Table } from '../result.js';
 import { settingsText } from './lane-settings.js';
-import { lastSeen } from '../../../core/inspect/view/why-unable.js';
-import { statementText } from '../../../core/inspect/view/statements.js';
+import { lastSeen } from '../../../core/inspect/view/sequencers/why-unable.js';
+import { statementText } from '../../../core/inspect/view/text/statements.js';
 
 /** The fields of `seq status` that need only the view of its lane. */
 type LaneData = Omit<Data<'status'>, keyof ClusterData | 'findings' | 'lanes'>;

@@ -1,6 +1,6 @@
 // What `seq cordon` asks and answers.
-import { namesText } from '../../../core/base/names-text.js';
-import { seq, type GivenStep } from '../../../core/base/steps.js';
+import { namesText } from '../../../core/text/names-text.js';
+import { seq, type GivenStep } from '../../../core/errors/steps.js';
 import type { CordonResult } from '../../../core/change/cordon/cordon.js';
 import type { ResultOf } from '../result.js';
 

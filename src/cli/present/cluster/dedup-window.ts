@@ -1,5 +1,5 @@
 // The line of `status` and `doctor` that gives the actual length of the de-duplication window. Pure.
-import { duration } from '../../../core/base/duration.js';
+import { duration } from '../../../core/text/duration.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
 
 type Lane = Pick<ClusterView, 'dedupWindow'> & { name?: string; state?: string };

@@ -1,8 +1,8 @@
 // The answer of `seq doctor`: the findings, worst first, each server in numbers, and the settings that differ.
-import { duration } from '../../../core/base/duration.js';
-import { mib } from '../../../core/inspect/report/doctor-memory.js';
-import type { DoctorFinding, Severity } from '../../../core/inspect/report/doctor-finding.js';
-import type { CheckedFacts } from '../../../core/inspect/report/doctor.js';
+import { duration } from '../../../core/text/duration.js';
+import { mib } from '../../../core/inspect/doctor/doctor-memory.js';
+import type { DoctorFinding, Severity } from '../../../core/inspect/doctor/doctor-finding.js';
+import type { CheckedFacts } from '../../../core/inspect/doctor/doctor.js';
 import type { ResultOf, Table } from '../result.js';
 import { shortestWindow, windowFact } from './dedup-window.js';
 import { differenceTable, type SettingComparison } from './setting-differences.js';

@@ -1,6 +1,6 @@
 // The answers of one command for many lanes → one Result. Pure. The names in `data` are a contract
 // (schemas/lanes.json).
-import { EXIT, type ExitCode, type SeqError } from '../../../core/base/errors.js';
+import { EXIT, type ExitCode, type SeqError } from '../../../core/errors/errors.js';
 import {
   judgeWhole,
   whichLanes,

@@ -1,12 +1,12 @@
 // Epochs of the nodes → Result. Pure. The names in `data` are a contract (schemas/epoch.show.json,
 // schemas/epoch.heal.json).
-import { DEFAULT_LANE } from '../../../core/base/default-lane.js';
-import { withFlags } from '../../../core/base/given-step.js';
-import { seq, type GivenStep, type NextStep } from '../../../core/base/steps.js';
-import { judgementOf, ok, type Judgement } from '../../../core/base/verdicts.js';
-import type { HealDone, HealPlan } from '../../../core/change/operate/epoch.js';
+import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
+import { withFlags } from '../../../core/errors/given-step.js';
+import { seq, type GivenStep, type NextStep } from '../../../core/errors/steps.js';
+import { judgementOf, ok, type Judgement } from '../../../core/errors/verdicts.js';
+import type { HealDone, HealPlan } from '../../../core/change/leadership/epoch.js';
 import { MAX_EPOCH_LEAP } from '../../../core/protocol/types.js';
-import { deleteEpoch, type EpochView } from '../../../core/inspect/view/epochs.js';
+import { deleteEpoch, type EpochView } from '../../../core/inspect/view/nodes/epochs.js';
 import type { ResultOf, Table } from '../result.js';
 import { saidByAll } from '../../../core/inspect/view/standstill.js';
 

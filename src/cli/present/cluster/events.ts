@@ -1,5 +1,5 @@
 // The events of `seq events` as a table, and as lines that follow each other.
-import { printable } from '../../../core/base/printable.js';
+import { printable } from '../../../core/text/printable.js';
 import { pickFields } from '../fields.js';
 import type { Line } from '../../output/outputs.js';
 import { wireLine } from '../wire.js';

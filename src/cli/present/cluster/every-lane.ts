@@ -5,8 +5,8 @@ import {
   partialWarnings,
   type EveryLaneDone,
   type LaneOutcome,
-} from '../../../core/change/members/every-lane.js';
-import type { NextStep } from '../../../core/base/steps.js';
+} from '../../../core/change/every-lane.js';
+import type { NextStep } from '../../../core/errors/steps.js';
 import type { Data, Kind } from '../../output/outputs.js';
 import type { Result, ResultOf, Table } from '../result.js';
 

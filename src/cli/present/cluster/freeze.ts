@@ -1,11 +1,11 @@
 // `seq lane freeze` → the question, and Result. Pure. The names in `data` are a contract (schemas/lane.freeze.json).
-import { unconfirmed, withFlags, withoutFlags } from '../../../core/base/given-step.js';
-import { seq, type GivenStep, type NextStep } from '../../../core/base/steps.js';
-import { formatDuration } from '../../../core/base/units.js';
-import type { FreezeOutcome, LanesFrozen } from '../../../core/change/freeze-lanes.js';
-import { laneNamesText } from '../../../core/change/members/every-lane.js';
-import type { FrozenLane } from '../../../core/change/operate/frozen-lanes.js';
-import { describeFreeze, formatFreezeEnd } from '../../../core/format/describe-freeze.js';
+import { unconfirmed, withFlags, withoutFlags } from '../../../core/errors/given-step.js';
+import { seq, type GivenStep, type NextStep } from '../../../core/errors/steps.js';
+import { formatDuration } from '../../../core/text/units.js';
+import type { FreezeOutcome, LanesFrozen } from '../../../core/change/freeze/freeze-lanes.js';
+import { laneNamesText } from '../../../core/change/every-lane.js';
+import type { FrozenLane } from '../../../core/change/freeze/frozen-lanes.js';
+import { describeFreeze, formatFreezeEnd } from '../../../core/format/node-records/describe-freeze.js';
 import type { Column, ResultOf } from '../result.js';
 import { everyLaneLines } from './every-lane.js';
 

@@ -1,6 +1,6 @@
 // History → Result. Pure. The names in `data` are a contract (schemas/history.json).
-import type { History } from '../../../core/inspect/report/history.js';
-import { groupAcrossLanes, outcomeText } from '../../../core/inspect/report/timeline.js';
+import type { History } from '../../../core/inspect/history/history.js';
+import { groupAcrossLanes, outcomeText } from '../../../core/inspect/history/timeline.js';
 import { seconds } from './cluster-view.js';
 import { allKeys } from '../all-keys.js';
 import type { ResultOf, Table } from '../result.js';

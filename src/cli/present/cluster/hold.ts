@@ -1,6 +1,6 @@
 // Hold and resume → Result. Pure. The names in `data` are a contract (schemas/hold.json, schemas/resume.json).
-import { advice, seq, type GivenStep } from '../../../core/base/steps.js';
-import type { HoldDone } from '../../../core/change/operate/hold.js';
+import { advice, seq, type GivenStep } from '../../../core/errors/steps.js';
+import type { HoldDone } from '../../../core/change/leadership/hold.js';
 import { seconds } from './cluster-view.js';
 import type { ResultOf } from '../result.js';
 

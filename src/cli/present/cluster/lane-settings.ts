@@ -1,7 +1,7 @@
 // The agreed settings as lines of `seq status -o wide`, under the names of their flags. Pure.
-import { formatSettingValue } from '../../../core/base/setting-text.js';
+import { formatSettingValue } from '../../../core/text/setting-text.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
-import { count } from '../../../core/inspect/view/words.js';
+import { count } from '../../../core/inspect/view/text/words.js';
 import { NUMERIC_SETTINGS } from '../../../core/protocol/lane-settings.js';
 import { producerText } from '../../../core/protocol/producers.js';
 

@@ -1,10 +1,10 @@
 // `seq lane add|rm` → lines before the question, and Result. Pure. The names in `data` are a contract
 // (schemas/lane.add.json, schemas/lane.rm.json).
-import { withFlags } from '../../../core/base/given-step.js';
-import { seq, type GivenStep } from '../../../core/base/steps.js';
-import { type Added, type AddLanesDone } from '../../../core/change/members/add-lanes.js';
-import { countText, namesText } from '../../../core/base/names-text.js';
-import type { RemoveLanesDone, RemovePlan } from '../../../core/change/members/remove-lanes.js';
+import { withFlags } from '../../../core/errors/given-step.js';
+import { seq, type GivenStep } from '../../../core/errors/steps.js';
+import { type Added, type AddLanesDone } from '../../../core/change/lanes/add-lanes.js';
+import { countText, namesText } from '../../../core/text/names-text.js';
+import type { RemoveLanesDone, RemovePlan } from '../../../core/change/lanes/remove-lanes.js';
 import { allKeys } from '../all-keys.js';
 import type { ResultOf } from '../result.js';
 

@@ -1,5 +1,5 @@
 // The locks of `seq lock` in the answer of `seq status`.
-import { duration } from '../../../core/base/duration.js';
+import { duration } from '../../../core/text/duration.js';
 import { heldLocks, pausedMs, type Agreed } from '../../../core/protocol/lock.js';
 import { sequencerOf, type LocksView } from '../../../core/protocol/types.js';
 import type { Data } from '../../output/outputs.js';

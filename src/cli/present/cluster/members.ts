@@ -1,9 +1,9 @@
 // `seq cluster resize` and `seq cluster set` → lines before the question, and Result. Pure. The names in `data` are a
 // contract (schemas/cluster.resize.json, schemas/cluster.set.json).
-import { withFlags } from '../../../core/base/given-step.js';
-import { advice, seq, type GivenStep, type NextStep } from '../../../core/base/steps.js';
-import { describeSettings } from '../../../core/base/setting-text.js';
-import type { ChangeDone, ChangePlan, Retired } from '../../../core/change/operate/change-members.js';
+import { withFlags } from '../../../core/errors/given-step.js';
+import { advice, seq, type GivenStep, type NextStep } from '../../../core/errors/steps.js';
+import { describeSettings } from '../../../core/text/setting-text.js';
+import type { ChangeDone, ChangePlan, Retired } from '../../../core/change/membership/change-members.js';
 import type { MembersChange } from '../../../core/protocol/configuration.js';
 import type { HomeResult } from './every-lane.js';
 import { allKeys } from '../all-keys.js';

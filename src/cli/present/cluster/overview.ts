@@ -1,11 +1,11 @@
 // A fleet → the Result of `seq lane ls` and `seq status --lanes`. Pure. The names in `data` are a contract
 // (schemas/lane.ls.json).
-import { blank, seq } from '../../../core/base/steps.js';
+import { blank, seq } from '../../../core/errors/steps.js';
 import type { GroupSummary } from '../../../core/fleet/groups.js';
 import { LANE_ORDERS, type Overview, type LaneOrder, type LaneRow } from '../../../core/inspect/survey/overview.js';
 import { worstFirst } from '../../../core/inspect/survey/whole.js';
 import type { Summary } from '../../../core/inspect/view/planner/consequences.js';
-import type { PowerCut } from '../../../core/inspect/view/power-cut.js';
+import type { PowerCut } from '../../../core/inspect/view/sequencers/power-cut.js';
 import type { Data, Line } from '../../output/outputs.js';
 import { allKeys } from '../all-keys.js';
 import type { Result, ResultOf, Table } from '../result.js';

@@ -1,11 +1,11 @@
 // A recovery as text and data. Every plan opens with its risk of data loss. The doubts behind that statement are in
 // JSON, `plain` and `-o wide`.
-import { countText } from '../../../core/base/names-text.js';
-import { seq, type NextStep } from '../../../core/base/steps.js';
-import { laneNamesText } from '../../../core/change/members/every-lane.js';
+import { countText } from '../../../core/text/names-text.js';
+import { seq, type NextStep } from '../../../core/errors/steps.js';
+import { laneNamesText } from '../../../core/change/every-lane.js';
 import type { Recovery } from '../../../core/change/recovery/recovery.js';
 import { everyLaneLines, everyLaneResult, withLanes } from './every-lane.js';
-import { EXIT } from '../../../core/base/errors.js';
+import { EXIT } from '../../../core/errors/errors.js';
 import type { RecoveryDecision, RecoveryPlan } from '../../../core/change/recovery/plan.js';
 import { describeGap } from '../../../core/change/recovery/lane-gaps.js';
 import { twoChainsText } from '../../../core/change/recovery/two-chains.js';

@@ -1,8 +1,8 @@
 // `seq node replace` → lines before the question, and Result. Pure. The names in `data` are a contract
 // (schemas/node.replace.json).
-import { withFlags } from '../../../core/base/given-step.js';
-import { advice, type GivenStep } from '../../../core/base/steps.js';
-import type { ReplaceDone, ReplacePlan } from '../../../core/change/operate/replace-node.js';
+import { withFlags } from '../../../core/errors/given-step.js';
+import { advice, type GivenStep } from '../../../core/errors/steps.js';
+import type { ReplaceDone, ReplacePlan } from '../../../core/change/membership/replace-node.js';
 import { KEEP_SERVER } from './members.js';
 import type { HomeResult } from './every-lane.js';
 

@@ -1,10 +1,14 @@
 // The findings and notices of the cluster report, as `seq status` and `seq check all` list them. Pure.
-import { duration } from '../../../core/base/duration.js';
-import { advice, isSeq, type NextStep } from '../../../core/base/steps.js';
+import { duration } from '../../../core/text/duration.js';
+import { advice, isSeq, type NextStep } from '../../../core/errors/steps.js';
 import { overallVerdict, type ScopedReport } from '../../../core/inspect/survey/scoped-report.js';
-import { isCauseOf, type ClusterFinding, type ClusterNotice } from '../../../core/inspect/view/cluster-report.js';
+import {
+  isCauseOf,
+  type ClusterFinding,
+  type ClusterNotice,
+} from '../../../core/inspect/view/planner/cluster-report.js';
 import type { Entry } from '../../../core/inspect/view/planner/consequences.js';
-import { addedClauses, findingClauses, findingText } from '../../../core/inspect/view/report-text.js';
+import { addedClauses, findingClauses, findingText } from '../../../core/inspect/view/text/report-text.js';
 import {
   describeWork,
   isNoticeOfWork,
@@ -13,7 +17,7 @@ import {
   workSteps,
   type UnfinishedWork,
 } from '../../../core/inspect/view/unfinished.js';
-import { count } from '../../../core/inspect/view/words.js';
+import { count } from '../../../core/inspect/view/text/words.js';
 import type { Data } from '../../output/outputs.js';
 import { allKeys } from '../all-keys.js';
 import type { ListedFinding } from '../result.js';

@@ -1,6 +1,6 @@
 // The settings on which the running sequencers of a lane differ, for `seq doctor`. Pure.
 import { groupBy } from '../../../core/base/group-by.js';
-import type { SequencerRow } from '../../../core/inspect/view/presence.js';
+import type { SequencerRow } from '../../../core/inspect/view/sequencers/presence.js';
 import type { Table } from '../result.js';
 
 interface SettingDifference {

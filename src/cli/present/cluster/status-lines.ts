@@ -1,26 +1,26 @@
 // The `name: value` lines of `seq status`. Each line decides whether it needs attention, because a terminal shows only
 // those that do. `-o wide` and `-o plain` have them all. Pure.
-import { DEFAULT_LANE } from '../../../core/base/default-lane.js';
-import { FORMAT_LEVEL } from '../../../core/format/level.js';
-import { formatText } from '../../../core/format/skew.js';
+import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
+import { FORMAT_LEVEL } from '../../../core/format/versions/level.js';
+import { formatText } from '../../../core/format/versions/skew.js';
 import type { Status } from '../../../core/inspect/report/status.js';
 import { statesText, type Overview } from '../../../core/inspect/survey/overview.js';
 import { countsText } from '../../../core/inspect/survey/whole.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
-import { copiesText, laneCopies } from '../../../core/inspect/view/copies.js';
-import { delaysText, findDelays } from '../../../core/inspect/view/delays.js';
-import { fleetLoadText, laneLoad, loadText } from '../../../core/inspect/view/lane-load.js';
-import { isUsedByLeaderOnly } from '../../../core/inspect/view/leader-view.js';
+import { copiesText, laneCopies } from '../../../core/inspect/view/sequencers/copies.js';
+import { delaysText, findDelays } from '../../../core/inspect/view/sequencers/delays.js';
+import { fleetLoadText, laneLoad, loadText } from '../../../core/inspect/view/sequencers/lane-load.js';
+import { isUsedByLeaderOnly } from '../../../core/inspect/view/nodes/leader-view.js';
 import type { Summary } from '../../../core/inspect/view/planner/consequences.js';
-import { powerCutOfAll, powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
+import { powerCutOfAll, powerCutText, type PowerCut } from '../../../core/inspect/view/sequencers/power-cut.js';
 import {
   marginText,
   restartSafety,
   unsafeRestart,
   type RestartSafety,
-} from '../../../core/inspect/view/restart-safety.js';
-import { count } from '../../../core/inspect/view/words.js';
-import { isMinCommitted } from '../../../core/inspect/view/write-refusal.js';
+} from '../../../core/inspect/view/nodes/restart-safety.js';
+import { count } from '../../../core/inspect/view/text/words.js';
+import { isMinCommitted } from '../../../core/inspect/view/nodes/write-refusal.js';
 import type { Fact } from '../result.js';
 import { seconds } from './cluster-view.js';
 

@@ -2,8 +2,8 @@
 import type { Status } from '../../../core/inspect/report/status.js';
 import { overallVerdict } from '../../../core/inspect/survey/scoped-report.js';
 import { Summary } from '../../../core/inspect/view/planner/consequences.js';
-import { summarizeCallers, withCallersOf } from '../../../core/inspect/view/callers.js';
-import { prefixed } from '../../../core/inspect/view/report-text.js';
+import { summarizeCallers, withCallersOf } from '../../../core/inspect/view/sequencers/callers.js';
+import { prefixed } from '../../../core/inspect/view/text/report-text.js';
 import { describeWork } from '../../../core/inspect/view/unfinished.js';
 import { asSummary } from '../best-step.js';
 import { allKeys } from '../all-keys.js';

@@ -1,8 +1,8 @@
 // What `seq lane move`, `pin`, `unpin`, `balance` and `drain` answer.
-import { seq, type GivenStep } from '../../../core/base/steps.js';
+import { seq, type GivenStep } from '../../../core/errors/steps.js';
 import { remainingText } from '../../../core/fleet/processes.js';
-import type { Drained } from '../../../core/change/steer/drain-process.js';
-import type { Placed, PlacedLane } from '../../../core/change/steer/place-lanes.js';
+import type { Drained } from '../../../core/change/placement/drain-process.js';
+import type { Placed, PlacedLane } from '../../../core/change/placement/place-lanes.js';
 import { allKeys } from '../all-keys.js';
 import type { ResultOf, Table } from '../result.js';
 

@@ -1,10 +1,10 @@
 // A hand-over → Result, and what is shown before it is confirmed. Pure. The names in `data` are a contract
 // (schemas/stepdown.json).
-import type { GivenStep } from '../../../core/base/steps.js';
-import type { StepdownDone } from '../../../core/change/operate/stepdown.js';
-import type { StepdownPlan } from '../../../core/change/operate/stepdown-plan.js';
+import type { GivenStep } from '../../../core/errors/steps.js';
+import type { StepdownDone } from '../../../core/change/leadership/stepdown.js';
+import type { StepdownPlan } from '../../../core/change/leadership/stepdown-plan.js';
 import type { ResultOf, Table } from '../result.js';
-import type { FreedLocks, FreeLocksPlan } from '../../../core/change/operate/free-locks.js';
+import type { FreedLocks, FreeLocksPlan } from '../../../core/change/leadership/free-locks.js';
 
 export function stepdownEffect(plan: StepdownPlan): string[] {
   return [

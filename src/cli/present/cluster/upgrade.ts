@@ -1,10 +1,10 @@
 // `seq cluster upgrade` → the question, and Result. Pure. The names in `data` are a contract
 // (schemas/cluster.upgrade.json).
-import { DEFAULT_LANE } from '../../../core/base/default-lane.js';
-import { seq, type NextStep } from '../../../core/base/steps.js';
+import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
+import { seq, type NextStep } from '../../../core/errors/steps.js';
 import type { UpgradePlan } from '../../../core/change/upgrade.js';
-import { releasesFor } from '../../../core/format/level.js';
-import { releasesText } from '../../../core/format/skew.js';
+import { releasesFor } from '../../../core/format/versions/level.js';
+import { releasesText } from '../../../core/format/versions/skew.js';
 import type { ResultOf } from '../result.js';
 import { everyLaneLines, itemsOf, tableOf } from './every-lane.js';
 

@@ -1,13 +1,13 @@
 // What the other dialect's nodes hold → Result (docs/FUEL.md). Pure. The names in `data` are a contract
 // (schemas/fuel.*.json).
-import { seq } from '../../../core/base/steps.js';
+import { seq } from '../../../core/errors/steps.js';
 import type { FuelDiff } from '../../../core/fuel/diff.js';
 import type { FuelProbe, FuelOptions } from '../../../core/fuel/probe.js';
 import type { FuelMatrix, FuelRow, FuelSummary } from '../../../core/fuel/matrix.js';
 import type { FuelVerified } from '../../../core/fuel/verify.js';
 import { short } from '../../../core/fuel/describe.js';
 import type { FuelView } from '../../../core/fuel/view.js';
-import { marginText } from '../../../core/inspect/view/restart-safety.js';
+import { marginText } from '../../../core/inspect/view/nodes/restart-safety.js';
 import { seconds } from '../cluster/cluster-view.js';
 import type { Line } from '../../output/outputs.js';
 import type { Cell, Column, ResultOf } from '../result.js';

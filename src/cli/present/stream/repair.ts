@@ -1,15 +1,15 @@
 // A repair as text and data: what is wrong on which node, what each step writes, what cannot be decided and why. Pure.
 // The names in `data` are a contract (schemas/repair.plan.json, repair.apply.json, repair.json, repair.verify.json).
-import { stepLine } from '../../../core/base/step-lines.js';
-import { withFlags } from '../../../core/base/given-step.js';
-import { advice, distinct, seq, type GivenStep, type NextStep } from '../../../core/base/steps.js';
-import { EXIT } from '../../../core/base/errors.js';
-import { ok, type Judgement } from '../../../core/base/verdicts.js';
+import { stepLine } from '../../../core/errors/step-lines.js';
+import { withFlags } from '../../../core/errors/given-step.js';
+import { advice, distinct, seq, type GivenStep, type NextStep } from '../../../core/errors/steps.js';
+import { EXIT } from '../../../core/errors/errors.js';
+import { ok, type Judgement } from '../../../core/errors/verdicts.js';
 import type { RepairPlan, RepairStep, Undecidable } from '../../../core/change/repair/plan.js';
 import type { Repaired } from '../../../core/change/repair/repair.js';
 import type { Undone } from '../../../core/change/repair/undo.js';
 import { withStandstill } from '../../../core/inspect/view/standstill.js';
-import { count, verb } from '../../../core/inspect/view/words.js';
+import { count, verb } from '../../../core/inspect/view/text/words.js';
 import type { Fact, ResultOf } from '../result.js';
 
 const SHORT = 8;

@@ -1,13 +1,13 @@
 // `seq stream diff` → Result. Pure. The names in `data` are a contract (schemas/stream.diff.json).
-import { distinct, seq } from '../../../core/base/steps.js';
-import { ok, type Judgement } from '../../../core/base/verdicts.js';
+import { distinct, seq } from '../../../core/errors/steps.js';
+import { ok, type Judgement } from '../../../core/errors/verdicts.js';
 import { straysText } from '../../../core/inspect/stream/strays.js';
 import type { Diff } from '../../../core/inspect/stream/matrix-diff.js';
 import type { ResultOf, Table } from '../result.js';
 import { rangeData } from '../range.js';
 import { streamFindings } from '../../../core/inspect/stream/stream-findings.js';
 import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
-import { count, span } from '../../../core/inspect/view/words.js';
+import { count, span } from '../../../core/inspect/view/text/words.js';
 import { strayTables } from './stream-matrix.js';
 
 export const DIFFERENCE_COLUMNS: Table['columns'] = [

@@ -1,9 +1,9 @@
 // The matrix of `seq stream inspect` → Result. Pure. The names in `data` are a contract (schemas/stream.inspect.json).
-import { decodeBlockData } from '../../../core/format/items.js';
+import { decodeBlockData } from '../../../core/format/chain/items.js';
 import type { Matrix, MatrixCell, MatrixRow, MatrixSummary } from '../../../core/inspect/stream/matrix.js';
 import type { Stray } from '../../../core/inspect/stream/strays.js';
 import type { Divergence } from '../../../core/inspect/stream/stream-findings.js';
-import { span, verb } from '../../../core/inspect/view/words.js';
+import { span, verb } from '../../../core/inspect/view/text/words.js';
 import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
 import type { Line } from '../../output/outputs.js';
 import { wireLine } from '../wire.js';
@@ -11,8 +11,8 @@ import type { Column, ResultOf, Table } from '../result.js';
 import { rangeData } from '../range.js';
 import { itemData, itemsOf, itemText } from './tail-lines.js';
 import { seconds } from '../cluster/cluster-view.js';
-import { seq } from '../../../core/base/steps.js';
-import type { Judgement } from '../../../core/base/verdicts.js';
+import { seq } from '../../../core/errors/steps.js';
+import type { Judgement } from '../../../core/errors/verdicts.js';
 import { quorumOf } from '../../../core/protocol/quorum.js';
 
 /** The legend explains only the marks that the table shows. */

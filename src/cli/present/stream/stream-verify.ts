@@ -1,10 +1,10 @@
 // `seq stream verify` → Result. Pure. The names in `data` are a contract (schemas/stream.verify.json).
-import { distinct, seq, type NextStep } from '../../../core/base/steps.js';
-import { judgementOf, ok, type Judgement } from '../../../core/base/verdicts.js';
+import { distinct, seq, type NextStep } from '../../../core/errors/steps.js';
+import { judgementOf, ok, type Judgement } from '../../../core/errors/verdicts.js';
 import type { Verified } from '../../../core/inspect/stream/verify.js';
 import { streamFindings } from '../../../core/inspect/stream/stream-findings.js';
 import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
-import { count, span } from '../../../core/inspect/view/words.js';
+import { count, span } from '../../../core/inspect/view/text/words.js';
 import type { ResultOf, Table } from '../result.js';
 import { rangeData } from '../range.js';
 

@@ -1,10 +1,10 @@
 // Blocks and items as lines. Pure, and on the hot path: a million items pass through here. An item that is printable
 // UTF-8 is shown unchanged. Any other item, and one that itself starts with `base64:`, becomes `base64:…`. So every
 // line can be read back to the same bytes.
-import { seq } from '../../../core/base/steps.js';
-import { asBuffer, decodeBlockData } from '../../../core/format/items.js';
-import { SeqError } from '../../../core/base/errors.js';
-import type { CommittedBlock } from '../../../core/base/ports.js';
+import { seq } from '../../../core/errors/steps.js';
+import { asBuffer, decodeBlockData } from '../../../core/format/chain/items.js';
+import { SeqError } from '../../../core/errors/errors.js';
+import type { CommittedBlock } from '../../../core/ports/ports.js';
 import type { Line } from '../../output/outputs.js';
 import type { Column } from '../result.js';
 

@@ -1,12 +1,12 @@
 // Decides whether a sequencer may be cordoned, and what a cordon still waits for. Pure.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import type { SeqError } from '../../base/errors.js';
-import { namesText } from '../../base/names-text.js';
-import { advice, inLane, seq } from '../../base/steps.js';
-import { PROCESS_LANE } from '../../format/process-lane.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import type { SeqError } from '../../errors/errors.js';
+import { namesText } from '../../text/names-text.js';
+import { advice, inLane, seq } from '../../errors/steps.js';
+import { PROCESS_LANE } from '../../format/heartbeat/process-lane.js';
 import { uncordonSteps } from '../../inspect/view/findings/cordon.js';
-import type { SequencerRow } from '../../inspect/view/presence.js';
-import { refused } from '../operate/operator-change.js';
+import type { SequencerRow } from '../../inspect/view/sequencers/presence.js';
+import { refused } from '../operator-change.js';
 import type { SequencerLane } from './sequencer-lanes.js';
 
 /** The lanes that need another leader than `id`. A hung process has no heartbeat, but may still have a lease. */

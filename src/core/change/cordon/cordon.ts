@@ -1,20 +1,20 @@
 // `seq cordon` (docs/MAINTENANCE.md): writes a sequencer's cordon mark to the nodes, and waits for the effect. The
 // sequencer hands its lanes over by itself, so an interrupted command leaves nothing half done.
-import { quorumOf } from '../../base/config.js';
-import { SeqError } from '../../base/errors.js';
-import { namesText } from '../../base/names-text.js';
-import { inLane, seq } from '../../base/steps.js';
+import { quorumOf } from '../../timings/config.js';
+import { SeqError } from '../../errors/errors.js';
+import { namesText } from '../../text/names-text.js';
+import { inLane, seq } from '../../errors/steps.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
-import { newestCordonMark, writeCordonMark, type CordonMark } from '../../format/cordon.js';
-import { PROCESS_LANE } from '../../format/process-lane.js';
+import { newestCordonMark, writeCordonMark, type CordonMark } from '../../format/heartbeat/cordon.js';
+import { PROCESS_LANE } from '../../format/heartbeat/process-lane.js';
 import { askAll } from '../../nodes/ask-all.js';
-import { auditChange } from '../../nodes/audit-record.js';
+import { auditChange } from '../../nodes/records/audit-record.js';
 import { rejectIfDenied } from '../../nodes/denied-write.js';
-import { findLane, openFound, type FoundLane } from '../../nodes/find-lane.js';
-import { inTurns } from '../../nodes/in-turns.js';
-import { sleep } from '../../nodes/pause.js';
-import type { NodePort } from '../../base/ports.js';
-import { refused } from '../operate/operator-change.js';
+import { findLane, openFound, type FoundLane } from '../../nodes/discovery/find-lane.js';
+import { inTurns } from '../../base/in-turns.js';
+import { sleep } from '../../base/pause.js';
+import type { NodePort } from '../../ports/ports.js';
+import { refused } from '../operator-change.js';
 import {
   affectedLanes,
   cordonRefusal,

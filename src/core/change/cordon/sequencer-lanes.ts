@@ -1,22 +1,22 @@
 // Finds where a sequencer runs. One id may name a process of a fleet, and a process for each of several single lanes.
-import { quorumOf } from '../../base/config.js';
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { SeqError } from '../../base/errors.js';
-import type { NodePort } from '../../base/ports.js';
-import { seq } from '../../base/steps.js';
+import { quorumOf } from '../../timings/config.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { SeqError } from '../../errors/errors.js';
+import type { NodePort } from '../../ports/ports.js';
+import { seq } from '../../errors/steps.js';
 import { isRemoved, LANES_AT_ONCE, SCAN_INCOMPLETE, unlistedLanes } from '../../fleet/lanes-held.js';
 import { surveyRegistry } from '../../fleet/registry.js';
-import { clusterIdOf } from '../../format/generation.js';
-import { levelKnownBy } from '../../format/level.js';
-import { factOf } from '../../format/presence.js';
-import { PROCESS_LANE } from '../../format/process-lane.js';
+import { clusterIdOf } from '../../format/chain/generation.js';
+import { levelKnownBy } from '../../format/versions/level.js';
+import { factOf } from '../../format/heartbeat/presence.js';
+import { PROCESS_LANE } from '../../format/heartbeat/process-lane.js';
 import { inspectCluster } from '../../inspect/view/inspect.js';
-import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
-import { absentSequencers, mergePresence, type SequencerRow } from '../../inspect/view/presence.js';
-import { findLane, memberViews, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
-import { inTurns } from '../../nodes/in-turns.js';
-import { refused } from '../operate/operator-change.js';
-import { leadOf, type LaneLead, type SteerOptions } from '../steer/fleet-state.js';
+import { refuseNoAnswer } from '../../inspect/view/nodes/no-answer.js';
+import { absentSequencers, mergePresence, type SequencerRow } from '../../inspect/view/sequencers/presence.js';
+import { findLane, memberViews, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
+import { inTurns } from '../../base/in-turns.js';
+import { refused } from '../operator-change.js';
+import { leadOf, type LaneLead, type SteerOptions } from '../placement/fleet-state.js';
 
 /** A release that knows this format level obeys cordons, at whatever level the cluster is. */
 const CORDON_LEVEL = 5;

@@ -1,7 +1,7 @@
 // Chooses the chain with which a lane goes on (docs/PROTOCOL.md section 8, "Ranking chains"), and the part of it that
 // the nodes get. Pure. Invariant: a chain that a later generation has abandoned never wins, however long it is.
-import { DEFAULT_LIMITS } from '../../base/config.js';
-import { generationOf } from '../../format/generation.js';
+import { DEFAULT_LIMITS } from '../../timings/config.js';
+import { generationOf } from '../../format/chain/generation.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import {
   beginningOf,

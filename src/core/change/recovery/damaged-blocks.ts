@@ -1,9 +1,9 @@
 // Replaces the damaged blocks of a store with intact copies, for one recovery (docs/PROTOCOL.md section 8, "Damaged
 // blocks"). Invariant: a replacement has the hash that the next block, or the store's head record, names.
-import { namesText } from '../../base/names-text.js';
-import type { CommittedBlock, NodePort } from '../../base/ports.js';
-import { nodeCopy } from '../../nodes/block-copies.js';
-import { BlockSource, type BlockCopy, type SuppliedBlock } from '../../nodes/block-source.js';
+import { namesText } from '../../text/names-text.js';
+import type { CommittedBlock, NodePort } from '../../ports/ports.js';
+import { nodeCopy } from '../../block-source/block-copies.js';
+import { BlockSource, type BlockCopy, type SuppliedBlock } from '../../block-source/block-source.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { isAbandoned, type Candidate } from './choose-chain.js';
 import { doubt, type Doubt } from './doubts.js';

@@ -1,7 +1,7 @@
 // The statement that opens every recovery plan: whether acknowledged items can be lost (docs/PROTOCOL.md section 8,
 // "The risk of data loss"). Pure. Invariant: the risk is `none` only with a proof.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { namesText } from '../../base/names-text.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { namesText } from '../../text/names-text.js';
 import type { Height } from '../../protocol/types.js';
 import { riskOf, type Doubt, type Risk } from './doubts.js';
 import { describeGap, unreadBackups, type LaneGap } from './lane-gaps.js';

@@ -1,7 +1,7 @@
 // The reasons why a recovery may lose an acknowledged block, and the steps that remove them. Code reads the kind and
 // the holder. The text is only for people.
-import { manual, type NextStep } from '../../base/steps.js';
-import type { NodeAt } from '../../nodes/find-lane.js';
+import { manual, type NextStep } from '../../errors/steps.js';
+import type { NodeAt } from '../../nodes/discovery/find-lane.js';
 import type { Seat } from '../../protocol/roster.js';
 import type { Height } from '../../protocol/types.js';
 

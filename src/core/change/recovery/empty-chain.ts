@@ -1,12 +1,12 @@
 // Decides in which cluster, and with which settings, a lane begins that no node and no store has a block of. Pure.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { genesisHash } from '../../format/block.js';
-import { clusterIdOf, familyOf, generationOf, madeAnew } from '../../format/generation.js';
-import { runsManyLanes } from '../../format/presence.js';
-import { memberViews, type FoundLane } from '../../nodes/find-lane.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { genesisHash } from '../../format/chain/block.js';
+import { clusterIdOf, familyOf, generationOf, madeAnew } from '../../format/chain/generation.js';
+import { runsManyLanes } from '../../format/heartbeat/presence.js';
+import { memberViews, type FoundLane } from '../../nodes/discovery/find-lane.js';
 import { parseConfiguration, parseSettings, settingsText, type AgreedSettings } from '../../protocol/configuration.js';
 import { withoutFreeze } from '../../protocol/freeze.js';
-import type { LaneOutcome, LaneScope } from '../members/every-lane.js';
+import type { LaneOutcome, LaneScope } from '../every-lane.js';
 import type { Evidence } from './evidence.js';
 import type { KnownLanes, LaneSearch } from './known-lanes.js';
 import type { LaneProbe } from './probe.js';

@@ -3,7 +3,7 @@ import type { AgreedSettings, Configuration } from '../../protocol/configuration
 import type { Provenance } from '../../protocol/provenance.js';
 import type { Fork, Seat } from '../../protocol/roster.js';
 import type { Epoch, Hash, Height, NodeView } from '../../protocol/types.js';
-import type { Limits } from '../../base/config.js';
+import type { Limits } from '../../timings/config.js';
 
 export type Retention = Pick<Limits, 'retainBlocks' | 'retainBytes'>;
 

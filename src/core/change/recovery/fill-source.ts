@@ -1,9 +1,9 @@
 // The source of the payloads with which a recovery fills the nodes. Marking the nodes empties some of them and stops
 // the running sequencers, so the blocks that no other node and no local store has are read into memory before that.
 // They are within the retained range, so `--retain-bytes` bounds them.
-import type { CommittedBlock, NodePort } from '../../base/ports.js';
-import type { ProgressCounter } from '../../base/progress.js';
-import type { BlockSource } from '../../nodes/block-source.js';
+import type { CommittedBlock, NodePort } from '../../ports/ports.js';
+import type { ProgressCounter } from '../../text/progress.js';
+import type { BlockSource } from '../../block-source/block-source.js';
 import type { Height } from '../../protocol/types.js';
 import { recoverySource } from './damaged-blocks.js';
 import { hashAt } from './evidence.js';

@@ -1,6 +1,6 @@
 // Finds the gap of a lane: committed blocks that the nodes have trimmed, and that no known store has (docs/PROTOCOL.md
 // section 8, "Abandoning a gap"). No sequencer can lead such a lane, although a quorum votes. Pure.
-import { factOf } from '../../format/presence.js';
+import { factOf } from '../../format/heartbeat/presence.js';
 import { beginningOf } from '../../protocol/provenance.js';
 import type { Seat } from '../../protocol/roster.js';
 import type { Height } from '../../protocol/types.js';

@@ -1,8 +1,8 @@
 // Gathers the evidence for one lane's recovery (docs/PROTOCOL.md section 8): what every node and every known store
 // holds. It only reads.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import type { NodePort } from '../../base/ports.js';
-import { ProgressCounter, type BeginPhase } from '../../base/progress.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import type { NodePort } from '../../ports/ports.js';
+import { ProgressCounter, type BeginPhase } from '../../text/progress.js';
 import { memberOf, newest } from '../../protocol/configuration.js';
 import type { Presence } from '../../protocol/types.js';
 import { recoverySource, replaceDamagedBlocks } from './damaged-blocks.js';

@@ -1,6 +1,6 @@
 // Says how the chain of each node and store relates to the chosen one (docs/PROTOCOL.md section 8), and what may be
 // lost with it. Pure. Invariant: every dropped block that a node or store showed is named.
-import { advice } from '../../base/steps.js';
+import { advice } from '../../errors/steps.js';
 import { isEarlier, isNotLater, type Provenance } from '../../protocol/provenance.js';
 import type { Height, NodeView } from '../../protocol/types.js';
 import type { Candidate } from './choose-chain.js';

@@ -1,25 +1,25 @@
 // Finds the lanes that a recovery must cover: every lane that is known to the nodes (their keys, and what is left of
 // the lane registry), the stores that are given (their chains, and their copy of the registry), and the running
 // processes. A lane that is overlooked here could be added again, as a second chain of the same name.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { SeqError } from '../../base/errors.js';
-import { isLaneName } from '../../base/lane-name.js';
-import { completeRegistry } from '../../base/tombstones.js';
-import { isOrder } from '../../format/presence.js';
-import { PROCESS_LANE } from '../../format/process-lane.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { SeqError } from '../../errors/errors.js';
+import { isLaneName } from '../../text/lane-name.js';
+import { completeRegistry } from '../../ports/tombstones.js';
+import { isOrder } from '../../format/heartbeat/presence.js';
+import { PROCESS_LANE } from '../../format/heartbeat/process-lane.js';
 import { entriesOf, hasEnded, judgeLanes, mergeLanes, type Lanes } from '../../fleet/entries.js';
-import type { LaneAccess, NodeAt } from '../../nodes/find-lane.js';
+import type { LaneAccess, NodeAt } from '../../nodes/discovery/find-lane.js';
 import { scanNodes } from '../../fleet/lanes-held.js';
 import { runsElsewhere } from '../../fleet/old-copies.js';
 import { liveProcesses } from '../../fleet/processes.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
-import { clusterIdOf } from '../../format/generation.js';
-import { parseStoredHeads } from '../../format/roster-text.js';
+import { clusterIdOf } from '../../format/chain/generation.js';
+import { parseStoredHeads } from '../../format/node-records/roster-text.js';
 import type { Head } from '../../protocol/roster.js';
 import type { NodeView } from '../../protocol/types.js';
-import { callRoute } from '../../nodes/call-route.js';
+import { callRoute } from '../../sequencer-api/call-route.js';
 import { bounded } from '../../nodes/ask-all.js';
-import type { SequencerAccess } from '../../nodes/sequencer-client.js';
+import type { SequencerAccess } from '../../sequencer-api/sequencer-client.js';
 import { withoutStore, type Retention, type StoreEvidence } from './evidence.js';
 import type { KnownStore, ReadHere } from './known-stores.js';
 import { hasBlocks, type FolderAtHand } from './read-store.js';

@@ -2,13 +2,13 @@
 // see what each of them holds, also where its sequencer has given its lanes up, or could not open them. It is asked
 // over HTTP, or read from this machine's disk, or else its posted head stands for it.
 import { liveProcesses } from '../../fleet/processes.js';
-import { factOf } from '../../format/presence.js';
-import { PROCESS_LANE } from '../../format/process-lane.js';
-import { parsePost } from '../../format/roster-text.js';
-import type { Posts } from '../../nodes/roster-posts.js';
+import { factOf } from '../../format/heartbeat/presence.js';
+import { PROCESS_LANE } from '../../format/heartbeat/process-lane.js';
+import { parsePost } from '../../format/node-records/roster-text.js';
+import type { Posts } from '../../nodes/records/roster-posts.js';
 import type { Head, Seat } from '../../protocol/roster.js';
 import { MAX_NUMBER, type Presence } from '../../protocol/types.js';
-import { findLane, memberViews, type LaneAccess } from '../../nodes/find-lane.js';
+import { findLane, memberViews, type LaneAccess } from '../../nodes/discovery/find-lane.js';
 import type { Retention, RosterEvidence, StoreEvidence } from './evidence.js';
 import type { FolderAtHand } from './read-store.js';
 

@@ -1,15 +1,15 @@
 // What a recovery reports about the gaps of its lanes, and the steps that lead out of them. Every lossless step comes
 // before the one that abandons a gap, which is always advice.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { asDryRun, withFlags, withoutFlags } from '../../base/given-step.js';
-import { namesText } from '../../base/names-text.js';
-import { advice, blank, distinct, manual, seq, type GivenStep, type NextStep } from '../../base/steps.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { asDryRun, withFlags, withoutFlags } from '../../errors/given-step.js';
+import { namesText } from '../../text/names-text.js';
+import { advice, blank, distinct, manual, seq, type GivenStep, type NextStep } from '../../errors/steps.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
-import { summariesIn, type SettingsSummary } from '../../format/settings-summary.js';
+import { summariesIn, type SettingsSummary } from '../../format/node-records/settings-summary.js';
 import { tellAll } from '../../nodes/ask-all.js';
-import type { LaneAccess } from '../../nodes/find-lane.js';
-import { inTurns } from '../../nodes/in-turns.js';
-import type { LaneOutcome } from '../members/every-lane.js';
+import type { LaneAccess } from '../../nodes/discovery/find-lane.js';
+import { inTurns } from '../../base/in-turns.js';
+import type { LaneOutcome } from '../every-lane.js';
 import { startStore } from './doubts.js';
 import { blocksText, type Gap } from './gap.js';
 import type { RecoveryDecision } from './plan.js';

@@ -1,8 +1,8 @@
 // The name, epoch and first configuration of the generation that a recovery begins (docs/PROTOCOL.md section 8). Pure.
 // Invariant: its number, its epochs and its fences are above all that any node or store shows.
-import { familyOf, generationAt, generationOf, losslessSince } from '../../format/generation.js';
-import { levelOf } from '../../format/level.js';
-import { carryRewinds } from '../../format/rewinds.js';
+import { familyOf, generationAt, generationOf, losslessSince } from '../../format/chain/generation.js';
+import { levelOf } from '../../format/versions/level.js';
+import { carryRewinds } from '../../format/chain/rewinds.js';
 import {
   firstConfiguration,
   parseConfiguration,

@@ -1,8 +1,8 @@
 // What `seq cluster recover` tells an operator to do next. Pure. Steps that can lower the risk come first, and the
 // confirmation comes last. A confirmation that accepts a loss is always advice.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { amended } from '../../base/errors.js';
-import { asDryRun, withFlags, withoutFlags } from '../../base/given-step.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { amended } from '../../errors/errors.js';
+import { asDryRun, withFlags, withoutFlags } from '../../errors/given-step.js';
 import {
   advice,
   blank,
@@ -13,10 +13,10 @@ import {
   seq,
   type GivenStep,
   type NextStep,
-} from '../../base/steps.js';
-import { clusterIdOf } from '../../format/generation.js';
-import type { NodeAt } from '../../nodes/find-lane.js';
-import type { LaneOutcome } from '../members/every-lane.js';
+} from '../../errors/steps.js';
+import { clusterIdOf } from '../../format/chain/generation.js';
+import type { NodeAt } from '../../nodes/discovery/find-lane.js';
+import type { LaneOutcome } from '../every-lane.js';
 import type { DataLoss } from './data-loss.js';
 import { READ_STORES_BESIDE_EMPTY_NODES } from './doubts.js';
 import type { RecoveryDecision } from './plan.js';

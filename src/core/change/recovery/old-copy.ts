@@ -1,8 +1,8 @@
 // Refuses to recover a lane from the old copy of a group that the lane has left (docs/PROTOCOL.md section 2, "Groups").
 // The new generation would outrank the stores of the lane's own group, and discard every block since the move. Pure.
-import { EXIT, SeqError } from '../../base/errors.js';
-import { asDryRun, withFlags, withoutFlags } from '../../base/given-step.js';
-import { advice, manual } from '../../base/steps.js';
+import { EXIT, SeqError } from '../../errors/errors.js';
+import { asDryRun, withFlags, withoutFlags } from '../../errors/given-step.js';
+import { advice, manual } from '../../errors/steps.js';
 import type { LaneEntry } from '../../fleet/entries.js';
 import { groupOfStore, runsElsewhere } from '../../fleet/old-copies.js';
 import { riskOf } from './doubts.js';

@@ -1,7 +1,7 @@
 // The doubts of a recovery that do not come from comparing two chains (docs/PROTOCOL.md section 8). Pure.
-import { advice } from '../../base/steps.js';
-import { factOf } from '../../format/presence.js';
-import { forkText, seatText } from '../../nodes/roster-posts.js';
+import { advice } from '../../errors/steps.js';
+import { factOf } from '../../format/heartbeat/presence.js';
+import { forkText, seatText } from '../../nodes/records/roster-posts.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, passStore, type Doubt } from './doubts.js';
 import { hashAt, type Chain } from './evidence.js';

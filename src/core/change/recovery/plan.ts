@@ -1,7 +1,7 @@
 // Decides whether and how a lane that has lost its quorum is recovered (docs/PROTOCOL.md section 8). The plan says
 // which node keeps, fills or refills its stream, and lists the doubts. Pure: evidence in, plan out. Without doubts, the
 // plan explains everything that was shown.
-import { familyOf, losslessSince } from '../../format/generation.js';
+import { familyOf, losslessSince } from '../../format/chain/generation.js';
 import type { Configuration } from '../../protocol/configuration.js';
 import type { Epoch, Hash, Height } from '../../protocol/types.js';
 import {

@@ -1,7 +1,7 @@
 // The checks that end a recovery before it has a plan, because none is needed or none is possible (docs/PROTOCOL.md
 // section 8). Each returns null if the recovery may continue. Pure.
-import type { NextStep } from '../../base/steps.js';
-import { familyOf, generationOf, replaces } from '../../format/generation.js';
+import type { NextStep } from '../../errors/steps.js';
+import { familyOf, generationOf, replaces } from '../../format/chain/generation.js';
 import { displaced, memberOf, type Configuration } from '../../protocol/configuration.js';
 import { isEarlier } from '../../protocol/provenance.js';
 import type { Seat } from '../../protocol/roster.js';

@@ -1,19 +1,19 @@
 // Reads the evidence for one lane's recovery, and makes its plan (docs/PROTOCOL.md section 8). Nothing is written here.
 // A lane that cannot be recovered is an error that says what is missing.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { asDryRun, withFlags } from '../../base/given-step.js';
-import { IF_MEMBERS_CHANGED, startMembers } from '../../base/remedies.js';
-import { advice, blank, seq, type GivenStep, type NextStep } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
-import type { LaneAccess, NodeAt } from '../../nodes/find-lane.js';
-import { genesisHash } from '../../format/block.js';
-import { familyOf } from '../../format/generation.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { asDryRun, withFlags } from '../../errors/given-step.js';
+import { IF_MEMBERS_CHANGED, startMembers } from '../../errors/remedies.js';
+import { advice, blank, seq, type GivenStep, type NextStep } from '../../errors/steps.js';
+import { EXIT, SeqError } from '../../errors/errors.js';
+import type { LaneAccess, NodeAt } from '../../nodes/discovery/find-lane.js';
+import { genesisHash } from '../../format/chain/block.js';
+import { familyOf } from '../../format/chain/generation.js';
 import { tellAll } from '../../nodes/ask-all.js';
-import type { NodePort } from '../../base/ports.js';
-import { haveAllRestarted } from '../../nodes/membership.js';
-import { commonCluster } from '../../nodes/cluster-name.js';
-import { deleteEpoch, forgetRecord, setStreamAside } from '../../inspect/view/epochs.js';
-import { reachCommand } from '../../inspect/view/reach-command.js';
+import type { NodePort } from '../../ports/ports.js';
+import { haveAllRestarted } from '../../nodes/discovery/membership.js';
+import { commonCluster } from '../../nodes/discovery/cluster-name.js';
+import { deleteEpoch, forgetRecord, setStreamAside } from '../../inspect/view/nodes/epochs.js';
+import { reachCommand } from '../../inspect/view/nodes/reach-command.js';
 import { passStore, startStore } from './doubts.js';
 import type { AnsweringNode, Evidence } from './evidence.js';
 import { gather, type Gathered, type GatherOptions } from './gather.js';

@@ -1,7 +1,7 @@
 // Reads one node's stream for a recovery, and verifies it entry by entry. A node that does not answer proves nothing. A
 // stream with a damaged or unlinked entry is used only above that entry, or not at all.
-import type { Clock, NodePort } from '../../base/ports.js';
-import type { ProgressCounter } from '../../base/progress.js';
+import type { Clock, NodePort } from '../../ports/ports.js';
+import type { ProgressCounter } from '../../text/progress.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { describeReply } from '../../protocol/describe.js';
 import type { NodeView } from '../../protocol/types.js';

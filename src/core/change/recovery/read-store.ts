@@ -1,19 +1,19 @@
 // Reads the newest blocks of one store for a recovery, from its sequencer or from the disk, and verifies each. A
 // damaged block becomes a placeholder, which damaged-blocks.ts resolves.
-import type { TombstoneReader } from '../../base/tombstones.js';
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { SeqError } from '../../base/errors.js';
-import type { SequencerError } from '../../base/http-answer.js';
-import { sendToRoute } from '../../nodes/call-route.js';
-import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
-import type { ProgressCounter } from '../../base/progress.js';
-import { BlockTrimmed } from '../../base/trimmed.js';
-import { blockHash } from '../../format/block.js';
-import { parseProvenance } from '../../format/roster-text.js';
-import { laneAddress } from '../../format/process-lane.js';
-import type { BlockCopy } from '../../nodes/block-source.js';
-import { fetchFromPeer } from '../../nodes/peer-feed.js';
-import { askStoreStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
+import type { TombstoneReader } from '../../ports/tombstones.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { SeqError } from '../../errors/errors.js';
+import type { SequencerError } from '../../net/http-answer.js';
+import { sendToRoute } from '../../sequencer-api/call-route.js';
+import type { CommittedBlock, RegistryCopy } from '../../ports/ports.js';
+import type { ProgressCounter } from '../../text/progress.js';
+import { BlockTrimmed } from '../../ports/trimmed.js';
+import { blockHash } from '../../format/chain/block.js';
+import { parseProvenance } from '../../format/node-records/roster-text.js';
+import { laneAddress } from '../../format/heartbeat/process-lane.js';
+import type { BlockCopy } from '../../block-source/block-source.js';
+import { fetchFromPeer } from '../../sequencer-api/peer-feed.js';
+import { askStoreStatus, type SequencerAccess } from '../../sequencer-api/sequencer-client.js';
 import type { Provenance } from '../../protocol/provenance.js';
 import type { Hash } from '../../protocol/types.js';
 import { linkOf, topOf, type Link, type Retention, type StoreEvidence } from './evidence.js';
@@ -78,7 +78,7 @@ export interface FolderAtHand {
   registry: RegistryCopy | undefined;
   /** The removed lanes. `registry` may include only those whose chain the store has. */
   tombstones?: TombstoneReader | undefined;
-  /** Its record of the roster (format/roster-text.ts). */
+  /** Its record of the roster (format/node-records/roster-text.ts). */
   roster?: string | undefined;
   /** That record was written into another file, so the original store may have more blocks. */
   isCopy?: boolean | undefined;

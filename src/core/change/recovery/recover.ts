@@ -2,16 +2,16 @@
 // admit, verify. Marks come first, on every node of the plan. So of two recoveries at most one goes on. Once a quorum
 // is marked, no term of the old generation can commit. After an interruption the next run plans from what it finds, and
 // goes on to a generation of its own.
-import { asDryRun } from '../../base/given-step.js';
-import type { GivenStep } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
-import type { Clock, NodePort, Random } from '../../base/ports.js';
-import { ProgressCounter, type BeginPhase } from '../../base/progress.js';
+import { asDryRun } from '../../errors/given-step.js';
+import type { GivenStep } from '../../errors/steps.js';
+import { EXIT, SeqError } from '../../errors/errors.js';
+import type { Clock, NodePort, Random } from '../../ports/ports.js';
+import { ProgressCounter, type BeginPhase } from '../../text/progress.js';
 import { configurationText } from '../../protocol/configuration.js';
 import { describeReply } from '../../protocol/describe.js';
 import type { Block, NodeCall, NodeReply, NodeView, ReplyTo } from '../../protocol/types.js';
 import { bounded } from '../../nodes/ask-all.js';
-import { BlockUnavailable, type BlockSource } from '../../nodes/block-source.js';
+import { BlockUnavailable, type BlockSource } from '../../block-source/block-source.js';
 import { rejectIfDenied } from '../../nodes/denied-write.js';
 import type { Link } from './evidence.js';
 import { prepareFillSource } from './fill-source.js';

@@ -2,13 +2,13 @@
 // reads. `applyRecovery` carries a plan out, and then gives the nodes the lane registry back. Between the two, the
 // caller decides whether the plan may go ahead: a person by its digest, a program by its having no doubts.
 import { setMaxListeners } from 'node:events';
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { asDryRun } from '../../base/given-step.js';
-import { advice, seq, type GivenStep } from '../../base/steps.js';
-import { genesisHash } from '../../format/block.js';
-import { EXIT, SeqError } from '../../base/errors.js';
-import { HELD_LANE } from '../../format/process-lane.js';
-import { whatLaneShows } from '../members/lane-nodes.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { asDryRun } from '../../errors/given-step.js';
+import { advice, seq, type GivenStep } from '../../errors/steps.js';
+import { genesisHash } from '../../format/chain/block.js';
+import { EXIT, SeqError } from '../../errors/errors.js';
+import { HELD_LANE } from '../../format/heartbeat/process-lane.js';
+import { whatLaneShows } from '../lanes/lane-nodes.js';
 import {
   applyLanes,
   laneNamesText,
@@ -19,17 +19,17 @@ import {
   type LaneOutcome,
   type LanePlan,
   type LaneScope,
-} from '../members/every-lane.js';
-import { type FoundLane, type LaneAccess, type NodeAt } from '../../nodes/find-lane.js';
+} from '../every-lane.js';
+import { type FoundLane, type LaneAccess, type NodeAt } from '../../nodes/discovery/find-lane.js';
 import { hasEnded } from '../../fleet/entries.js';
 import { isRemoved } from '../../fleet/lanes-held.js';
 import { askToReread, type RegistryNodes } from '../../fleet/registry.js';
-import { clusterIdOf, familyOf } from '../../format/generation.js';
-import { auditChange, type Operator } from '../../nodes/audit-record.js';
-import type { NodePort, Random } from '../../base/ports.js';
-import type { BeginPhase } from '../../base/progress.js';
+import { clusterIdOf, familyOf } from '../../format/chain/generation.js';
+import { auditChange, type Operator } from '../../nodes/records/audit-record.js';
+import type { NodePort, Random } from '../../ports/ports.js';
+import type { BeginPhase } from '../../text/progress.js';
 import { settingsText } from '../../protocol/configuration.js';
-import { forgettingWarnings, resolveForks, rosterAfterRecovery } from '../edit-roster.js';
+import { forgettingWarnings, resolveForks, rosterAfterRecovery } from '../roster/edit-roster.js';
 import { dataLossOf, type DataLoss } from './data-loss.js';
 import { digestOfLanes } from './digest.js';
 import { riskOf } from './doubts.js';

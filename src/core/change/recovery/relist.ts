@@ -1,12 +1,12 @@
 // Restores the lane registry on the nodes after a recovery. Recovered nodes have new incarnations, so none of them
 // counts as remembering it (docs/PROTOCOL.md section 2). Every lane that is known to be of this cluster is listed,
 // also one that could not be recovered: a listed name is never given to a second chain by mistake.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { SeqError } from '../../base/errors.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { SeqError } from '../../errors/errors.js';
 import { lostListEntry, type LaneEntry } from '../../fleet/entries.js';
 import { adoptRegistry } from '../../fleet/keep-registry.js';
-import type { LaneOutcome } from '../members/every-lane.js';
-import { findLane, openFound, type LaneAccess } from '../../nodes/find-lane.js';
+import type { LaneOutcome } from '../every-lane.js';
+import { findLane, openFound, type LaneAccess } from '../../nodes/discovery/find-lane.js';
 import {
   changeLanes,
   isForgotten,
@@ -15,10 +15,10 @@ import {
   type Registry,
   type RegistryNodes,
 } from '../../fleet/registry.js';
-import { clusterIdOf } from '../../format/generation.js';
-import type { Operator } from '../../nodes/audit-record.js';
-import { LIST_WAS_LOST } from '../../format/process-lane.js';
-import type { Random } from '../../base/ports.js';
+import { clusterIdOf } from '../../format/chain/generation.js';
+import type { Operator } from '../../nodes/records/audit-record.js';
+import { LIST_WAS_LOST } from '../../format/heartbeat/process-lane.js';
+import type { Random } from '../../ports/ports.js';
 import type { RecoveryDecision } from './plan.js';
 import type { KnownLanes } from './known-lanes.js';
 

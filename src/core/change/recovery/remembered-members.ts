@@ -1,12 +1,12 @@
 // Nodes that come back from a dump may have forgotten a resize or a replacement. The newest version wins, in a store
 // or on any node, so a recovery then takes the members from a store. Pure.
-import { namesText } from '../../base/names-text.js';
-import { advice } from '../../base/steps.js';
-import { familyOf } from '../../format/generation.js';
+import { namesText } from '../../text/names-text.js';
+import { advice } from '../../errors/steps.js';
+import { familyOf } from '../../format/chain/generation.js';
 import { memberOf, newest, quorumFor, type Configuration } from '../../protocol/configuration.js';
 import { hasSameMembers, latestConfiguration } from '../../protocol/provenance.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
-import type { NodeAt } from '../../nodes/find-lane.js';
+import type { NodeAt } from '../../nodes/discovery/find-lane.js';
 import { doubt, type Doubt } from './doubts.js';
 import type { RosterEvidence } from './evidence.js';
 

@@ -1,8 +1,8 @@
 // What the roster of stores adds to the plan of one lane (docs/PROTOCOL.md section 8). Pure.
 import { createHash } from 'node:crypto';
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { manual } from '../../base/steps.js';
-import { losslessSince } from '../../format/generation.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { manual } from '../../errors/steps.js';
+import { losslessSince } from '../../format/chain/generation.js';
 import { memberOf, parseConfiguration, type Configuration } from '../../protocol/configuration.js';
 import type { Provenance } from '../../protocol/provenance.js';
 import {

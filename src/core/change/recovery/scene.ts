@@ -1,6 +1,6 @@
 // What the evidence of a recovery says about one cluster: which nodes and stores are its own. Pure.
-import { clusterIdOf, familyOf, generationOf } from '../../format/generation.js';
-import { newestSince } from '../../nodes/membership.js';
+import { clusterIdOf, familyOf, generationOf } from '../../format/chain/generation.js';
+import { newestSince } from '../../nodes/discovery/membership.js';
 import type { Configuration } from '../../protocol/configuration.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { topOf, type AnsweringNode, type Evidence, type NodeEvidence, type StoreEvidence } from './evidence.js';

@@ -1,8 +1,8 @@
 // Names both sides wherever a plan sees a chain besides the one that it keeps, and what each choice loses
 // (docs/PROTOCOL.md section 8, "Ranking chains"). It decides nothing. Pure.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { namesText } from '../../base/names-text.js';
-import { seatText } from '../../nodes/roster-posts.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { namesText } from '../../text/names-text.js';
+import { seatText } from '../../nodes/records/roster-posts.js';
 import type { Fork } from '../../protocol/roster.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import type { Candidate } from './choose-chain.js';

@@ -1,17 +1,17 @@
 // The recovery that sequencers run themselves (docs/PROTOCOL.md section 8). It is the plan of `seq cluster recover`.
 // Its evidence is the own store and the answers of all other stores of the roster, and it is carried out for the lanes
 // in which it has no doubts.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { given } from '../../base/steps.js';
-import { SeqError } from '../../base/errors.js';
-import { callRoute } from '../../nodes/call-route.js';
-import type { Random } from '../../base/ports.js';
-import { familyOf, generationOf } from '../../format/generation.js';
-import type { SequencerAccess } from '../../nodes/sequencer-client.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { given } from '../../errors/steps.js';
+import { SeqError } from '../../errors/errors.js';
+import { callRoute } from '../../sequencer-api/call-route.js';
+import type { Random } from '../../ports/ports.js';
+import { familyOf, generationOf } from '../../format/chain/generation.js';
+import type { SequencerAccess } from '../../sequencer-api/sequencer-client.js';
 import type { Answer, Call, Head, Membership } from '../../protocol/roster.js';
 import { MAX_NUMBER, recoveryExpectation } from '../../protocol/types.js';
-import { openFound, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
-import { genesisHash } from '../../format/block.js';
+import { openFound, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
+import { genesisHash } from '../../format/chain/block.js';
 import type { Retention, StoreEvidence } from './evidence.js';
 import { headEvidence } from './known-stores.js';
 import { handToLeader } from './recover.js';

@@ -1,8 +1,8 @@
 // Blocks that may exist although no node or store in the plan shows them (docs/PROTOCOL.md section 8). These rules
 // apply where the roster does not prove that every store was read. Pure.
-import { namesText } from '../../base/names-text.js';
-import { manual } from '../../base/steps.js';
-import { runsManyLanes } from '../../format/presence.js';
+import { namesText } from '../../text/names-text.js';
+import { manual } from '../../errors/steps.js';
+import { runsManyLanes } from '../../format/heartbeat/presence.js';
 import { beginningOf } from '../../protocol/provenance.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, READ_STORES, type Doubt } from './doubts.js';

@@ -1,18 +1,18 @@
 // Lets a recovery replace a cluster that was created by mistake and has never committed (docs/PROTOCOL.md section 8,
 // "Start reports"). The plan is made as if that cluster were gone, and the cluster is discarded after the confirmation.
 // The recovery itself therefore meets only empty nodes. Keeps I18.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { EXIT, SeqError } from '../../base/errors.js';
-import { asDryRun } from '../../base/given-step.js';
-import type { NodePort } from '../../base/ports.js';
-import type { GivenStep } from '../../base/steps.js';
-import { clusterIdOf } from '../../format/generation.js';
-import { parsePost } from '../../format/roster-text.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { EXIT, SeqError } from '../../errors/errors.js';
+import { asDryRun } from '../../errors/given-step.js';
+import type { NodePort } from '../../ports/ports.js';
+import type { GivenStep } from '../../errors/steps.js';
+import { clusterIdOf } from '../../format/chain/generation.js';
+import { parsePost } from '../../format/node-records/roster-text.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { rejectIfDenied } from '../../nodes/denied-write.js';
-import { clusterIn, findMistakenInit, readViews, withLanePorts } from '../../nodes/mistaken-init.js';
-import type { LaneNodes, MistakenInit } from '../../nodes/mistaken-init.js';
-import { rememberSequencer } from '../../nodes/start-reports.js';
+import { clusterIn, findMistakenInit, readViews, withLanePorts } from '../../nodes/discovery/mistaken-init.js';
+import type { LaneNodes, MistakenInit } from '../../nodes/discovery/mistaken-init.js';
+import { rememberSequencer } from '../../nodes/records/start-reports.js';
 import { newest } from '../../protocol/configuration.js';
 import { describeReply } from '../../protocol/describe.js';
 import type { CallResult, NodeCall, NodeView, ReplyTo } from '../../protocol/types.js';

@@ -1,6 +1,6 @@
 // A lane whose generation was given up is recovered although a quorum of its nodes may still vote. What that quorum
 // holds is committed, whatever generation a store claims. Pure. Keeps I17.
-import { familyOf } from '../../format/generation.js';
+import { familyOf } from '../../format/chain/generation.js';
 import { incarnationNamed } from '../../protocol/configuration.js';
 import { doubt, type Doubt } from './doubts.js';
 import { hashAt, type AnsweringNode, type Chain } from './evidence.js';

@@ -1,16 +1,16 @@
 // A repair by the leader (docs/PROTOCOL.md sections 6, 8, 9). The order lies in `seq:leader:request` on the nodes. The
 // leader's own term carries it out and records the outcome in the audit log. This side writes no block.
-import { seq } from '../../base/steps.js';
-import { SeqError } from '../../base/errors.js';
-import { answerText, isRefusal, type LeaderAnswer } from '../../format/leader-answer.js';
+import { seq } from '../../errors/steps.js';
+import { SeqError } from '../../errors/errors.js';
+import { answerText, isRefusal, type LeaderAnswer } from '../../format/node-records/leader-answer.js';
 import { askAll } from '../../nodes/ask-all.js';
-import { poll } from '../../nodes/pause.js';
-import { answerTo } from '../../nodes/requests.js';
+import { poll } from '../../base/pause.js';
+import { answerTo } from '../../nodes/records/requests.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import type { NodeView } from '../../protocol/types.js';
 import { writeOrder, type RepairOrder } from '../../lane/lead/repair-order.js';
-import { leaveRequest, notTaken, withdrawRequest } from '../operate/ask-leader.js';
-import type { AwaitedChange } from '../operate/operator-change.js';
+import { leaveRequest, notTaken, withdrawRequest } from '../ask-leader.js';
+import type { AwaitedChange } from '../operator-change.js';
 import type { TermOutcome } from './by-own-term.js';
 import type { Hand, RepairPlan } from './plan.js';
 

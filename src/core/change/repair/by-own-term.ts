@@ -2,11 +2,11 @@
 // shipped reducer: promote, claim, settle the head, fill every node of the plan, release. It proposes no block of its
 // own, and writes only its term log records outside that term. After an interruption the nodes are as after any term:
 // whole entries, a lock that expires, and nodes that the next run can continue with.
-import { seq } from '../../base/steps.js';
-import { usableLeaseMs } from '../../base/config.js';
-import { EXIT, SeqError } from '../../base/errors.js';
-import type { NodePort } from '../../base/ports.js';
-import { addTermRecordCall } from '../../format/term-record.js';
+import { seq } from '../../errors/steps.js';
+import { usableLeaseMs } from '../../timings/config.js';
+import { EXIT, SeqError } from '../../errors/errors.js';
+import type { NodePort } from '../../ports/ports.js';
+import { addTermRecordCall } from '../../format/node-records/term-record.js';
 import { tellAll } from '../../nodes/ask-all.js';
 import { newest } from '../../protocol/configuration.js';
 import type { NodeProgress } from '../../protocol/node-progress.js';

@@ -1,14 +1,14 @@
 // Gathers the evidence for a repair plan: one probe of every node, their streams read in bounded pieces, and a second
 // probe. It only reads. Without a leader, nothing may change between the probes. With a leader, the blocks that
 // are in flight are left out.
-import { seq } from '../../base/steps.js';
-import { familyOf } from '../../format/generation.js';
-import { genesisHash } from '../../format/block.js';
-import { SeqError } from '../../base/errors.js';
-import type { Clock, NodePort } from '../../base/ports.js';
+import { seq } from '../../errors/steps.js';
+import { familyOf } from '../../format/chain/generation.js';
+import { genesisHash } from '../../format/chain/block.js';
+import { SeqError } from '../../errors/errors.js';
+import type { Clock, NodePort } from '../../ports/ports.js';
 import { describeReply } from '../../protocol/describe.js';
 import type { Hash, Height, NodeView } from '../../protocol/types.js';
-import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
+import { refuseNoAnswer } from '../../inspect/view/nodes/no-answer.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectWithProbes, probeNodes } from '../../inspect/view/inspect.js';
 import { PackedChain, RepairScan, type Contest, type Scanned } from './scan.js';

@@ -1,6 +1,6 @@
 // Finds the steps of a plan that the leader cannot carry out, so that `seq repair` fails at once instead of waiting for
 // its timeout. The leader publishes what it cannot do in its presence record. Pure.
-import type { NextStep } from '../../base/steps.js';
+import type { NextStep } from '../../errors/steps.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { cutOffFromLeader, noReadmitRemedy } from '../../inspect/view/findings/remedies.js';
 

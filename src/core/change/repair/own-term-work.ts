@@ -1,9 +1,9 @@
 // The inputs of a repair that runs its own term (docs/PROTOCOL.md sections 5, 6, 8): the chain it settles on, the
 // chosen block, a lease that covers the work, and the quorum that it asks for its votes. Everything here comes from the
 // evidence of the plan. Nothing is written.
-import { seq } from '../../base/steps.js';
-import { SeqError } from '../../base/errors.js';
-import type { Clock, NodePort, Random } from '../../base/ports.js';
+import { seq } from '../../errors/steps.js';
+import { SeqError } from '../../errors/errors.js';
+import type { Clock, NodePort, Random } from '../../ports/ports.js';
 import { newest, quorumFor, type Configuration } from '../../protocol/configuration.js';
 import type { TermSettings } from '../../protocol/term-state.js';
 import type { Block, Epoch, NodeView } from '../../protocol/types.js';

@@ -2,11 +2,11 @@
 // 9). Pure: evidence in, plan out. A proven block is never given up. Where an invariant is broken, only a person
 // decides, block by block. A node that did not answer stays as it is. A block is written to a free node only when it is
 // proven, or when the next term must adopt it.
-import { seq, type NextStep } from '../../base/steps.js';
-import type { ErrorCode } from '../../base/error-codes.js';
+import { seq, type NextStep } from '../../errors/steps.js';
+import type { ErrorCode } from '../../errors/error-codes.js';
 import { createHash } from 'node:crypto';
-import { quorumOf } from '../../base/config.js';
-import { SeqError } from '../../base/errors.js';
+import { quorumOf } from '../../timings/config.js';
+import { SeqError } from '../../errors/errors.js';
 import { incarnationNamed, newest } from '../../protocol/configuration.js';
 import { MAX_EPOCH_LEAP, type Epoch, type Hash, type Height, type NodeView } from '../../protocol/types.js';
 import type { ClusterView, Finding, LeaderRow } from '../../inspect/view/cluster-view.js';
@@ -14,7 +14,7 @@ import { noQuorumText } from '../../inspect/view/findings/quorum.js';
 import { isHeld, saidByAll, standstill } from '../../inspect/view/standstill.js';
 import { mark, sequencerLeads, type EvidenceNode, type RepairEvidence } from './evidence.js';
 import { streamFindings } from '../../inspect/stream/stream-findings.js';
-import { count, span } from '../../inspect/view/words.js';
+import { count, span } from '../../inspect/view/text/words.js';
 import { findObstacles, type Obstacle } from './obstacles.js';
 import type { Contest, Copy } from './scan.js';
 import { refuseSilentStores, type SilentStores } from './store-copies.js';

@@ -1,18 +1,18 @@
 // Plans a repair, carries it out and proves it (docs/PROTOCOL.md sections 6, 8, 9). When there is a leader, its term
 // does the work, on a request in `seq:leader:request`. Without a leader, a term of this command does it. Nothing else
 // ever writes. Success means that the nodes were read again and are in order.
-import { distinct, seq } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
-import { auditChange } from '../../nodes/audit-record.js';
+import { distinct, seq } from '../../errors/steps.js';
+import { EXIT, SeqError } from '../../errors/errors.js';
+import { auditChange } from '../../nodes/records/audit-record.js';
 import { displaced } from '../../protocol/configuration.js';
 import { nodeMoved, requireExpectedOf } from '../../nodes/change-all.js';
 import { gatherEvidence, type EvidenceOptions, type RepairEvidence } from './evidence.js';
-import { pause } from '../../nodes/pause.js';
+import { pause } from '../../base/pause.js';
 import type { Obstacle } from './obstacles.js';
 import { planRepair, type Hand, type RepairPlan, type RepairWish } from './plan.js';
 import { repairByLeader, type LeaderRepairOptions } from './by-leader.js';
 import { repairByTerm, type RepairedNode, type TermOutcome } from './by-own-term.js';
-import { repairedHeadText } from '../../format/repair-record.js';
+import { repairedHeadText } from '../../format/node-records/repair-record.js';
 
 const LEADER_VIEW_AGE_MS = 1500;
 

@@ -2,14 +2,14 @@
 // acknowledged. A store answers "this block", "my chain ends below that height", or it gives no answer. A store without
 // an answer may hold the block that would be set aside. So the operator must name that store explicitly to continue
 // without it.
-import { shellWord } from '../../base/step-lines.js';
-import { withFlags } from '../../base/given-step.js';
-import { advice, type GivenStep } from '../../base/steps.js';
-import { SeqError } from '../../base/errors.js';
-import type { AbsentSequencer, SequencerRow } from '../../inspect/view/presence.js';
-import { inWords } from '../../inspect/view/lease.js';
+import { shellWord } from '../../errors/step-lines.js';
+import { withFlags } from '../../errors/given-step.js';
+import { advice, type GivenStep } from '../../errors/steps.js';
+import { SeqError } from '../../errors/errors.js';
+import type { AbsentSequencer, SequencerRow } from '../../inspect/view/sequencers/presence.js';
+import { inWords } from '../../inspect/view/sequencers/lease.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { NotReached } from '../../nodes/block-source.js';
+import { NotReached } from '../../block-source/block-source.js';
 import type { Archive } from '../../read/tail-archive.js';
 
 export interface StoreCopy {

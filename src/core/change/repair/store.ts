@@ -1,7 +1,7 @@
 // The committed chain as a repair's term needs it, without a disk. Hashes come from the evidence. Payloads are read
 // from nodes, a batch at a time, and checked against the hashes. It holds one batch and the term's own commits, never
 // the whole retained range.
-import type { ChainStore, Clock, CommittedBlock, NodePort } from '../../base/ports.js';
+import type { ChainStore, Clock, CommittedBlock, NodePort } from '../../ports/ports.js';
 import type { LocalChain } from '../../protocol/term-state.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { bounded } from '../../nodes/ask-all.js';

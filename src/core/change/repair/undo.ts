@@ -4,11 +4,11 @@
 // answers and ends with one of the two blocks, and no sequencer's store holds the head. A store that does not answer
 // stops it, until the operator names that store. This is an explicit exception to I4.
 import { createHash } from 'node:crypto';
-import { seq } from '../../base/steps.js';
-import { SeqError } from '../../base/errors.js';
+import { seq } from '../../errors/steps.js';
+import { SeqError } from '../../errors/errors.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import type { Block, NodeReply, NodeView } from '../../protocol/types.js';
-import { auditChange } from '../../nodes/audit-record.js';
+import { auditChange } from '../../nodes/records/audit-record.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { gatherEvidence, mark, type RepairEvidence } from './evidence.js';
 import { planRepair, type RepairPlan, type RepairStep } from './plan.js';
@@ -16,7 +16,7 @@ import { askStores, refuseSilentStores } from './store-copies.js';
 import { repairByTerm } from './by-own-term.js';
 import { saidByAll } from '../../inspect/view/standstill.js';
 import { nobodyMay, plannedRepair, type RepairOptions } from './repair.js';
-import { readRepairedHead, repairedHeadText } from '../../format/repair-record.js';
+import { readRepairedHead, repairedHeadText } from '../../format/node-records/repair-record.js';
 
 interface LastRepair {
   by: string;

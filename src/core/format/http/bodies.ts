@@ -15,8 +15,8 @@ import {
   text,
   texts,
   words,
-} from '../declare.js';
-import type { Presented } from '../presented.js';
+} from '../schema/declare.js';
+import type { Presented } from '../schema/presented.js';
 
 /** Without the format, generators of typed languages choose 32 bits. */
 const long = count.meta({ format: 'int64' });

@@ -1,5 +1,5 @@
 // Makes schemas/openapi.json from the route table and the declared bodies. Only the build runs it.
-import { jsonSchema, type Schema } from '../json-schema.js';
+import { jsonSchema, type Schema } from '../schema/json-schema.js';
 import { BODIES } from './bodies.js';
 import { text, type Parameter } from './parameters.js';
 import { LANE_PREFIX, named, NDJSON, pathsOf, ROUTES, type Content, type Route, type RouteResponse } from './routes.js';

@@ -1,9 +1,9 @@
 // The kinds of parameters that routes take. Each kind holds its parser and its JSON Schema, so that the server and the
 // OpenAPI document cannot disagree.
-import { formatSince, tryParseSince, type Moment } from '../../base/time-text.js';
+import { formatSince, tryParseSince, type Moment } from '../../text/time-text.js';
 import type { Height } from '../../protocol/types.js';
-import { parseCursor, type Cursor } from '../cursor.js';
-import { keyProblem } from '../items.js';
+import { parseCursor, type Cursor } from '../chain/cursor.js';
+import { keyProblem } from '../chain/items.js';
 
 export type JsonSchema = Readonly<Record<string, unknown>>;
 

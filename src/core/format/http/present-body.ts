@@ -1,4 +1,4 @@
-import type { Scalar } from '../presented.js';
+import type { Scalar } from '../schema/presented.js';
 import type { Body, BodyName } from './bodies.js';
 
 /** `Given`, in which every field that is not declared has the type `never`, at any depth. */

@@ -1,7 +1,7 @@
 // Every route of the HTTP API: who may call it, what it takes and what it returns. The access checks, the parsing of
 // parameters, redirects, relays, the typed client and the OpenAPI document all follow from this table. The server does
 // not start with a route that is missing here.
-import { LANE_NAME_RULE } from '../../base/lane-name.js';
+import { LANE_NAME_RULE } from '../../text/lane-name.js';
 import type { BodyName } from './bodies.js';
 import {
   batchName,

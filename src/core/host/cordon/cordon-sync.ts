@@ -1,10 +1,10 @@
 // Keeps this process's cordon mark equal on the nodes and in its store, so that either may lose its data. The lanes
 // and the heartbeats read the result from the host's facts.
-import { quorumOf } from '../../base/config.js';
-import type { NodePort } from '../../base/ports.js';
-import { HOST_TIMES } from '../../base/times.js';
-import { describeCordon, newestCordonMark, writeCordonMark, type CordonMark } from '../../format/cordon.js';
-import { pause } from '../../nodes/pause.js';
+import { quorumOf } from '../../timings/config.js';
+import type { NodePort } from '../../ports/ports.js';
+import { HOST_TIMES } from '../../timings/times.js';
+import { describeCordon, newestCordonMark, writeCordonMark, type CordonMark } from '../../format/heartbeat/cordon.js';
+import { pause } from '../../base/pause.js';
 import { askMembers } from '../../nodes/probe.js';
 import type { HostParts } from '../lane-source.js';
 import type { CordonStore } from '../ports.js';

@@ -1,13 +1,13 @@
 // While this process is cordoned, hands over every lane that it leads, as soon as the lane has a ready successor that
 // is not cordoned. That includes the lanes that the process has taken over as the last resort.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { HOST_TIMES } from '../../base/times.js';
-import type { Cordon } from '../../format/cordon.js';
-import { factOf, runsManyLanes } from '../../format/presence.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { HOST_TIMES } from '../../timings/times.js';
+import type { Cordon } from '../../format/heartbeat/cordon.js';
+import { factOf, runsManyLanes } from '../../format/heartbeat/presence.js';
 import type { Sequencer } from '../../lane/sequencer.js';
-import { recordTtl } from '../../nodes/announced.js';
-import { inTurns } from '../../nodes/in-turns.js';
-import { pause } from '../../nodes/pause.js';
+import { recordTtl } from '../../nodes/records/announced.js';
+import { inTurns } from '../../base/in-turns.js';
+import { pause } from '../../base/pause.js';
 import { backoffMs } from '../../protocol/backoff.js';
 import type { Presence } from '../../protocol/types.js';
 import type { HostParts, LaneSource } from '../lane-source.js';

@@ -1,8 +1,8 @@
 // Decides whether a sample proves the end of a recorded finding that it no longer shows. Pure.
-import { recordedSubject } from '../../format/event-record.js';
+import { recordedSubject } from '../../format/node-records/event-record.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { isObservable } from '../../inspect/view/observable.js';
-import { recordTtl } from '../../nodes/announced.js';
+import { recordTtl } from '../../nodes/records/announced.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import type { OpenFinding } from './finding-tracker.js';
 

@@ -1,14 +1,19 @@
 // Evaluates one lane by the rules of `seq status`, and writes the changes to the lane's event log. The leader records
 // new findings. While there is no leader, every sequencer does, and readers drop the duplicates.
-import { quorumOf } from '../../base/config.js';
-import type { EventLoopDelays, LoadApi } from '../../base/load.js';
-import type { Clock, SequencerStatus } from '../../base/ports.js';
-import { concernsAllLanes, readEventRecords, subjectFields, writeEventRecord } from '../../format/event-record.js';
-import type { NodeLink } from '../../format/host-reports.js';
+import { quorumOf } from '../../timings/config.js';
+import type { EventLoopDelays, LoadApi } from '../../ports/load.js';
+import type { Clock, SequencerStatus } from '../../ports/ports.js';
+import {
+  concernsAllLanes,
+  readEventRecords,
+  subjectFields,
+  writeEventRecord,
+} from '../../format/node-records/event-record.js';
+import type { NodeLink } from '../../format/heartbeat/host-reports.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectWithProbes, probeWithRetry } from '../../inspect/view/inspect.js';
-import { mergePresence } from '../../inspect/view/presence.js';
-import { buildReport, laneFindings } from '../../inspect/view/cluster-report.js';
+import { mergePresence } from '../../inspect/view/sequencers/presence.js';
+import { buildReport, laneFindings } from '../../inspect/view/planner/cluster-report.js';
 import { ReplicatedLog, type ReplicatedLogOptions } from '../../lane/terms/replicated-log.js';
 import { medianClock, readingOf } from '../../nodes/node-clocks.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';

@@ -1,9 +1,9 @@
 // Decides when a host evaluates which lane for the event log. The main lane is always evaluated. A named lane of a
 // fleet is evaluated only after it has had work or trouble, and only a few are per round, so idle lanes cost nothing.
-import type { SeqEvent } from '../../base/events.js';
-import type { HostLog } from '../../base/log.js';
-import type { Clock } from '../../base/ports.js';
-import { pause } from '../../nodes/pause.js';
+import type { SeqEvent } from '../../ports/events.js';
+import type { HostLog } from '../../ports/log.js';
+import type { Clock } from '../../ports/ports.js';
+import { pause } from '../../base/pause.js';
 import type { EventRecorder } from './event-recorder.js';
 
 const ROUND_MS = 1000;

@@ -1,7 +1,7 @@
 // Turns successive samples of a lane's findings into beginnings and ends. A change counts when two samples in a row
 // show it, so that an election or one late response leaves no record. Pure.
-import { VERDICT_RANK } from '../../base/verdicts.js';
-import { findingKey, openFindings, type EventRecord } from '../../format/event-record.js';
+import { VERDICT_RANK } from '../../errors/verdicts.js';
+import { findingKey, openFindings, type EventRecord } from '../../format/node-records/event-record.js';
 
 export type SampledFinding = Pick<EventRecord, 'code' | 'node' | 'about' | 'severity' | 'message' | 'headlineLength'>;
 export type Change = Omit<EventRecord, 'cluster' | 'by'>;

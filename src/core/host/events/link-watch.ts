@@ -1,6 +1,6 @@
 // Summarises the probes that a sequencer makes for its timeline into its own view of each node. A command sees the
 // nodes only for a moment, and over other routes. Pure.
-import { REPORT_WINDOW_MS, type NodeLink } from '../../format/host-reports.js';
+import { REPORT_WINDOW_MS, type NodeLink } from '../../format/heartbeat/host-reports.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { describeUnknown } from '../../protocol/no-answer.js';
 import { refusalText } from '../../protocol/refusals.js';

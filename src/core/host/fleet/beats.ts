@@ -1,9 +1,9 @@
 // The timers that the lanes of a process share. A period is cut into ticks, and each lane is assigned one tick, its
 // beat. The lanes of a tick act together, so their calls are batched. The ticks spread the leases of a process over the
 // period, so they do not all end at one moment when it dies.
-import type { Timing } from '../../base/config.js';
-import type { Clock } from '../../base/ports.js';
-import type { Schedule } from '../../base/schedule.js';
+import type { Timing } from '../../timings/config.js';
+import type { Clock } from '../../ports/ports.js';
+import type { Schedule } from '../../ports/schedule.js';
 
 /** The length of a tick for all but renewals. Each tick wakes every server, which costs as much as ten lanes do. */
 export function watchTickMs({ blockTimeMs }: Pick<Timing, 'blockTimeMs'>): number {

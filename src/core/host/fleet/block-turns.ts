@@ -1,8 +1,8 @@
 // Every item of a block costs processor time at its commit, and the leases of all lanes wait meanwhile. So the lanes of
 // a process together put only as many items into blocks at one time as a single lane may, and fewer while its event
 // loop is slow.
-import type { Clock } from '../../base/ports.js';
-import { MOST_BLOCK_ITEMS, type Cancel } from '../../base/schedule.js';
+import type { Clock } from '../../ports/ports.js';
+import { MOST_BLOCK_ITEMS, type Cancel } from '../../ports/schedule.js';
 
 /** Its timer runs at most once in a turn of the event loop. So the busier the loop is, the fewer blocks are made. */
 const ROUND_MS = 50;

@@ -1,17 +1,17 @@
 // One process of a fleet (docs/decisions/0015): what its lanes share, and what it does for all of them. Once a poll it
 // reads who else lives, renews its own presence record, and hands over the lanes that belong elsewhere.
-import { FORMAT_LEVEL } from '../../format/level.js';
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import type { Timing } from '../../base/config.js';
-import { presenceRecord, type ProcessFacts } from '../../format/presence.js';
-import { BY_PROCESS, laneAddress } from '../../format/process-lane.js';
-import { RECORD_TTL_MS } from '../../nodes/announced.js';
-import { pause } from '../../nodes/pause.js';
+import { FORMAT_LEVEL } from '../../format/versions/level.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import type { Timing } from '../../timings/config.js';
+import { presenceRecord, type ProcessFacts } from '../../format/heartbeat/presence.js';
+import { BY_PROCESS, laneAddress } from '../../format/heartbeat/process-lane.js';
+import { RECORD_TTL_MS } from '../../nodes/records/announced.js';
+import { pause } from '../../base/pause.js';
 import type { NodeView, Presence } from '../../protocol/types.js';
-import type { MemoryUse, Schedule } from '../../base/schedule.js';
-import { HOST_TIMES, sharedLaneTimes } from '../../base/times.js';
+import type { MemoryUse, Schedule } from '../../ports/schedule.js';
+import { HOST_TIMES, sharedLaneTimes } from '../../timings/times.js';
 import type { Lanes } from '../../fleet/entries.js';
-import { DuplicateIdWatch } from '../../nodes/duplicate-id.js';
+import { DuplicateIdWatch } from '../../nodes/records/duplicate-id.js';
 import {
   drainOrder,
   liveProcesses,

@@ -1,13 +1,13 @@
 // Deletes the old group's heartbeats from a lane that has moved. The nodes would remember them for a day, and `status`
 // would ask the operator to restart sequencers that no longer run the lane.
-import type { Clock } from '../../base/ports.js';
+import type { Clock } from '../../ports/ports.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 import { orderCall } from '../../fleet/processes.js';
-import { runsManyLanes } from '../../format/presence.js';
-import { BY_PROCESS } from '../../format/process-lane.js';
+import { runsManyLanes } from '../../format/heartbeat/presence.js';
+import { BY_PROCESS } from '../../format/heartbeat/process-lane.js';
 import { askAll } from '../../nodes/ask-all.js';
-import { findLane, memberViews, openFound, type LaneAccess } from '../../nodes/find-lane.js';
-import { inTurns } from '../../nodes/in-turns.js';
+import { findLane, memberViews, openFound, type LaneAccess } from '../../nodes/discovery/find-lane.js';
+import { inTurns } from '../../base/in-turns.js';
 
 /** How long a move's new leader waits for the old group to stop the lane. */
 const STOP_TIMEOUT_MS = 30_000;

@@ -1,13 +1,13 @@
 // The lanes of a process with `--group`: which ones it runs, which ones it serves from its own copy, and when a move
 // into its group is finished (docs/PROTOCOL.md section 2, "Groups").
-import { SeqError } from '../../base/errors.js';
-import { readLeads, type ProcessAccess } from '../../change/steer/fleet-state.js';
+import { SeqError } from '../../errors/errors.js';
+import { readLeads, type ProcessAccess } from '../../change/placement/fleet-state.js';
 import type { LaneEntry, Lanes } from '../../fleet/entries.js';
 import { finishMove, whyMoveWaits } from '../../fleet/group-move.js';
 import { lacks, neededServices, runsLane } from '../../fleet/groups.js';
 import type { FleetMember } from '../../fleet/processes.js';
 import { changeLanes, readRegistry } from '../../fleet/registry.js';
-import { pause } from '../../nodes/pause.js';
+import { pause } from '../../base/pause.js';
 import type { GroupDirectory } from '../directory.js';
 import type { HostedLane } from '../hosted-lane.js';
 import type { HostParts } from '../lane-source.js';

@@ -1,7 +1,7 @@
 // What one process knows of the fleet: which processes are alive, where operators have placed lanes, and the order that
 // follows for each lane. Pure: the caller gives the time.
 import { createHash } from 'node:crypto';
-import { factOf } from '../../format/presence.js';
+import { factOf } from '../../format/heartbeat/presence.js';
 import { sequencerOf, type NodeView } from '../../protocol/types.js';
 import type { Lanes } from '../../fleet/entries.js';
 import { rankProcesses, runsLane, type Assignment } from '../../fleet/groups.js';

@@ -1,11 +1,11 @@
 // Hands lanes of this process to others: those that placement wants elsewhere, or all of them in a drain. Only a lane's
 // leader moves it. A few go at a time, and the next one goes when the successor of one has committed.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import type { HandOver } from '../../base/schedule.js';
-import { pause } from '../../nodes/pause.js';
-import type { Clock } from '../../base/ports.js';
-import { HOST_TIMES } from '../../base/times.js';
-import { inTurns } from '../../nodes/in-turns.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import type { HandOver } from '../../ports/schedule.js';
+import { pause } from '../../base/pause.js';
+import type { Clock } from '../../ports/ports.js';
+import { HOST_TIMES } from '../../timings/times.js';
+import { inTurns } from '../../base/in-turns.js';
 import { COMES_FIRST, isDue } from '../../fleet/placement.js';
 import type { KnownProcesses } from './known-processes.js';
 

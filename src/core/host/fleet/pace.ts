@@ -1,9 +1,9 @@
 // Limits the rate at which the lanes of a process call the nodes. Every kind of call has a bounded number in flight,
 // and the slower the answers come, the fewer are sent. At a fixed rate, servers that fall behind would lose leases,
 // lanes without a leader would be probed more, and the fleet would never recover. Renewals and blocks are not paced.
-import type { Clock } from '../../base/ports.js';
-import type { Schedule, Urgency } from '../../base/schedule.js';
-import { HOST_TIMES } from '../../base/times.js';
+import type { Clock } from '../../ports/ports.js';
+import type { Schedule, Urgency } from '../../ports/schedule.js';
+import { HOST_TIMES } from '../../timings/times.js';
 import { Slots } from './slots.js';
 
 /** Background work keeps its slot for this multiple of its duration. */

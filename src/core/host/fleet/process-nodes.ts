@@ -1,10 +1,10 @@
 // The servers on which a process announces itself: those of the default lane, and every other one that a lane of it
 // uses. Lanes may have members of their own, and a lane's presence record counts only beside that of its process.
-import { quorumOf, type Timing } from '../../base/config.js';
+import { quorumOf, type Timing } from '../../timings/config.js';
 import { askMembers } from '../../nodes/probe.js';
-import type { Clock, NodePort } from '../../base/ports.js';
+import type { Clock, NodePort } from '../../ports/ports.js';
 import type { CallResult, NodeCall } from '../../protocol/types.js';
-import { HOST_TIMES, sharedLaneTimes } from '../../base/times.js';
+import { HOST_TIMES, sharedLaneTimes } from '../../timings/times.js';
 
 export interface ProcessNodesOptions {
   clock: Clock;

@@ -1,7 +1,7 @@
 // Limits how many lanes of one process do the same work at once. When a process or a server fails, all lanes want to
 // act at the same moment. A few at a time each finish quickly; all at once would slow each other down and miss their
 // leases.
-import type { Clock } from '../../base/ports.js';
+import type { Clock } from '../../ports/ports.js';
 
 type Run = (done: () => void) => void;
 

@@ -1,17 +1,17 @@
 // Adds and removes lanes for the applications of a fleet, with the code of `seq lane add` and `seq lane rm`.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { SeqError } from '../../base/errors.js';
-import { isValidNewName, NEW_NAME_RULE } from '../../base/lane-name.js';
-import type { Random } from '../../base/ports.js';
-import { advice, given, seq, type NextStep } from '../../base/steps.js';
-import { addLanes, newLaneDefaults } from '../../change/members/add-lanes.js';
-import { removeLanes } from '../../change/members/remove-lanes.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { SeqError } from '../../errors/errors.js';
+import { isValidNewName, NEW_NAME_RULE } from '../../text/lane-name.js';
+import type { Random } from '../../ports/ports.js';
+import { advice, given, seq, type NextStep } from '../../errors/steps.js';
+import { addLanes, newLaneDefaults } from '../../change/lanes/add-lanes.js';
+import { removeLanes } from '../../change/lanes/remove-lanes.js';
 import type { Lanes } from '../../fleet/entries.js';
 import { lanePattern } from '../../fleet/pattern.js';
 import { NodesFullError, type RegistryNodes } from '../../fleet/registry.js';
-import { levelOf } from '../../format/level.js';
-import { findLane, memberViews, type LaneAccess } from '../../nodes/find-lane.js';
-import { pause } from '../../nodes/pause.js';
+import { levelOf } from '../../format/versions/level.js';
+import { findLane, memberViews, type LaneAccess } from '../../nodes/discovery/find-lane.js';
+import { pause } from '../../base/pause.js';
 import { withSettings } from '../../protocol/configuration.js';
 import { closing } from '../../protocol/open-settings.js';
 import type { LaneActor, LaneAdmin, LaneCatalog, LaneRemoval } from '../directory.js';

@@ -1,14 +1,14 @@
 // Tells callers which lanes exist. Every answer rests on a quorum's reading of the registry that began after the
 // request, so it includes the changes that other processes have acknowledged. Pages are in the order of names, so any
 // process can continue a list.
-import { SeqError } from '../../base/errors.js';
-import { seq } from '../../base/steps.js';
-import type { TombstoneReader } from '../../base/tombstones.js';
+import { SeqError } from '../../errors/errors.js';
+import { seq } from '../../errors/steps.js';
+import type { TombstoneReader } from '../../ports/tombstones.js';
 import { parseEntry, type LaneEntry } from '../../fleet/entries.js';
 import { readRegistry, votersOf, type Registry, type RegistryNodes } from '../../fleet/registry.js';
 import { hasRemovalsAfter } from '../../fleet/removed-pages.js';
-import { LIST_WAS_LOST } from '../../format/process-lane.js';
-import { pause, poll } from '../../nodes/pause.js';
+import { LIST_WAS_LOST } from '../../format/heartbeat/process-lane.js';
+import { pause, poll } from '../../base/pause.js';
 import type { LaneCatalog, LanePage, LanePageRequest } from '../directory.js';
 import type { StoredRegistry } from './stored-registry.js';
 

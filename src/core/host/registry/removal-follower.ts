@@ -1,20 +1,20 @@
 // Copies the removals of the lane registry into a host's store, one page at a time, whichever lanes the host runs. It
 // is the only code that hands purge marks to the store. It also reports the store's progress to `seq lane rm --purge`,
 // and gives nodes back the removed names that they have lost (docs/PROTOCOL.md section 2, "Purges").
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { SeqError } from '../../base/errors.js';
-import type { NodePort } from '../../base/ports.js';
-import type { Tombstone } from '../../base/tombstones.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { SeqError } from '../../errors/errors.js';
+import type { NodePort } from '../../ports/ports.js';
+import type { Tombstone } from '../../ports/tombstones.js';
 import { entryText, parseEntry, type LaneEntry } from '../../fleet/entries.js';
 import { keepRegistry, MAX_URGENT_COPY } from '../../fleet/keep-registry.js';
 import { chainToDelete, entryToRestore } from '../../fleet/purge-mark.js';
 import { changeLanes, readRegistry, votersOf, type Registry, type RegistryNodes } from '../../fleet/registry.js';
 import { hasRemovalsAfter, readRemovedPage } from '../../fleet/removed-pages.js';
-import { clusterIdOf, familyOf } from '../../format/generation.js';
-import { isSameIndex, purgeReportText } from '../../format/purge-report.js';
-import { parseMembership } from '../../format/roster-text.js';
-import { findLane, openFound, type LaneAccess } from '../../nodes/find-lane.js';
-import { pause } from '../../nodes/pause.js';
+import { clusterIdOf, familyOf } from '../../format/chain/generation.js';
+import { isSameIndex, purgeReportText } from '../../format/node-records/purge-report.js';
+import { parseMembership } from '../../format/node-records/roster-text.js';
+import { findLane, openFound, type LaneAccess } from '../../nodes/discovery/find-lane.js';
+import { pause } from '../../base/pause.js';
 import type { HostPorts, HostSettings, RemovalStore } from '../ports.js';
 import type { StoredRegistry } from './stored-registry.js';
 

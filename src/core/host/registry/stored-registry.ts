@@ -1,8 +1,8 @@
 // The copy of the lane registry in a host's store, which a recovery reads when the nodes have lost theirs. From format
 // level 4 on, removed lanes are tombstones on disk, and only the other entries are held in memory.
-import { parseObject } from '../../base/http-answer.js';
-import type { RegistryCopy } from '../../base/ports.js';
-import type { Tombstone } from '../../base/tombstones.js';
+import { parseObject } from '../../net/http-answer.js';
+import type { RegistryCopy } from '../../ports/ports.js';
+import type { Tombstone } from '../../ports/tombstones.js';
 import {
   entriesOf,
   entryText,
@@ -14,9 +14,9 @@ import {
 } from '../../fleet/entries.js';
 import { PURGE_LEVEL, withoutMark } from '../../fleet/purge-mark.js';
 import type { Registry, RegistryScope } from '../../fleet/registry.js';
-import { clusterIdOf, generationOf } from '../../format/generation.js';
-import { LIST_WAS_LOST } from '../../format/process-lane.js';
-import { areSameServers, lineageOf } from '../../nodes/lineage.js';
+import { clusterIdOf, generationOf } from '../../format/chain/generation.js';
+import { LIST_WAS_LOST } from '../../format/heartbeat/process-lane.js';
+import { areSameServers, lineageOf } from '../../nodes/records/lineage.js';
 import type { HostPorts } from '../ports.js';
 
 /** It is stored as `RegistryCopy.cursor`, in the same transaction as the tombstones that it covers. */

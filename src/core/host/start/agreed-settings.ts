@@ -1,10 +1,10 @@
 // The settings that decide what a block means: the de-duplication window, how many keys it holds, the largest block,
 // and the producer of the lane. They are part of the cluster's configuration, so that every sequencer uses the same
 // values (docs/PROTOCOL.md section 10). With two different windows an item could be sequenced twice after a hand-over.
-import { formatSettingValue } from '../../base/setting-text.js';
+import { formatSettingValue } from '../../text/setting-text.js';
 import { NUMERIC_SETTINGS, type NamedNumericSetting, type NumericName } from '../../protocol/lane-settings.js';
 import { producerText } from '../../protocol/producers.js';
-import { FORMAT_LEVEL } from '../../format/level.js';
+import { FORMAT_LEVEL } from '../../format/versions/level.js';
 import { newest, type AgreedSettings } from '../../protocol/configuration.js';
 import { settingsFrom, workingSettings, type ChosenSettings } from '../../protocol/open-settings.js';
 import { otherProducer, otherSettings } from '../../lane/fatal-error.js';

@@ -1,13 +1,13 @@
-// Recognises a copied or restored store that has not joined a cluster yet (nodes/address-scope.ts). A store records its
-// node list when it has joined, and a copy of that record shows that it was written into another file.
-import { SeqError } from '../../base/errors.js';
-import type { Clock } from '../../base/ports.js';
-import type { NodeListRecord, StoreFolder } from '../../base/store-folder.js';
-import { clusterIdOf } from '../../format/generation.js';
-import { parseMembership } from '../../format/roster-text.js';
-import type { AddressScope, StoreAddresses } from '../../nodes/address-scope.js';
-import { lineageOf } from '../../nodes/lineage.js';
-import { pause } from '../../nodes/pause.js';
+// Recognises a copied or restored store that has not joined a cluster yet (nodes/discovery/address-scope.ts). A store
+// records its node list when it has joined, and a copy of that record shows that it was written into another file.
+import { SeqError } from '../../errors/errors.js';
+import type { Clock } from '../../ports/ports.js';
+import type { NodeListRecord, StoreFolder } from '../../ports/store-folder.js';
+import { clusterIdOf } from '../../format/chain/generation.js';
+import { parseMembership } from '../../format/node-records/roster-text.js';
+import type { AddressScope, StoreAddresses } from '../../nodes/discovery/address-scope.js';
+import { lineageOf } from '../../nodes/records/lineage.js';
+import { pause } from '../../base/pause.js';
 import type { RosterStore } from '../ports.js';
 import { readOwnStore, storeDirFor } from './own-store.js';
 import type { StartPorts, StartSettings } from './ports.js';

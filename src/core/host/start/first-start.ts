@@ -2,17 +2,17 @@
 // is new. Empty nodes beside an existing chain have lost their data: a new cluster on them would be another chain.
 // The chain may be known to this machine's stores, to peers, or to sequencers that still run and announce themselves. A
 // chain that none of these shows cannot be known here: all its sequencers are stopped, and their stores are elsewhere.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { advice, seq, type NextStep } from '../../base/steps.js';
-import type { ErrorCode } from '../../base/error-codes.js';
-import { SeqError } from '../../base/errors.js';
-import type { ClusterIdentity } from '../../base/ports.js';
-import { pause } from '../../nodes/pause.js';
-import { bootstrap } from '../../change/operate/bootstrap.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { advice, seq, type NextStep } from '../../errors/steps.js';
+import type { ErrorCode } from '../../errors/error-codes.js';
+import { SeqError } from '../../errors/errors.js';
+import type { ClusterIdentity } from '../../ports/ports.js';
+import { pause } from '../../base/pause.js';
+import { bootstrap } from '../../change/init/bootstrap.js';
 import { firstSettings } from './agreed-settings.js';
 import { recoveryStep, storeWithChain } from './held-chain.js';
 import type { StartPorts, StartSettings } from './ports.js';
-import type { FoundCluster } from '../../nodes/found-cluster.js';
+import type { FoundCluster } from '../../nodes/discovery/found-cluster.js';
 import { announceWait } from './wait.js';
 
 const PEER_LIMIT_MS = 1000;

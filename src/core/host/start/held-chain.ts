@@ -1,13 +1,13 @@
 // Whether a store of this sequencer holds a chain that empty nodes have lost. A new cluster on them would be another
 // chain, so no start makes one then, or advises it.
-import { SeqError } from '../../base/errors.js';
-import type { ClusterIdentity } from '../../base/ports.js';
-import { advice, seq, type NextStep } from '../../base/steps.js';
-import { ifInitialisedByMistake, type StoreFolder } from '../../base/store-folder.js';
-import { clusterIdOf, familyOf } from '../../format/generation.js';
-import type { ReportedChain, StartReport } from '../../format/start-report.js';
-import { areSameServers, lineageOf } from '../../nodes/lineage.js';
-import type { FoundCluster } from '../../nodes/found-cluster.js';
+import { SeqError } from '../../errors/errors.js';
+import type { ClusterIdentity } from '../../ports/ports.js';
+import { advice, seq, type NextStep } from '../../errors/steps.js';
+import { ifInitialisedByMistake, type StoreFolder } from '../../ports/store-folder.js';
+import { clusterIdOf, familyOf } from '../../format/chain/generation.js';
+import type { ReportedChain, StartReport } from '../../format/node-records/start-report.js';
+import { areSameServers, lineageOf } from '../../nodes/records/lineage.js';
+import type { FoundCluster } from '../../nodes/discovery/found-cluster.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { FLEET_STORE, type StartPorts, type StartSettings } from './ports.js';
 import { findForeignLineage } from './store-origin.js';

@@ -1,13 +1,13 @@
 // Guards a sequencer against a mistaken `seq cluster init` (docs/PROTOCOL.md section 8, "Start reports"). In the new
 // cluster it holds back the first term. In the former cluster it reports that the nodes were replaced. Keeps I18.
-import type { SequencerStatus } from '../../base/ports.js';
-import { findFirstTermBlockers, readViews, type LaneNodes } from '../../nodes/mistaken-init.js';
-import { pause } from '../../nodes/pause.js';
-import { describeStores } from '../../nodes/start-reports.js';
-import { generationOf } from '../../format/generation.js';
+import type { SequencerStatus } from '../../ports/ports.js';
+import { findFirstTermBlockers, readViews, type LaneNodes } from '../../nodes/discovery/mistaken-init.js';
+import { pause } from '../../base/pause.js';
+import { describeStores } from '../../nodes/records/start-reports.js';
+import { generationOf } from '../../format/chain/generation.js';
 import type { NodeView } from '../../protocol/types.js';
 import type { StartReporter } from './start-reporter.js';
-import { acceptedViews, askingOf, type OpenCluster } from '../../nodes/found-cluster.js';
+import { acceptedViews, askingOf, type OpenCluster } from '../../nodes/discovery/found-cluster.js';
 
 const POLL_MS = 500;
 

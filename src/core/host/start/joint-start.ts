@@ -1,9 +1,9 @@
 // `seq run --bootstrap-with`: the listed sequencers create a cluster only when each of them has reported an empty store
 // (docs/PROTOCOL.md section 8). A sequencer that has not reported may hold a chain, so the others wait for it.
-import { SeqError } from '../../base/errors.js';
+import { SeqError } from '../../errors/errors.js';
 import { orderCall, orderIn } from '../../fleet/processes.js';
-import { PROCESS_LANE } from '../../format/process-lane.js';
-import type { FoundCluster } from '../../nodes/found-cluster.js';
+import { PROCESS_LANE } from '../../format/heartbeat/process-lane.js';
+import type { FoundCluster } from '../../nodes/discovery/found-cluster.js';
 import { firstBootstrap } from './first-start.js';
 import type { StartPorts, StartSettings } from './ports.js';
 import { announceWait } from './wait.js';

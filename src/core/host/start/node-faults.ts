@@ -1,15 +1,15 @@
 // What is wrong with one node alone: it asks for a password, lacks rights, is no fit server, or is of another cluster.
 // Whether the others are enough without it is decided elsewhere (preflight.ts).
-import { advice, seq } from '../../base/steps.js';
-import { cannotServe } from '../../base/unfit-server.js';
-import { SeqError } from '../../base/errors.js';
-import { familyOf, isOfRemovedLane, isRetired } from '../../format/generation.js';
-import { refuseUnfit } from '../../change/operate/unfit-nodes.js';
-import type { NodePort } from '../../base/ports.js';
-import { deniedText, grantOn } from '../../inspect/view/no-answer.js';
+import { advice, seq } from '../../errors/steps.js';
+import { cannotServe } from '../../errors/unfit-server.js';
+import { SeqError } from '../../errors/errors.js';
+import { familyOf, isOfRemovedLane, isRetired } from '../../format/chain/generation.js';
+import { refuseUnfit } from '../../change/membership/unfit-nodes.js';
+import type { NodePort } from '../../ports/ports.js';
+import { deniedText, grantOn } from '../../inspect/view/nodes/no-answer.js';
 import { refusalText } from '../../protocol/refusals.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
-import type { FoundCluster } from '../../nodes/found-cluster.js';
+import type { FoundCluster } from '../../nodes/discovery/found-cluster.js';
 
 const RIGHTS_LIMIT_MS = 2000;
 

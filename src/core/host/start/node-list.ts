@@ -1,11 +1,11 @@
 // Compares the node list of a starting sequencer with the members that the nodes have agreed on.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { SeqError } from '../../base/errors.js';
-import type { HostLog } from '../../base/log.js';
-import type { NodePort } from '../../base/ports.js';
-import { advice, seq } from '../../base/steps.js';
-import { clusterIdOf, isRetired } from '../../format/generation.js';
-import type { OpenCluster } from '../../nodes/found-cluster.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { SeqError } from '../../errors/errors.js';
+import type { HostLog } from '../../ports/log.js';
+import type { NodePort } from '../../ports/ports.js';
+import { advice, seq } from '../../errors/steps.js';
+import { clusterIdOf, isRetired } from '../../format/chain/generation.js';
+import type { OpenCluster } from '../../nodes/discovery/found-cluster.js';
 
 /**
  * Throws when the list names a server that responds and is not a member, because the operator then counts on more nodes

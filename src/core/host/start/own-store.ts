@@ -1,8 +1,8 @@
 // Reads a sequencer's store before the process opens it for writing.
-import { SeqError } from '../../base/errors.js';
+import { SeqError } from '../../errors/errors.js';
 import { isSystemError } from '../../base/missing-file.js';
-import type { StoreFolder } from '../../base/store-folder.js';
-import { clusterIdOf } from '../../format/generation.js';
+import type { StoreFolder } from '../../ports/store-folder.js';
+import { clusterIdOf } from '../../format/chain/generation.js';
 import { FLEET_STORE, type StartPorts, type StartSettings } from './ports.js';
 
 export function storeDirFor(settings: StartSettings, { cluster, lane }: { cluster: string; lane: string }): string {

@@ -1,14 +1,14 @@
 // What the start of a host is given: its settings, and its ways to the nodes, to stores and to peers.
-import type { Clock, Random } from '../../base/ports.js';
-import type { StoreFolder, StoreReadOptions } from '../../base/store-folder.js';
-import type { AddressScope } from '../../nodes/address-scope.js';
-import type { askStatus } from '../../nodes/sequencer-client.js';
+import type { Clock, Random } from '../../ports/ports.js';
+import type { StoreFolder, StoreReadOptions } from '../../ports/store-folder.js';
+import type { AddressScope } from '../../nodes/discovery/address-scope.js';
+import type { askStatus } from '../../sequencer-api/sequencer-client.js';
 import type { Member } from '../../protocol/configuration.js';
 import type { HostSettings } from '../ports.js';
-import type { HostLog } from '../../base/log.js';
+import type { HostLog } from '../../ports/log.js';
 import type { AgreedGiven } from './agreed-settings.js';
-import type { FoundCluster } from '../../nodes/found-cluster.js';
-import type { ErrorCode } from '../../base/error-codes.js';
+import type { FoundCluster } from '../../nodes/discovery/found-cluster.js';
+import type { ErrorCode } from '../../errors/error-codes.js';
 
 /** Stands for the lane in the default directory of a process with --lanes. No lane can have this name. */
 export const FLEET_STORE = '+lanes';

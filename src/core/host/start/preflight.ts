@@ -2,20 +2,20 @@
 // members answers. The nodes decide how many members there are, not the list. Waits for conditions that may still
 // become true; throws for the others.
 import { describeUnknown } from '../../protocol/no-answer.js';
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { stepLine } from '../../base/step-lines.js';
-import { advice, blank, manual, seq } from '../../base/steps.js';
-import { amended, SeqError } from '../../base/errors.js';
-import { familyOf, generationOf } from '../../format/generation.js';
-import { haveAllRestarted, sinceGeneration } from '../../nodes/membership.js';
-import { pause } from '../../nodes/pause.js';
-import { refuseUnfit } from '../../change/operate/unfit-nodes.js';
-import { runningStores } from '../../change/edit-roster.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { stepLine } from '../../errors/step-lines.js';
+import { advice, blank, manual, seq } from '../../errors/steps.js';
+import { amended, SeqError } from '../../errors/errors.js';
+import { familyOf, generationOf } from '../../format/chain/generation.js';
+import { haveAllRestarted, sinceGeneration } from '../../nodes/discovery/membership.js';
+import { pause } from '../../base/pause.js';
+import { refuseUnfit } from '../../change/membership/unfit-nodes.js';
+import { runningStores } from '../../change/roster/edit-roster.js';
 import { hasSameMembers } from '../../protocol/provenance.js';
 import type { AgreedSettings } from '../../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
 import { nodeListDigest } from '../../lane/own-presence.js';
-import type { HostLog } from '../../base/log.js';
+import type { HostLog } from '../../ports/log.js';
 import { adoptedDefaults, agreedBy, agreedForNow } from './agreed-settings.js';
 import {
   deniedNodes,
@@ -27,21 +27,21 @@ import {
   type Seen,
 } from './node-faults.js';
 import { GROUP_LEVEL } from '../../fleet/groups.js';
-import { levelOf, requireLevel } from '../../format/level.js';
+import { levelOf, requireLevel } from '../../format/versions/level.js';
 import { checkNodeList } from './node-list.js';
 import { firstBootstrap } from './first-start.js';
 import { bootstrapJointly, canBootstrapJointly } from './joint-start.js';
 import { isStoreForeign, recoveryStep, storeWithChain, warnOfFormerChain, type HeldChain } from './held-chain.js';
 import type { Remembered, StartPorts, StartSettings } from './ports.js';
-import type { FoundCluster, OpenCluster } from '../../nodes/found-cluster.js';
-import { INIT_IF_NEW, unknownLaneSteps } from '../../nodes/unknown-lane.js';
+import type { FoundCluster, OpenCluster } from '../../nodes/discovery/found-cluster.js';
+import { INIT_IF_NEW, unknownLaneSteps } from '../../nodes/discovery/unknown-lane.js';
 import { rememberedCluster } from './remembered.js';
 import { checkStoreOrigin } from './store-origin.js';
 import { announceWait } from './wait.js';
 import { whyNoFirstTerm } from './init-guard.js';
-import { clusterIn } from '../../nodes/mistaken-init.js';
-import { formerChains, reportsIn } from '../../format/start-report.js';
-import { describeStores, recoverySteps, rememberSequencer } from '../../nodes/start-reports.js';
+import { clusterIn } from '../../nodes/discovery/mistaken-init.js';
+import { formerChains, reportsIn } from '../../format/node-records/start-report.js';
+import { describeStores, recoverySteps, rememberSequencer } from '../../nodes/records/start-reports.js';
 
 const RETRY_MS = 1000;
 /** Hosts that boot together start about this far apart. */

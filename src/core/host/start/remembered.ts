@@ -1,15 +1,15 @@
 // A sequencer that starts on empty nodes. If its store is on the roster of a cluster with automatic recovery, the store
 // says which cluster that is, and who its members are.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { SeqError } from '../../base/errors.js';
-import type { StoreFolder } from '../../base/store-folder.js';
-import { clusterIdOf } from '../../format/generation.js';
-import { parsePost } from '../../format/roster-text.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { SeqError } from '../../errors/errors.js';
+import type { StoreFolder } from '../../ports/store-folder.js';
+import { clusterIdOf } from '../../format/chain/generation.js';
+import { parsePost } from '../../format/node-records/roster-text.js';
 import { parseConfiguration, type Member } from '../../protocol/configuration.js';
 import { isOn } from '../../protocol/roster.js';
 import { readOwnStore, storeDirFor } from './own-store.js';
 import { FLEET_STORE, type Remembered, type StartPorts, type StartSettings } from './ports.js';
-import type { Listing } from '../../nodes/identity.js';
+import type { Listing } from '../../nodes/discovery/identity.js';
 
 /** Null: no store of this sequencer remembers such a cluster on these nodes, or more than one does. */
 export async function rememberedCluster(

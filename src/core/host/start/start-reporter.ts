@@ -1,13 +1,19 @@
 // Writes a sequencer's start report to the nodes of its node list, and withdraws it when the sequencer runs
 // (docs/PROTOCOL.md section 8, "Start reports"). It has its own connections, which expect no particular cluster,
 // because the cluster on the nodes may be the very reason for the report.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import type { HostLog } from '../../base/log.js';
-import type { Clock, NodePort } from '../../base/ports.js';
-import { clusterIdOf, clusterNamed } from '../../format/generation.js';
-import { encodeReport, reportName, reportsIn, reportTtlMs, type StartReport } from '../../format/start-report.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import type { HostLog } from '../../ports/log.js';
+import type { Clock, NodePort } from '../../ports/ports.js';
+import { clusterIdOf, clusterNamed } from '../../format/chain/generation.js';
+import {
+  encodeReport,
+  reportName,
+  reportsIn,
+  reportTtlMs,
+  type StartReport,
+} from '../../format/node-records/start-report.js';
 import { askAll } from '../../nodes/ask-all.js';
-import { clusterIn, laneOf, readViews, withLanePorts, type LaneNodes } from '../../nodes/mistaken-init.js';
+import { clusterIn, laneOf, readViews, withLanePorts, type LaneNodes } from '../../nodes/discovery/mistaken-init.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import type { NodeCall, NodeView } from '../../protocol/types.js';
 import type { StoreSummary } from './held-chain.js';

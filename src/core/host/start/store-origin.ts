@@ -1,15 +1,15 @@
-// Keeps a store whose generation began on other servers from starting (nodes/lineage.ts). The check only reads, and
-// comes before the store, the port and the backup target are opened. Keeps I17.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { EXIT, SeqError } from '../../base/errors.js';
-import { advice, seq } from '../../base/steps.js';
-import type { StoreFolder } from '../../base/store-folder.js';
+// Keeps a store whose generation began on other servers from starting (nodes/records/lineage.ts). The check only reads,
+// and comes before the store, the port and the backup target are opened. Keeps I17.
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { EXIT, SeqError } from '../../errors/errors.js';
+import { advice, seq } from '../../errors/steps.js';
+import type { StoreFolder } from '../../ports/store-folder.js';
 import { laneAccess } from '../../fleet/lane-access.js';
-import { clusterIdOf, familyOf } from '../../format/generation.js';
-import { parseMembership } from '../../format/roster-text.js';
-import { findLane, memberViews } from '../../nodes/find-lane.js';
-import { lineagesOf } from '../../nodes/foreign-heartbeats.js';
-import type { OpenCluster } from '../../nodes/found-cluster.js';
+import { clusterIdOf, familyOf } from '../../format/chain/generation.js';
+import { parseMembership } from '../../format/node-records/roster-text.js';
+import { findLane, memberViews } from '../../nodes/discovery/find-lane.js';
+import { lineagesOf } from '../../nodes/records/foreign-heartbeats.js';
+import type { OpenCluster } from '../../nodes/discovery/found-cluster.js';
 import {
   areSameServers,
   beganElsewhere,
@@ -17,8 +17,8 @@ import {
   serversOf,
   withWitnesses,
   type Lineage,
-} from '../../nodes/lineage.js';
-import { RosterPosts } from '../../nodes/roster-posts.js';
+} from '../../nodes/records/lineage.js';
+import { RosterPosts } from '../../nodes/records/roster-posts.js';
 import type { NodeView } from '../../protocol/types.js';
 import { readOwnStore, storeDirFor } from './own-store.js';
 import type { Remembered, StartPorts, StartSettings } from './ports.js';

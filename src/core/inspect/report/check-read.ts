@@ -10,11 +10,11 @@ import { saidByAll } from '../view/standstill.js';
 import { isReportedBy, judgeCheck, withFinding, worstOf } from './check.js';
 import { withServiceFindings } from '../view/service.js';
 import type { ClusterView } from '../view/cluster-view.js';
-import { isWorse, judgementOf } from '../../base/verdicts.js';
+import { isWorse, judgementOf } from '../../errors/verdicts.js';
 import { reportForLane, reportForPattern, type ScopedReport } from '../survey/scoped-report.js';
-import { laneFindings } from '../view/cluster-report.js';
-import { findingText } from '../view/report-text.js';
-import { count } from '../view/words.js';
+import { laneFindings } from '../view/planner/cluster-report.js';
+import { findingText } from '../view/text/report-text.js';
+import { count } from '../view/text/words.js';
 
 export interface CheckRequest {
   checks: readonly CheckName[];

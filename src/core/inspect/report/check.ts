@@ -1,7 +1,7 @@
 // One question about the cluster, one of four answers, with the numbers behind it (docs/PROTOCOL.md sections 8 and 9).
 // Pure. A silent node counts as lost. It is no reason for UNKNOWN. UNKNOWN is only for a question that the answers of
 // the other nodes do not settle. Each check evaluates only its own subject: a missing leader fails `leader` alone.
-import { distinct, seq } from '../../base/steps.js';
+import { distinct, seq } from '../../errors/steps.js';
 import {
   VERDICT_RANK,
   isWorse,
@@ -10,8 +10,8 @@ import {
   type Finding,
   type Impact,
   type Judgement,
-} from '../../base/verdicts.js';
-import { marginText, restartSafety } from '../view/restart-safety.js';
+} from '../../errors/verdicts.js';
+import { marginText, restartSafety } from '../view/nodes/restart-safety.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import {
@@ -27,14 +27,14 @@ import {
   worstLag,
   type Answer,
 } from '../view/check-answer.js';
-import { epochsOf } from '../view/epochs.js';
+import { epochsOf } from '../view/nodes/epochs.js';
 import { LOCKS_ONLY } from '../view/findings/facts.js';
 import { noQuorumText } from '../view/findings/quorum.js';
-import { count, verb } from '../view/words.js';
+import { count, verb } from '../view/text/words.js';
 import type { Stray } from '../stream/strays.js';
 import { streamFindings } from '../stream/stream-findings.js';
 import { MatrixSummary, type MatrixRow } from '../stream/matrix.js';
-import { canVote, voterCount, whyFewerVoters } from '../view/write-refusal.js';
+import { canVote, voterCount, whyFewerVoters } from '../view/nodes/write-refusal.js';
 import { declarationOf } from '../view/findings/registry.js';
 
 export interface Seen {

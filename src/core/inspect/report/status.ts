@@ -1,7 +1,7 @@
 // Reads everything that `seq status` shows, for one lane or many.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { readLocks } from '../../nodes/keep-locks.js';
-import { readViews, type LaneNodes } from '../../nodes/mistaken-init.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { readLocks } from '../../nodes/records/keep-locks.js';
+import { readViews, type LaneNodes } from '../../nodes/discovery/mistaken-init.js';
 import type { Agreed } from '../../protocol/lock.js';
 import type { LocksView } from '../../protocol/types.js';
 import { isUnserved, reportForFleet } from '../survey/fleet-report.js';
@@ -10,8 +10,8 @@ import type { ScopedReport } from '../survey/scoped-report.js';
 import { addHoldTimes } from '../survey/read-work.js';
 import type { ClusterReading, Scope } from '../survey/scope.js';
 import type { ReadLane } from '../survey/survey.js';
-import { mergePresence, type SequencerRow } from '../view/presence.js';
-import { addRecordedAges, answeringNodes } from './event-log.js';
+import { mergePresence, type SequencerRow } from '../view/sequencers/presence.js';
+import { addRecordedAges, answeringNodes } from '../history/event-log.js';
 
 export interface Status extends ClusterReading {
   /** Null when they are unknown, or when a named lane was asked about. */

@@ -1,21 +1,21 @@
 // Waits until a condition is met. A condition that is already met is a success. One that is not met yet means waiting.
 // A reached deadline is an answer, not an error. Each round judges a new probe of all nodes (docs/PROTOCOL.md section
 // 9). An unknown state counts as not met yet.
-import { type NextStep, seq } from '../../base/steps.js';
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { pause } from '../../nodes/pause.js';
-import { SeqError } from '../../base/errors.js';
-import type { Clock } from '../../base/ports.js';
+import { type NextStep, seq } from '../../errors/steps.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { pause } from '../../base/pause.js';
+import { SeqError } from '../../errors/errors.js';
+import type { Clock } from '../../ports/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import type { LaneSet, Survey } from '../survey/survey.js';
 import { laneVerdict, worstFirst, type LaneVerdict } from '../survey/whole.js';
-import { buildReport } from '../view/cluster-report.js';
-import { findingText } from '../view/report-text.js';
+import { buildReport } from '../view/planner/cluster-report.js';
+import { findingText } from '../view/text/report-text.js';
 import type { ClusterView } from '../view/cluster-view.js';
-import { restartSafety } from '../view/restart-safety.js';
-import { whyUnable } from '../view/why-unable.js';
-import { refuseNoAnswer } from '../view/no-answer.js';
-import { statementText } from '../view/statements.js';
+import { restartSafety } from '../view/nodes/restart-safety.js';
+import { whyUnable } from '../view/sequencers/why-unable.js';
+import { refuseNoAnswer } from '../view/nodes/no-answer.js';
+import { statementText } from '../view/text/statements.js';
 
 export type Condition =
   | { is: 'leader' }

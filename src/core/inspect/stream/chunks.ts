@@ -4,16 +4,16 @@
 // time may only be too large, so it is asked for again in smaller pieces. The last try is a single height, with the
 // time that the largest block takes. A node that misses that, too, is not waited for again.
 // The chain moves on meanwhile, so each read is reconciled with the probe that came before it.
-import { MAX_BLOCK_BYTES } from '../../base/config.js';
-import type { Clock, NodePort } from '../../base/ports.js';
+import { MAX_BLOCK_BYTES } from '../../timings/config.js';
+import type { Clock, NodePort } from '../../ports/ports.js';
 import { shownBy } from '../../protocol/copies.js';
 import type { NodeLedger } from '../../protocol/ledger.js';
 import type { EntriesRead, Entry, Height, NodeView } from '../../protocol/types.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
-import { membershipOf } from '../../nodes/membership.js';
+import { membershipOf } from '../../nodes/discovery/membership.js';
 import { bounded } from '../../nodes/ask-all.js';
 import type { ClusterView } from '../view/cluster-view.js';
-import { settledHeight } from '../view/in-flight.js';
+import { settledHeight } from '../view/nodes/in-flight.js';
 
 /** Payload bytes of one piece on one node. */
 const PIECE_BYTES = 4 * 1024 * 1024;

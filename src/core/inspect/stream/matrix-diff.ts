@@ -1,7 +1,7 @@
 // Compares a node with the committed chain, or two nodes with each other (docs/PROTOCOL.md section 9). A diff of two
 // nodes compares (height, hash).
 import type { Hash, Height } from '../../protocol/types.js';
-import { refuseNoAnswer } from '../view/no-answer.js';
+import { refuseNoAnswer } from '../view/nodes/no-answer.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { inspectWithProbes } from '../view/inspect.js';
 import { readChunks, settledRange } from './chunks.js';

@@ -1,15 +1,15 @@
 // The height × node matrix: the block that each node holds at each height, and each height's verdict (docs/PROTOCOL.md
 // section 9). Newest first. The same letter is the same block. A is the committed block, or else the one with the most
 // copies. Verdicts come from the ledger and are never guesses.
-import { distinct, seq } from '../../base/steps.js';
-import type { Clock, NodePort } from '../../base/ports.js';
-import { ok, type Judgement } from '../../base/verdicts.js';
+import { distinct, seq } from '../../errors/steps.js';
+import type { Clock, NodePort } from '../../ports/ports.js';
+import { ok, type Judgement } from '../../errors/verdicts.js';
 import { describeVerdict } from '../../protocol/describe.js';
 import { readLedger, type HeightVerdict, type VerdictKind } from '../../protocol/ledger.js';
 import { sequencerOf, type Entry, type Epoch, type Hash, type Height } from '../../protocol/types.js';
-import { refuseNoAnswer } from '../view/no-answer.js';
+import { refuseNoAnswer } from '../view/nodes/no-answer.js';
 import type { ClusterView, ReasonCode } from '../view/cluster-view.js';
-import { count } from '../view/words.js';
+import { count } from '../view/text/words.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectWithProbes } from '../view/inspect.js';
 import { readChunks, settledRange, type Chunk } from './chunks.js';

@@ -2,7 +2,7 @@
 // I6). Scripts write entries from floor + 1 up to the head of the record, and nothing else. An entry above the head,
 // beside it, or at or below the floor was written by hand or by another program. A node shows such a stream as damaged,
 // so a sound node is not read again. The reads are bounded, and a node that changed meanwhile yields no finding.
-import type { Clock, NodePort } from '../../base/ports.js';
+import type { Clock, NodePort } from '../../ports/ports.js';
 import { sequencerOf, type EntriesRead, type NodeReply, type NodeView } from '../../protocol/types.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { bounded } from '../../nodes/ask-all.js';

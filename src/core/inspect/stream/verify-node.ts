@@ -2,7 +2,7 @@
 // entry for each height, correct hashes, and epochs and times in order (I3, I5, I6). It gets entries in ascending
 // order, piece by piece, and keeps only the last one. Pure.
 import type { DamagedEntry, Entry, Height, NodeView } from '../../protocol/types.js';
-import { span } from '../view/words.js';
+import { span } from '../view/text/words.js';
 import { admissionText } from '../../protocol/refusals.js';
 
 export type ViolationCode =

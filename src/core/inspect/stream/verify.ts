@@ -3,7 +3,7 @@
 // reported as not verified.
 import { readLedger } from '../../protocol/ledger.js';
 import type { Height } from '../../protocol/types.js';
-import { refuseNoAnswer } from '../view/no-answer.js';
+import { refuseNoAnswer } from '../view/nodes/no-answer.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { inspectWithProbes, probeNodes } from '../view/inspect.js';
 import { heldRange, readChunks } from './chunks.js';

@@ -1,8 +1,8 @@
 // The report that people get for a cluster whose default lane is only held by a fleet. Programs keep the report on the
 // default lane, because its verdict and its fields are released. Pure.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { VERDICT_RANK } from '../../base/verdicts.js';
-import type { ClusterFinding } from '../view/cluster-report.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { VERDICT_RANK } from '../../errors/verdicts.js';
+import type { ClusterFinding } from '../view/planner/cluster-report.js';
 import type { ClusterView, Finding } from '../view/cluster-view.js';
 import { withServiceFindings } from '../view/service.js';
 import type { Overview } from './overview.js';

@@ -1,13 +1,13 @@
 // The unfinished work that no single lane shows: drains, moves between groups, and changes that have reached only some
 // lanes. No command stores its progress, so the lanes are compared, and the audit log says who changed them. Pure.
 import { groupBy } from '../../base/group-by.js';
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { blank, seq, type SeqStep } from '../../base/steps.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { blank, seq, type SeqStep } from '../../errors/steps.js';
 import type { LaneEntry } from '../../fleet/entries.js';
 import { ALL_GROUPS } from '../../fleet/groups.js';
 import { remainingText, type FleetMember } from '../../fleet/processes.js';
 import type { Member } from '../../protocol/configuration.js';
-import { newestFirst, type AuditRecord } from '../report/audit-log.js';
+import { newestFirst, type AuditRecord } from '../history/audit-log.js';
 import { laneList, MAX_LANES_IN_STEP, UNATTRIBUTED, type UnfinishedWork } from '../view/unfinished.js';
 
 /** What `node replace`, `cluster resize` and `cluster upgrade` change in each lane. */

@@ -1,15 +1,15 @@
 // `--lanes PATTERN` of the commands that only read: which lanes are meant.
-import { seq } from '../../base/steps.js';
-import { amended, SeqError } from '../../base/errors.js';
+import { seq } from '../../errors/steps.js';
+import { amended, SeqError } from '../../errors/errors.js';
 import { lanePattern } from '../../fleet/pattern.js';
 import { LaneReader, type LaneList, type ListedLane } from './reader.js';
 import type { LaneSet } from './survey.js';
 import { fleetOf, laneAccess } from '../../fleet/lane-access.js';
-import { acceptedViews, askingOf, type OpenCluster } from '../../nodes/found-cluster.js';
+import { acceptedViews, askingOf, type OpenCluster } from '../../nodes/discovery/found-cluster.js';
 import type { StartCommands } from '../view/cluster-view.js';
 import { observeReports } from '../view/findings/start-reports.js';
-import { readStartFacts } from '../view/start-facts.js';
-import { reasonText } from '../view/statements.js';
+import { readStartFacts } from '../view/sequencers/start-facts.js';
+import { reasonText } from '../view/text/statements.js';
 
 /**
  * Which lanes a survey covers. `open` and `closed too` throw when there is none, or when the list cannot be read.

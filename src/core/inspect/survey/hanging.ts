@@ -1,6 +1,6 @@
 // Tracks the servers that hang, so that a reader of a thousand lanes does not wait for a timeout in each lane. After
 // two timeouts in a row, a server is not waited for until it answers again.
-import type { Clock, NodePort } from '../../base/ports.js';
+import type { Clock, NodePort } from '../../ports/ports.js';
 import type { NodeCall, NodeReply, Unknown } from '../../protocol/types.js';
 import { isLate, lateAgain } from '../../protocol/no-answer.js';
 

@@ -1,14 +1,14 @@
 // Reads the audit records that say who began a piece of unfinished work, when and why. It asks nothing of the nodes
 // while there is no such work.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import type { Clock, NodePort } from '../../base/ports.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import type { Clock, NodePort } from '../../ports/ports.js';
 import type { LaneEntry } from '../../fleet/entries.js';
 import type { FleetMember } from '../../fleet/processes.js';
-import { levelOf } from '../../format/level.js';
+import { levelOf } from '../../format/versions/level.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { newest } from '../../protocol/configuration.js';
 import type { NodeView } from '../../protocol/types.js';
-import { newestFirst, type AuditRecord } from '../report/audit-log.js';
+import { newestFirst, type AuditRecord } from '../history/audit-log.js';
 import type { UnfinishedWork } from '../view/unfinished.js';
 import { authorOf, findDrains, findMoves, findPartialChanges, lanesToCompare, type LaneLayout } from './fleet-work.js';
 

@@ -1,33 +1,33 @@
 // The lanes of the registry that fit a pattern, as a set for the survey. Each lane is counted by its own configuration
 // and judged as `seq status --lane` judges it.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { advice, blank, inLane, isBlank, isSeq, type NextStep } from '../../base/steps.js';
-import { amended, SeqError } from '../../base/errors.js';
-import { clusterIdOf, clusterNamed, familyOf } from '../../format/generation.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { advice, blank, inLane, isBlank, isSeq, type NextStep } from '../../errors/steps.js';
+import { amended, SeqError } from '../../errors/errors.js';
+import { clusterIdOf, clusterNamed, familyOf } from '../../format/chain/generation.js';
 import { bounded } from '../../nodes/ask-all.js';
-import { pause } from '../../nodes/pause.js';
-import type { NodePort } from '../../base/ports.js';
+import { pause } from '../../base/pause.js';
+import type { NodePort } from '../../ports/ports.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
 import type { StartCommands } from '../view/cluster-view.js';
-import type { SequencerRow } from '../view/presence.js';
-import { mayBeInFlight } from '../view/in-flight.js';
+import type { SequencerRow } from '../view/sequencers/presence.js';
+import { mayBeInFlight } from '../view/nodes/in-flight.js';
 import { isOn } from '../../protocol/roster.js';
 import { hasLostQuorum, inspectWithProbes } from '../view/inspect.js';
-import { configurationAmong } from '../../nodes/membership.js';
+import { configurationAmong } from '../../nodes/discovery/membership.js';
 import type { LaneEntry } from '../../fleet/entries.js';
-import { inTurns } from '../../nodes/in-turns.js';
+import { inTurns } from '../../base/in-turns.js';
 import { hasNoMembers, isHalfAdded, SCAN_INCOMPLETE, unlistedLanes } from '../../fleet/lanes-held.js';
-import { findLane, openFound, type LaneAccess, type NodeAt } from '../../nodes/find-lane.js';
+import { findLane, openFound, type LaneAccess, type NodeAt } from '../../nodes/discovery/find-lane.js';
 import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
-import { PROCESS_LANE } from '../../format/process-lane.js';
+import { PROCESS_LANE } from '../../format/heartbeat/process-lane.js';
 import { requireQuorum, surveyRegistry, type RegistryNodes } from '../../fleet/registry.js';
 import { HangingServers } from './hanging.js';
 import type { LaneSet, ReadLane, Survey } from './survey.js';
 import { processFindings } from './scoped-report.js';
-import { RosterPosts, type Posts } from '../../nodes/roster-posts.js';
-import type { SettingsSummary } from '../../format/settings-summary.js';
-import { readFleetSummaries } from '../../nodes/summaries.js';
-import { readStartFacts } from '../view/start-facts.js';
+import { RosterPosts, type Posts } from '../../nodes/records/roster-posts.js';
+import type { SettingsSummary } from '../../format/node-records/settings-summary.js';
+import { readFleetSummaries } from '../../nodes/records/summaries.js';
+import { readStartFacts } from '../view/sequencers/start-facts.js';
 
 export interface LaneReaderOptions extends RegistryNodes, StartCommands {
   /** Of the default lane. '' when it is not known. */

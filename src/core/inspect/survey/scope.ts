@@ -1,22 +1,22 @@
 // The lanes that a command surveys: those of `--lanes`, or the lane of its settings. Another lane that cannot commit
 // decides the verdict on the default lane. `status`, `check all`, `doctor` and `wait --for healthy` learn that here.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { seq } from '../../base/steps.js';
-import { isWorse, type Finding, type Verdict } from '../../base/verdicts.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { seq } from '../../errors/steps.js';
+import { isWorse, type Finding, type Verdict } from '../../errors/verdicts.js';
 import { isScanPartial, MOST_KEYS_JUDGED, SCAN_INCOMPLETE } from '../../fleet/lanes-held.js';
 import type { Overview } from './overview.js';
 import { oneLane, readLane } from './survey.js';
 import type { Coverage, LaneOptions, LaneSet, Outside, ReadLane } from './survey.js';
 import { isLate } from '../../protocol/no-answer.js';
-import { aborted } from '../../nodes/pause.js';
+import { aborted } from '../../base/pause.js';
 import { tellAll } from '../../nodes/ask-all.js';
 import type { Fleet, Listing } from './fleet.js';
-import { showsLaterGeneration, showsLosslessRecovery } from '../../nodes/recovered.js';
-import { type OpenCluster, askingOf } from '../../nodes/found-cluster.js';
+import { showsLaterGeneration, showsLosslessRecovery } from '../../nodes/discovery/recovered.js';
+import { type OpenCluster, askingOf } from '../../nodes/discovery/found-cluster.js';
 import type { ClusterView, StartCommands } from '../view/cluster-view.js';
 import { declarationOf } from '../view/findings/registry.js';
-import type { SequencerRow } from '../view/presence.js';
-import { findingText } from '../view/report-text.js';
+import type { SequencerRow } from '../view/sequencers/presence.js';
+import { findingText } from '../view/text/report-text.js';
 import { withServiceFindings } from '../view/service.js';
 import { reportForLane, reportForPattern, type ScopedReport } from './scoped-report.js';
 

@@ -1,20 +1,20 @@
 // The cluster report as a command presents it: which findings decide the verdict for the lanes that were asked about.
 // Pure.
-import { distinct, seq } from '../../base/steps.js';
-import { findingsOf, judgementOf, ok, type Judgement, type Verdict } from '../../base/verdicts.js';
+import { distinct, seq } from '../../errors/steps.js';
+import { findingsOf, judgementOf, ok, type Judgement, type Verdict } from '../../errors/verdicts.js';
 import type { FleetMember } from '../../fleet/processes.js';
-import type { StartFacts } from '../../format/start-report.js';
-import { buildReport, laneFindings } from '../view/cluster-report.js';
-import type { ClusterFinding, ClusterReport, LaneFindings } from '../view/cluster-report.js';
+import type { StartFacts } from '../../format/node-records/start-report.js';
+import { buildReport, laneFindings } from '../view/planner/cluster-report.js';
+import type { ClusterFinding, ClusterReport, LaneFindings } from '../view/planner/cluster-report.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { declarationOf } from '../view/findings/registry.js';
 import { observeReports } from '../view/findings/start-reports.js';
-import { findingClauses } from '../view/report-text.js';
+import { findingClauses } from '../view/text/report-text.js';
 import { laneList, mergeWork, type UnfinishedWork } from '../view/unfinished.js';
 import { healthyClauses } from '../view/verdict.js';
-import { verb } from '../view/words.js';
+import { verb } from '../view/text/words.js';
 import { countsText, judgeDrains, type Whole } from './whole.js';
-import { reasonText } from '../view/statements.js';
+import { reasonText } from '../view/text/statements.js';
 
 export interface ScopedReport extends Omit<ClusterReport, 'verdict'> {
   /** The findings that count for the verdict and the exit code. The others are shown too. */

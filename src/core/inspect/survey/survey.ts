@@ -1,16 +1,16 @@
 // The survey behind `status`, `check`, `doctor`, `wait` and `history`: it reads each lane of a set and keeps what the
 // command makes of it. One named lane is the small case; reader.ts has the lanes of a pattern. Every lane is judged by
 // the same rules (view/verdict.ts), so no command can say better of a lane than another one does.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import type { SeqError } from '../../base/errors.js';
-import type { NodePort } from '../../base/ports.js';
-import type { Verdict } from '../../base/verdicts.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import type { SeqError } from '../../errors/errors.js';
+import type { NodePort } from '../../ports/ports.js';
+import type { Verdict } from '../../errors/verdicts.js';
 import type { FleetMember } from '../../fleet/processes.js';
 import type { NodeView } from '../../protocol/types.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectWithProbes, type InspectOptions } from '../view/inspect.js';
-import type { LaneFindings } from '../view/cluster-report.js';
+import type { LaneFindings } from '../view/planner/cluster-report.js';
 
 export interface ReadLane {
   /** '' for the default lane. */

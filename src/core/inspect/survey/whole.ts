@@ -1,9 +1,9 @@
 // Combines the verdicts of many lanes. The worst one decides, and lanes with the same problem are reported together.
 // Pure.
-import { inLane, seq } from '../../base/steps.js';
-import type { LoadSummary } from '../../base/load.js';
-import type { SeqError } from '../../base/errors.js';
-import { type Verdict, VERDICT_RANK, ok, type Judgement } from '../../base/verdicts.js';
+import { inLane, seq } from '../../errors/steps.js';
+import type { LoadSummary } from '../../ports/load.js';
+import type { SeqError } from '../../errors/errors.js';
+import { type Verdict, VERDICT_RANK, ok, type Judgement } from '../../errors/verdicts.js';
 import type { FleetMember } from '../../fleet/processes.js';
 
 export interface LaneVerdict extends Judgement {

@@ -1,6 +1,6 @@
 // What the checks of our own protocol (report/check.ts) and of the fuel dialect (fuel/check.ts) share: names, limits,
 // the form of an answer, and the rules that turn a number into a verdict. Pure.
-import { judgementOf, ok, type Finding, type Judgement, type Verdict } from '../../base/verdicts.js';
+import { judgementOf, ok, type Finding, type Judgement, type Verdict } from '../../errors/verdicts.js';
 
 export type CheckName = 'leader' | 'quorum' | 'epoch' | 'stream' | 'lag' | 'nodes';
 export const CHECKS: readonly CheckName[] = ['leader', 'quorum', 'epoch', 'stream', 'lag', 'nodes'];

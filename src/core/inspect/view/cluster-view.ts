@@ -1,21 +1,21 @@
 // What is known of one cluster after its nodes were asked: each node's answer, the row per node, the leader, the
 // findings and the verdict. This file has only types. model.ts computes them, verdict.ts judges them.
-import type { Posts } from '../../nodes/roster-posts.js';
-import type { NextStep } from '../../base/steps.js';
-import type { Finding as AnyFinding, Impact, Judgement, Subject } from '../../base/verdicts.js';
-import type { SequencerRelease } from '../../format/skew.js';
+import type { Posts } from '../../nodes/records/roster-posts.js';
+import type { NextStep } from '../../errors/steps.js';
+import type { Finding as AnyFinding, Impact, Judgement, Subject } from '../../errors/verdicts.js';
+import type { SequencerRelease } from '../../format/versions/skew.js';
 import type { AdmissionState, Epoch, Hash, Height, Owner, RefusalReason, Step } from '../../protocol/types.js';
-import type { AbsentSequencer, SequencerRow, SignOfLife } from './presence.js';
-import type { Committed, Conflict, Fork, Pending } from './proof.js';
+import type { AbsentSequencer, SequencerRow, SignOfLife } from './sequencers/presence.js';
+import type { Committed, Conflict, Fork, Pending } from './nodes/proof.js';
 import type { ReportedSettings } from './lane-settings.js';
-import type { CordonMarks, ReportedCordon } from './cordons.js';
+import type { CordonMarks, ReportedCordon } from './sequencers/cordons.js';
 import type { ReportedWindow } from './dedup-window.js';
 import type { ReportedFreeze } from './freeze.js';
-import type { FaultId } from './fault-id.js';
-import type { PowerCut } from './power-cut.js';
+import type { FaultId } from './text/fault-id.js';
+import type { PowerCut } from './sequencers/power-cut.js';
 import type { MissingService } from '../../fleet/move-needs.js';
-import type { SettingsSummary } from '../../format/settings-summary.js';
-import type { StartFacts } from '../../format/start-report.js';
+import type { SettingsSummary } from '../../format/node-records/settings-summary.js';
+import type { StartFacts } from '../../format/node-records/start-report.js';
 
 /**
  * findings/registry.ts adds the codes that the topics declare, which needs this export.

@@ -1,5 +1,5 @@
 // The actual length of a lane's de-duplication window, from the heartbeat of its leader. Pure.
-import { factOf } from '../../format/presence.js';
+import { factOf } from '../../format/heartbeat/presence.js';
 import { medianTime } from '../../protocol/fence.js';
 import type { NodeView } from '../../protocol/types.js';
 

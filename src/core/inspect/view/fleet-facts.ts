@@ -1,20 +1,20 @@
 // What the fleet knows of a lane whose own records do not explain its state. It is read only then.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import type { Clock, NodePort } from '../../base/ports.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import type { Clock, NodePort } from '../../ports/ports.js';
 import { entriesOf, hasEnded, judgeLanes, type LaneEntry, type Lanes } from '../../fleet/entries.js';
 import { areGroupsComplete, GROUP_LEVEL, groupOfAbsent, lacks, runsLane } from '../../fleet/groups.js';
 import { missingServices } from '../../fleet/move-needs.js';
 import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
-import { clusterIdOf } from '../../format/generation.js';
-import { PROCESS_LANE } from '../../format/process-lane.js';
-import { reportsIn } from '../../format/start-report.js';
-import { readViews } from '../../nodes/mistaken-init.js';
-import { readFleetSummaries, readSummaries } from '../../nodes/summaries.js';
+import { clusterIdOf } from '../../format/chain/generation.js';
+import { PROCESS_LANE } from '../../format/heartbeat/process-lane.js';
+import { reportsIn } from '../../format/node-records/start-report.js';
+import { readViews } from '../../nodes/discovery/mistaken-init.js';
+import { readFleetSummaries, readSummaries } from '../../nodes/records/summaries.js';
 import type { NodeView } from '../../protocol/types.js';
 import type { ClusterView, SummarizeOptions } from './cluster-view.js';
-import { marksIn } from './cordons.js';
-import { isRunning } from './presence.js';
-import { readStartFacts } from './start-facts.js';
+import { marksIn } from './sequencers/cordons.js';
+import { isRunning } from './sequencers/presence.js';
+import { readStartFacts } from './sequencers/start-facts.js';
 
 /** What a survey of many lanes reads once for all of them. */
 export interface SurveyedLane {

@@ -1,5 +1,5 @@
 // A lane's freeze, as the nodes show it. Pure.
-import { factOf } from '../../format/presence.js';
+import { factOf } from '../../format/heartbeat/presence.js';
 import { medianTime } from '../../protocol/fence.js';
 import type { Freeze } from '../../protocol/freeze.js';
 import type { Epoch, Height, NodeView } from '../../protocol/types.js';

@@ -2,30 +2,30 @@
 // each with its own deadline. A node that misses the deadline gets a second try. Heads differ for a moment while a
 // block is written. Later probes tell such a moment from a real problem.
 import { bounded } from '../../nodes/ask-all.js';
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import type { Clock, NodePort } from '../../base/ports.js';
-import { isTlsFailure } from '../../base/tls-causes.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import type { Clock, NodePort } from '../../ports/ports.js';
+import { isTlsFailure } from '../../net/tls-causes.js';
 import { describeReply } from '../../protocol/describe.js';
 import { shownBy } from '../../protocol/copies.js';
-import { highestAnnounced, type Announced } from '../../nodes/announced.js';
+import { highestAnnounced, type Announced } from '../../nodes/records/announced.js';
 import { admittedViews } from '../../nodes/probe.js';
 import type { Height, NodeReply, NodeView } from '../../protocol/types.js';
-import { clusterIdOf } from '../../format/generation.js';
-import { RosterPosts, type Posts } from '../../nodes/roster-posts.js';
+import { clusterIdOf } from '../../format/chain/generation.js';
+import { RosterPosts, type Posts } from '../../nodes/records/roster-posts.js';
 import { newest } from '../../protocol/configuration.js';
-import { commonCluster, markForeign } from '../../nodes/cluster-name.js';
-import { membershipOf } from '../../nodes/membership.js';
-import { findDistantLeader, hasCommittedSince } from './distant-leader.js';
+import { commonCluster, markForeign } from '../../nodes/discovery/cluster-name.js';
+import { membershipOf } from '../../nodes/discovery/membership.js';
+import { findDistantLeader, hasCommittedSince } from './sequencers/distant-leader.js';
 import { fleetFacts, type SurveyedLane } from './fleet-facts.js';
-import { findForks, hasDivergence } from './forks.js';
-import { gracePeriodMs, mayBeInFlight } from './in-flight.js';
+import { findForks, hasDivergence } from './nodes/forks.js';
+import { gracePeriodMs, mayBeInFlight } from './nodes/in-flight.js';
 import { summarize } from './model.js';
-import { otherAtHead } from './node-row.js';
+import { otherAtHead } from './nodes/node-row.js';
 import type { ClusterView, SummarizeOptions } from './cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
-import { proveCommitted } from './proof.js';
-import { askSilentSequencers, type AskSequencer } from './silent-sequencers.js';
-import { pause } from '../../nodes/pause.js';
+import { proveCommitted } from './nodes/proof.js';
+import { askSilentSequencers, type AskSequencer } from './sequencers/silent-sequencers.js';
+import { pause } from '../../base/pause.js';
 import { isLate, lateAgain } from '../../protocol/no-answer.js';
 
 /** Two blocks at the default block time, with some slack. */

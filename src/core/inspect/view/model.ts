@@ -3,34 +3,34 @@
 // counts are over the members of the cluster's configuration (membership.ts). A node without an answer has a row and
 // counts as lost. It never counts as a "no", or as empty. docs/PROTOCOL.md sections 1, 7, 8 and 9.
 import { groupBy } from '../../base/group-by.js';
-import { levelOf } from '../../format/level.js';
-import { summariesIn } from '../../format/settings-summary.js';
-import { releasesOf } from '../../format/skew.js';
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { quorumOf } from '../../base/config.js';
-import { isOfRemovedLane } from '../../format/generation.js';
+import { levelOf } from '../../format/versions/level.js';
+import { summariesIn } from '../../format/node-records/settings-summary.js';
+import { releasesOf } from '../../format/versions/skew.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { quorumOf } from '../../timings/config.js';
+import { isOfRemovedLane } from '../../format/chain/generation.js';
 import { shownBy } from '../../protocol/copies.js';
 import { sequencerOf, type EntriesRead, type NodeReply, type NodeView } from '../../protocol/types.js';
 import type { ClusterView, LeaderRow, SummarizeOptions } from './cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
-import { copiedNodes } from './copied-node.js';
-import { membershipOf } from '../../nodes/membership.js';
-import { marksIn, reportCordons } from './cordons.js';
+import { copiedNodes } from './nodes/copied-node.js';
+import { membershipOf } from '../../nodes/discovery/membership.js';
+import { marksIn, reportCordons } from './sequencers/cordons.js';
 import { reportWindow } from './dedup-window.js';
 import { reportFreeze } from './freeze.js';
 import { reportSettings } from './lane-settings.js';
-import { offClocks } from './off-clocks.js';
-import { otherLeaderOf } from './other-leader.js';
-import { leaseTiming, whyStuck } from './lease.js';
-import { absentSequencers, mergePresence, withWaiting, type SequencerRow } from './presence.js';
-import { connectionProblem } from './leader-view.js';
-import { isForeign, nodeRow, otherAtHead, strangerRow } from './node-row.js';
-import { proveCommitted, withForks, type Pending } from './proof.js';
-import { withSummaries } from './summaries.js';
+import { offClocks } from './nodes/off-clocks.js';
+import { otherLeaderOf } from './sequencers/other-leader.js';
+import { leaseTiming, whyStuck } from './sequencers/lease.js';
+import { absentSequencers, mergePresence, withWaiting, type SequencerRow } from './sequencers/presence.js';
+import { connectionProblem } from './nodes/leader-view.js';
+import { isForeign, nodeRow, otherAtHead, strangerRow } from './nodes/node-row.js';
+import { proveCommitted, withForks, type Pending } from './nodes/proof.js';
+import { withSummaries } from './sequencers/summaries.js';
 import { judge } from './verdict.js';
-import { canVote } from './write-refusal.js';
-import { powerCutOf, withReplacedChain } from './power-cut.js';
-import { startFactsIn, withForeignStores } from './start-facts.js';
+import { canVote } from './nodes/write-refusal.js';
+import { powerCutOf, withReplacedChain } from './sequencers/power-cut.js';
+import { startFactsIn, withForeignStores } from './sequencers/start-facts.js';
 
 export function summarize(probed: readonly NodeProbe[], options: SummarizeOptions = {}): ClusterView {
   const { configuration, members: probes, strangers } = membershipOf(probed, options.expectedCluster);

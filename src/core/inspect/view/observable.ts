@@ -1,11 +1,11 @@
 // Decides whether a view could show a finding. One that is missing from a view has ended only if it could. Pure.
-import type { Subject } from '../../base/verdicts.js';
-import { subjectOf } from './cluster-report.js';
+import type { Subject } from '../../errors/verdicts.js';
+import { subjectOf } from './planner/cluster-report.js';
 import type { ClusterView, NodeRow } from './cluster-view.js';
 import { isSilent } from './findings/facts.js';
 import { declarationOf } from './findings/registry.js';
-import { activeLeader } from './leader-view.js';
-import { canVote, whyNoWrites } from './write-refusal.js';
+import { activeLeader } from './nodes/leader-view.js';
+import { canVote, whyNoWrites } from './nodes/write-refusal.js';
 
 const FAST_SYNC_MS = 250;
 

@@ -1,6 +1,6 @@
 // A view's own verdict covers availability, which is what `wait`, the single checks and every change decide by.
 // Reports for people and pagers add the findings about the service that callers get. Pure.
-import { judgementOf, VERDICT_RANK, type Impact } from '../../base/verdicts.js';
+import { judgementOf, VERDICT_RANK, type Impact } from '../../errors/verdicts.js';
 import type { ClusterView, Finding } from './cluster-view.js';
 
 type Ranked = Pick<Finding, 'verdict' | 'impact'>;

@@ -1,10 +1,10 @@
 // Finds what keeps a lane from committing until an operator acts. Commands that examine only the streams or the epochs
 // add it to their verdict, because a healthy part is misleading while no sequencer can lead. Pure.
-import { distinct } from '../../base/steps.js';
-import { isWorse, type Judgement } from '../../base/verdicts.js';
+import { distinct } from '../../errors/steps.js';
+import { isWorse, type Judgement } from '../../errors/verdicts.js';
 import type { ClusterView, Finding, ReasonCode } from './cluster-view.js';
-import { canLead } from './why-unable.js';
-import { canVote } from './write-refusal.js';
+import { canLead } from './sequencers/why-unable.js';
+import { canVote } from './nodes/write-refusal.js';
 
 const LASTING: readonly ReasonCode[] = [
   'WRONG_CLUSTER',

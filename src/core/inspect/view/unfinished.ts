@@ -1,13 +1,13 @@
 // Work that an operator has begun, and that is neither finished nor undone. It changes no verdict. This file has what
 // one lane shows, and survey/fleet-work.ts has what only a comparison of lanes shows. Pure.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { countText, namesText } from '../../base/names-text.js';
-import { advice, blank, seq, type NextStep, type SeqStep, type StepFlags } from '../../base/steps.js';
-import type { Subject } from '../../base/verdicts.js';
-import { formatFreezeEnd } from '../../format/describe-freeze.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { countText, namesText } from '../../text/names-text.js';
+import { advice, blank, seq, type NextStep, type SeqStep, type StepFlags } from '../../errors/steps.js';
+import type { Subject } from '../../errors/verdicts.js';
+import { formatFreezeEnd } from '../../format/node-records/describe-freeze.js';
 import type { ClusterView } from './cluster-view.js';
-import type { FaultId } from './fault-id.js';
-import { canLead } from './why-unable.js';
+import type { FaultId } from './text/fault-id.js';
+import { canLead } from './sequencers/why-unable.js';
 
 export interface UnfinishedWork {
   kind: 'cordon' | 'freeze' | 'hold' | 'drain' | 'move' | 'replace' | 'resize' | 'upgrade';

@@ -1,7 +1,7 @@
 // The state of a cluster: one word, one sentence, one stable code, and the next command. Pure. CRIT: the cluster does
 // not write, or an invariant is broken. WARN: it writes, but it needs an operator. UNKNOWN: too few nodes answered.
 // Findings are listed worst first, and planner/ decides their steps. docs/PROTOCOL.md sections 8 and 9.
-import { judgeFindings } from '../../base/verdicts.js';
+import { judgeFindings } from '../../errors/verdicts.js';
 import type { ClusterView, Diagnosis, Finding, Notice, SummarizeOptions } from './cluster-view.js';
 import { clusterFindings, isClusterMissing } from './findings/cluster.js';
 import { LOCKS_ONLY, type Facts } from './findings/facts.js';

@@ -1,7 +1,7 @@
 // The peers and the backup that a backfill may read.
-import { factOf, feedOf } from '../../format/presence.js';
-import { backupCopy, formerPeerCopy, peerCopy } from '../../nodes/block-copies.js';
-import { BlockSource, type BlockUnavailable } from '../../nodes/block-source.js';
+import { factOf, feedOf } from '../../format/heartbeat/presence.js';
+import { backupCopy, formerPeerCopy, peerCopy } from '../../block-source/block-copies.js';
+import { BlockSource, type BlockUnavailable } from '../../block-source/block-source.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 import type { Presence } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';

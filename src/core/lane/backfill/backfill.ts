@@ -1,15 +1,15 @@
 // Copies the history below a new store's first block, while its sequencer follows or leads (docs/DISK.md, "A sequencer
 // that joins"). The store records the target and the progress, so a restart continues where the last process ended.
-import { MIB } from '../../base/config.js';
-import type { HistorySkipCause } from '../../base/events.js';
-import { namesText } from '../../base/names-text.js';
-import { PeerBusy } from '../../base/peer-port.js';
-import type { CommittedBlock } from '../../base/ports.js';
-import { formatProgress, ProgressMeter } from '../../base/progress.js';
-import { pendingFrom, type StoreBackfill } from '../../base/store-backfill.js';
-import { HOST_TIMES } from '../../base/times.js';
-import { BlockUnavailable } from '../../nodes/block-source.js';
-import { sleep } from '../../nodes/pause.js';
+import { MIB } from '../../timings/config.js';
+import type { HistorySkipCause } from '../../ports/events.js';
+import { namesText } from '../../text/names-text.js';
+import { PeerBusy } from '../../ports/peer-port.js';
+import type { CommittedBlock } from '../../ports/ports.js';
+import { formatProgress, ProgressMeter } from '../../text/progress.js';
+import { pendingFrom, type StoreBackfill } from '../../ports/store-backfill.js';
+import { HOST_TIMES } from '../../timings/times.js';
+import { BlockUnavailable } from '../../block-source/block-source.js';
+import { sleep } from '../../base/pause.js';
 import type { ProbeResult } from '../../nodes/probe.js';
 import { backoffMs } from '../../protocol/backoff.js';
 import type { Height } from '../../protocol/types.js';

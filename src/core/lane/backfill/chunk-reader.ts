@@ -1,8 +1,8 @@
 // Reads a chain downwards, one chunk at a time. A source sends a chunk in ascending order, so the chunk stays in memory
 // until its last block has matched the parent hash of the block above it.
-import { MIB } from '../../base/config.js';
-import type { CommittedBlock } from '../../base/ports.js';
-import { BlockUnavailable, type BlockSource } from '../../nodes/block-source.js';
+import { MIB } from '../../timings/config.js';
+import type { CommittedBlock } from '../../ports/ports.js';
+import { BlockUnavailable, type BlockSource } from '../../block-source/block-source.js';
 import type { Height } from '../../protocol/types.js';
 
 /** Several files of a backup, because the file at each end of a chunk is read twice. */

@@ -1,5 +1,5 @@
 // Running sums of the payload sizes of a chain's newest blocks, so that the size of a range needs no read of the store.
-import type { ChainStore } from '../../base/ports.js';
+import type { ChainStore } from '../../ports/ports.js';
 import type { Height } from '../../protocol/types.js';
 
 /** A leader that inherits a long tail measures it over several calls, so that its first block is not delayed. */

@@ -1,6 +1,6 @@
 // What a sequencer knows of the other stores of its lane, from their heartbeats, and which blocks therefore have a
 // second copy (I20, docs/PROTOCOL.md section 6). A store whose height is unknown counts as empty. Pure.
-import { factOf, isOrder, runsManyLanes } from '../../format/presence.js';
+import { factOf, isOrder, runsManyLanes } from '../../format/heartbeat/presence.js';
 import type { Height, NodeView, Presence } from '../../protocol/types.js';
 
 /** As long as the nodes list a sequencer after its last heartbeat. */

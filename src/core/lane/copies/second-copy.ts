@@ -1,11 +1,11 @@
 // Keeps I20 for one lane (docs/PROTOCOL.md section 6). While this sequencer leads, it reads the other sequencers'
 // heartbeats beside the commits, tells the uncopied tail what may go, starts the backup early, and reports the blocks
 // that the nodes have trimmed without a second copy.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import type { ChainStore } from '../../base/ports.js';
-import type { Cancel, MemoryUse } from '../../base/schedule.js';
-import type { HeightRange, UncopiedLimit } from '../../format/copy-reports.js';
-import type { SequencerFacts } from '../../format/presence.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import type { ChainStore } from '../../ports/ports.js';
+import type { Cancel, MemoryUse } from '../../ports/schedule.js';
+import type { HeightRange, UncopiedLimit } from '../../format/heartbeat/copy-reports.js';
+import type { SequencerFacts } from '../../format/heartbeat/presence.js';
 import { admittedViews, probe, type ProbeResult } from '../../nodes/probe.js';
 import type { Height } from '../../protocol/types.js';
 import type { Leadership } from '../lead/leadership.js';

@@ -1,8 +1,8 @@
 // The blocks that a leader leaves on the nodes beyond the ordinary retention, because they have no second copy yet
 // (I20, docs/PROTOCOL.md section 6). It only lowers the height to which an append trims, so no commit waits for it.
-import type { ChainStore } from '../../base/ports.js';
-import type { MemoryUse } from '../../base/schedule.js';
-import type { UncopiedLimit } from '../../format/copy-reports.js';
+import type { ChainStore } from '../../ports/ports.js';
+import type { MemoryUse } from '../../ports/schedule.js';
+import type { UncopiedLimit } from '../../format/heartbeat/copy-reports.js';
 import type { Height } from '../../protocol/types.js';
 import { BlockSizes } from './block-sizes.js';
 import type { BudgetShare, UncopiedBudget } from './uncopied-budget.js';

@@ -1,8 +1,8 @@
 // Shares the disk space and the memory of a process among the lanes that backfill at the same time (docs/DISK.md).
-import { MIB } from '../../base/config.js';
-import type { InTurn } from '../../base/snapshots.js';
-import type { HostFacts } from '../../format/presence.js';
-import { turnsOf } from '../../nodes/in-turns.js';
+import { MIB } from '../../timings/config.js';
+import type { InTurn } from '../../ports/snapshots.js';
+import type { HostFacts } from '../../format/heartbeat/presence.js';
+import { turnsOf } from '../../base/in-turns.js';
 
 /** Stays free for the key index, snapshots and new blocks. */
 const HEADROOM = { share: 0.2, maxBytes: 1024 * MIB };

@@ -1,13 +1,13 @@
 // Fills a follower's store that ends below the nodes' retained range (docs/PROTOCOL.md section 7). The blocks come from
 // peers' feeds and the backup, one attempt at a time, up to a floor that a node shows. It decides whether the store may
 // begin anew above its head (docs/DISK.md).
-import type { PeerPort } from '../../base/peer-port.js';
-import { SeqError } from '../../base/errors.js';
-import type { EmitEvent } from '../../base/events.js';
-import type { ChainStore, Clock, CommittedBlock, Producer } from '../../base/ports.js';
-import type { Schedule } from '../../base/schedule.js';
-import { BlockTrimmed, type BackedBlocks, type Bound } from '../../base/trimmed.js';
-import { feedOf } from '../../format/presence.js';
+import type { PeerPort } from '../../ports/peer-port.js';
+import { SeqError } from '../../errors/errors.js';
+import type { EmitEvent } from '../../ports/events.js';
+import type { ChainStore, Clock, CommittedBlock, Producer } from '../../ports/ports.js';
+import type { Schedule } from '../../ports/schedule.js';
+import { BlockTrimmed, type BackedBlocks, type Bound } from '../../ports/trimmed.js';
+import { feedOf } from '../../format/heartbeat/presence.js';
 import type { Block, Epoch, Height, NodeView } from '../../protocol/types.js';
 import { estimateStoredBytes, type BackfillBudget } from './backfill-budget.js';
 import { catchUpFromPeers, OtherChain, type BeginAnew, type CatchUpOptions } from './catch-up.js';

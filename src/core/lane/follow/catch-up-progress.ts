@@ -1,7 +1,7 @@
 // The progress of a catch-up over all its attempts, for the log, `/readyz` and `seq status`.
-import type { EmitEvent } from '../../base/events.js';
-import type { Clock } from '../../base/ports.js';
-import { formatProgress, ProgressMeter } from '../../base/progress.js';
+import type { EmitEvent } from '../../ports/events.js';
+import type { Clock } from '../../ports/ports.js';
+import { formatProgress, ProgressMeter } from '../../text/progress.js';
 import type { Height } from '../../protocol/types.js';
 
 const LOG_INTERVAL_MS = 5000;

@@ -2,21 +2,21 @@
 // fetches only up to a hash that the nodes prove. When no copy has the next block, the blocks that were delivered
 // stay. A store that may begin anew begins no higher than a source's de-duplication window, so that it remembers the
 // same keys.
-import { advice } from '../../base/steps.js';
-import { MIB } from '../../base/config.js';
-import type { PeerPort } from '../../base/peer-port.js';
-import { SeqError } from '../../base/errors.js';
-import type { CommittedBlock } from '../../base/ports.js';
-import type { BackedBlocks } from '../../base/trimmed.js';
+import { advice } from '../../errors/steps.js';
+import { MIB } from '../../timings/config.js';
+import type { PeerPort } from '../../ports/peer-port.js';
+import { SeqError } from '../../errors/errors.js';
+import type { CommittedBlock } from '../../ports/ports.js';
+import type { BackedBlocks } from '../../ports/trimmed.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { backupCopy, formerPeerCopy, peerCopy } from '../../nodes/block-copies.js';
+import { backupCopy, formerPeerCopy, peerCopy } from '../../block-source/block-copies.js';
 import {
   BlockSource,
   BlockUnavailable,
   type BlockCopy,
   type BlockSourceOptions,
   type CopyFault,
-} from '../../nodes/block-source.js';
+} from '../../block-source/block-source.js';
 import { describeCause } from './describe-cause.js';
 
 /** A longer range is read twice. This holds the default de-duplication window of a quiet lane. */

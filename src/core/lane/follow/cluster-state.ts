@@ -1,7 +1,7 @@
 // This sequencer's latest view of the nodes and the leader. Keeps the last answer of each node, logs each change once,
 // and keeps the leader that q locks show.
-import type { EmitEvent } from '../../base/events.js';
-import type { NodePort, SeenNodeState, SequencerStatus } from '../../base/ports.js';
+import type { EmitEvent } from '../../ports/events.js';
+import type { NodePort, SeenNodeState, SequencerStatus } from '../../ports/ports.js';
 import { describeUnknown } from '../../protocol/no-answer.js';
 import type { Height, NodeReply, NodeView } from '../../protocol/types.js';
 import { seenHeads } from './node-tails.js';

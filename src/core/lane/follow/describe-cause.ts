@@ -1,5 +1,5 @@
 // Why a source did not supply a block, for the log and `seq status`.
-import { SeqError } from '../../base/errors.js';
+import { SeqError } from '../../errors/errors.js';
 
 /** A cause may quote a peer. */
 const MAX_CAUSE_CHARACTERS = 300;

@@ -1,8 +1,8 @@
 // Decides from the last probe whether this follower could lead, and if not, why (docs/PROTOCOL.md section 5). It needs
 // enough nodes that count, a store near their heads and inside their retained range, a ready producer, and no retry
 // back-off.
-import type { EmitEvent } from '../../base/events.js';
-import type { Producer } from '../../base/ports.js';
+import type { EmitEvent } from '../../ports/events.js';
+import type { Producer } from '../../ports/ports.js';
 import type { Height } from '../../protocol/types.js';
 import { seenHeads } from './node-tails.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';

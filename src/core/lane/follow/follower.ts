@@ -1,8 +1,8 @@
 // Following (docs/PROTOCOL.md section 7): decides when the nodes are probed, and reports when the lease has ended. The
 // failure detector only decides who tries when (I9). node-tails.ts reads the blocks, and proven-blocks.ts applies them.
-import type { Random } from '../../base/ports.js';
+import type { Random } from '../../ports/ports.js';
 import type { Block, Hash, Height } from '../../protocol/types.js';
-import { URGENCIES, type Urgency } from '../../base/schedule.js';
+import { URGENCIES, type Urgency } from '../../ports/schedule.js';
 import { admittedViews, askMembers, leaderOf, untilFreeMs, type ProbeResult } from '../../nodes/probe.js';
 import { LeaseWatch } from './lease-watch.js';
 import { LockHints } from './lock-hints.js';

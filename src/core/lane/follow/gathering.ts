@@ -1,8 +1,8 @@
 // When does a follower that has caught up read again (docs/PROTOCOL.md section 7)? A read of every node and a sync cost
 // about as much for several blocks as for one, and on shared servers and disks the leader's receipts wait behind them.
 // So while blocks come in quick succession, the reads of all nodes pause together until a few have gathered.
-import type { Clock } from '../../base/ports.js';
-import { TIMES } from '../../base/times.js';
+import type { Clock } from '../../ports/ports.js';
+import { TIMES } from '../../timings/times.js';
 import type { Height } from '../../protocol/types.js';
 
 /** Fewer than a promotion can adopt, so that the follower can take over at any moment. */

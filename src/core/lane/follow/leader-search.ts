@@ -1,7 +1,7 @@
 // Finds the next leader for submissions that wait here. Its first block may reach this follower late, so the follower
 // probes for it: soon at first, then ever more rarely, until the regular polls are just as frequent.
-import type { Clock } from '../../base/ports.js';
-import { TIMES } from '../../base/times.js';
+import type { Clock } from '../../ports/ports.js';
+import { TIMES } from '../../timings/times.js';
 
 export class LeaderSearch {
   private since: number | null = null;

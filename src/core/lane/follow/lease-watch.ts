@@ -9,10 +9,10 @@ import {
   type Members,
   type ProbeResult,
 } from '../../nodes/probe.js';
-import type { Random } from '../../base/ports.js';
+import type { Random } from '../../ports/ports.js';
 import { leaseState, type CallResult, type Height, type NodeReply, type NodeView } from '../../protocol/types.js';
-import type { Schedule } from '../../base/schedule.js';
-import { TIMES } from '../../base/times.js';
+import type { Schedule } from '../../ports/schedule.js';
+import { TIMES } from '../../timings/times.js';
 
 type Lease = CallResult['read_lease'];
 

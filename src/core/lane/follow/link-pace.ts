@@ -1,7 +1,7 @@
 // Checks whether this follower's link to the nodes can carry what the cluster writes. It compares the rate of its own
 // reads with the rate that the leader announces for its newest blocks. It only reports; no decision depends on it.
-import type { NodeReading } from '../../base/ports.js';
-import { factOf } from '../../format/presence.js';
+import type { NodeReading } from '../../ports/ports.js';
+import { factOf } from '../../format/heartbeat/presence.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 
 export interface LinkPace {

@@ -2,9 +2,9 @@
 // reports it on every node. Once all have reported it, another probe could show nothing more, so a promotion need not
 // wait for one more round trip. A hint proves nothing: if it misleads, `promote_leader` refuses.
 import { admittedViews, leaderOf, type ProbeResult } from '../../nodes/probe.js';
-import type { Clock } from '../../base/ports.js';
+import type { Clock } from '../../ports/ports.js';
 import type { Epoch, NodeView } from '../../protocol/types.js';
-import { TIMES } from '../../base/times.js';
+import { TIMES } from '../../timings/times.js';
 
 export interface LockHintsOptions {
   clock: Clock;

@@ -1,10 +1,10 @@
 // Tails every node for a follower (docs/PROTOCOL.md section 7). A node counts only after it has shown that it is
 // admitted. Its calls and its tail may reach two servers, so every answer of the tail must come from the incarnation
 // that the probe has shown (I7).
-import type { Clock } from '../../base/ports.js';
-import type { Schedule, Urgency } from '../../base/schedule.js';
-import { idBelow } from '../../format/block.js';
-import { pause } from '../../nodes/pause.js';
+import type { Clock } from '../../ports/ports.js';
+import type { Schedule, Urgency } from '../../ports/schedule.js';
+import { idBelow } from '../../format/chain/block.js';
+import { pause } from '../../base/pause.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 import { parseConfiguration, type Configuration } from '../../protocol/configuration.js';
 import type { Block, EntriesRead, Entry, Epoch, Hash, Height, NodeView } from '../../protocol/types.js';

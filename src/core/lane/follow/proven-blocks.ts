@@ -1,5 +1,5 @@
 // Applies the blocks that the tails of the nodes prove to be committed, in order (docs/PROTOCOL.md section 7).
-import type { NodePort } from '../../base/ports.js';
+import type { NodePort } from '../../ports/ports.js';
 import { committedPrefix, type LedgerAnomaly } from '../../protocol/ledger.js';
 import type { Block, Entry, Epoch, Hash, Height } from '../../protocol/types.js';
 import { forgetUpTo, type FollowedNode } from './followed-node.js';

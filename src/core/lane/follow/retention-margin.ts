@@ -1,7 +1,7 @@
 // Warns when a follower is about to fall out of the range that the nodes retain (docs/PROTOCOL.md section 7). Below
 // that range only a peer has the blocks that it needs. The warning comes while there is still time, once an episode. It
 // ends only with room to spare, so that a follower at the edge does not warn again and again.
-import { factOf } from '../../format/presence.js';
+import { factOf } from '../../format/heartbeat/presence.js';
 import type { Height, NodeView } from '../../protocol/types.js';
 
 export type RetentionMargin = 'inside' | 'falling' | 'outside';

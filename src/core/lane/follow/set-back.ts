@@ -2,7 +2,7 @@
 // resumed keeps its run id and its epoch, but has forgotten what it acknowledged. A sequencer announces only blocks
 // that are committed and on its disk, so q nodes held them then. A later probe of q nodes must show one that has them.
 import type { Height } from '../../protocol/types.js';
-import { highestAnnounced, type Announced } from '../../nodes/announced.js';
+import { highestAnnounced, type Announced } from '../../nodes/records/announced.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 
 export interface Missing {

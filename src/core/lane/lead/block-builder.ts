@@ -4,13 +4,13 @@
 // With `eager` it builds at once when there is work
 // that the producer takes. It builds one block at a time. With a child, a block holds only what the child can apply
 // in one turn, and the rest follows in the next turn.
-import { makeBlock } from '../../format/block.js';
-import { SeqError } from '../../base/errors.js';
-import type { Clock, Produced, Producer } from '../../base/ports.js';
-import { MOST_BLOCK_ITEMS, type Schedule } from '../../base/schedule.js';
+import { makeBlock } from '../../format/chain/block.js';
+import { SeqError } from '../../errors/errors.js';
+import type { Clock, Produced, Producer } from '../../ports/ports.js';
+import { MOST_BLOCK_ITEMS, type Schedule } from '../../ports/schedule.js';
 import { stepdownCode } from '../../protocol/term-codes.js';
 import type { Block, Hash, Height } from '../../protocol/types.js';
-import { TIMES } from '../../base/times.js';
+import { TIMES } from '../../timings/times.js';
 import { fenceOf } from '../../protocol/fence.js';
 import type { Inbox } from './inbox.js';
 import type { TermDriver } from './term-driver.js';

@@ -4,7 +4,7 @@
 // the monotonic clock.
 import type { ProbeResult } from '../../nodes/probe.js';
 import { medianClock, readingOf, wrongBy, type ClockReading } from '../../nodes/node-clocks.js';
-import { TIMES } from '../../base/times.js';
+import { TIMES } from '../../timings/times.js';
 
 /** A node's TIME, and when it was asked and answered on this process's monotonic clock. */
 export interface HeardTime {

@@ -1,12 +1,12 @@
 // Collects damage that a server cannot detect itself, as found by this sequencer's reads and terms (docs/PROTOCOL.md
 // section 8). A follower reports it to the leader until it is repaired. A leader sets the node aside and refills it,
 // once the other nodes form a quorum without it.
-import type { EmitEvent } from '../../base/events.js';
-import type { Clock, NodePort, Random, SequencerStatus } from '../../base/ports.js';
+import type { EmitEvent } from '../../ports/events.js';
+import type { Clock, NodePort, Random, SequencerStatus } from '../../ports/ports.js';
 import type { NodeProgress } from '../../protocol/node-progress.js';
 import type { ProbeResult } from '../../nodes/probe.js';
-import { reportDamage } from '../../nodes/requests.js';
-import { TIMES } from '../../base/times.js';
+import { reportDamage } from '../../nodes/records/requests.js';
+import { TIMES } from '../../timings/times.js';
 
 export interface DamageReportsOptions {
   id: string;

@@ -1,6 +1,6 @@
 // The underlying cause of a lost lease, for the term's record. The end code only says that the lease is gone. Pure.
-import { formatDuration } from '../../base/units.js';
-import type { NodeProblem } from '../../format/node-problems.js';
+import { formatDuration } from '../../text/units.js';
+import type { NodeProblem } from '../../format/heartbeat/node-problems.js';
 import type { TermEndCode } from '../../protocol/term-codes.js';
 
 const LEASE_LOSSES: readonly TermEndCode[] = ['LEASE_EXPIRED', 'FENCED', 'RENEWAL_FAILED'];

@@ -1,5 +1,5 @@
 // An item that waits in the inbox for its answer, and the refusals that the parts of the inbox share.
-import type { Item, SubmitOutcome } from '../../base/ports.js';
+import type { Item, SubmitOutcome } from '../../ports/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 
 export type Answer = (outcome: SubmitOutcome) => void;

@@ -1,10 +1,10 @@
 // Admits submitted items and queues them for a block: bounded, de-duplicated, each answered exactly once
 // (docs/PROTOCOL.md sections 3 and 6). `committed`: the block is committed and synced (I10). `refused`: the item can be
 // in no block. `unknown`: everything else. proposals.ts takes over once an item is in a block.
-import { encodedItemSize, keyProblem } from '../../format/items.js';
-import { invariant } from '../../base/errors.js';
-import type { BatchOrder, CommittedBlock, Item, SubmitOutcome } from '../../base/ports.js';
-import { MOST_BLOCK_ITEMS } from '../../base/schedule.js';
+import { encodedItemSize, keyProblem } from '../../format/chain/items.js';
+import { invariant } from '../../errors/errors.js';
+import type { BatchOrder, CommittedBlock, Item, SubmitOutcome } from '../../ports/ports.js';
+import { MOST_BLOCK_ITEMS } from '../../ports/schedule.js';
 import type { Epoch, Hash, Height } from '../../protocol/types.js';
 import { byProducer, conflict, notLeader, type Answer, type Entry } from './inbox-entry.js';
 import { Proposals } from './proposals.js';

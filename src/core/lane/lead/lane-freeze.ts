@@ -1,9 +1,9 @@
 // Enforces a lane's freeze at its leader (docs/PROTOCOL.md, I19). It makes the inbox refuse new items, confirms the
 // height at which the accepted ones are committed, and removes the freeze from the configuration when it expires.
-import type { Clock, NodePort, SubmitOutcome } from '../../base/ports.js';
-import type { Cancel, Schedule } from '../../base/schedule.js';
-import { describeFreeze } from '../../format/describe-freeze.js';
-import { auditChange } from '../../nodes/audit-record.js';
+import type { Clock, NodePort, SubmitOutcome } from '../../ports/ports.js';
+import type { Cancel, Schedule } from '../../ports/schedule.js';
+import { describeFreeze } from '../../format/node-records/describe-freeze.js';
+import { auditChange } from '../../nodes/records/audit-record.js';
 import type { Freeze } from '../../protocol/freeze.js';
 import type { Height } from '../../protocol/types.js';
 import type { BlockBuilder } from './block-builder.js';

@@ -2,8 +2,8 @@
 // agrees on one producer and its format. If it has not yet, because an older version made it or none was named, its
 // existing blocks decide. The first leader then records the producer on the nodes, like any other change of the agreed
 // settings.
-import type { ChainStore } from '../../base/ports.js';
-import { decodeBlockData } from '../../format/items.js';
+import type { ChainStore } from '../../ports/ports.js';
+import { decodeBlockData } from '../../format/chain/items.js';
 import type { Configuration } from '../../protocol/configuration.js';
 import { AGREED_PRODUCERS, producerText } from '../../protocol/producers.js';
 import type { Height } from '../../protocol/types.js';

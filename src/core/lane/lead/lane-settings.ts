@@ -1,7 +1,7 @@
 // Completes the agreed settings of a lane, and detects when this sequencer contradicts them (docs/PROTOCOL.md section
 // 10). The first leader records on the nodes what is still undecided: the producer, the open settings, and a format
 // level that was raised while nobody led. All of it goes into one change, so it costs one renewal of the term.
-import { formatSettingValue } from '../../base/setting-text.js';
+import { formatSettingValue } from '../../text/setting-text.js';
 import type { Configuration } from '../../protocol/configuration.js';
 import { NUMERIC_SETTINGS, type NamedNumericSetting } from '../../protocol/lane-settings.js';
 import { closing, isOpen, type ChosenSettings } from '../../protocol/open-settings.js';

@@ -1,17 +1,17 @@
 // Runs one leadership, from a promotion to the release of the locks (docs/PROTOCOL.md sections 5 and 6). It runs term
 // after term for as long as the term is renewed; to everybody else that is one leadership. When the last term ends, the
 // lock is released first, before any follow-up work.
-import { usableLeaseMs, type Timing } from '../../base/config.js';
-import type { EmitEvent } from '../../base/events.js';
-import type { ChainStore, Clock, NodePort, Producer, Random } from '../../base/ports.js';
+import { usableLeaseMs, type Timing } from '../../timings/config.js';
+import type { EmitEvent } from '../../ports/events.js';
+import type { ChainStore, Clock, NodePort, Producer, Random } from '../../ports/ports.js';
 import { newest } from '../../protocol/configuration.js';
 import type { Standing } from '../../protocol/node-progress.js';
 import { notedChange, votesUnder } from '../../protocol/reconfigure.js';
 import type { TermEnd } from '../../protocol/term-codes.js';
 import type { LocalChain, TermSettings } from '../../protocol/term-state.js';
 import type { Block, Epoch, HeadFacts, LeaderRequest } from '../../protocol/types.js';
-import type { Schedule } from '../../base/schedule.js';
-import { TIMES } from '../../base/times.js';
+import type { Schedule } from '../../ports/schedule.js';
+import { TIMES } from '../../timings/times.js';
 import type { DamageReports } from './damage-reports.js';
 import { probe, votesOf, type ProbeResult } from '../../nodes/probe.js';
 import type { Membership } from './membership.js';

@@ -1,7 +1,7 @@
 // Gives a large call the time limit that the link to its node needs (docs/PROTOCOL.md section 6.1). Every link is
 // assumed to be fast at first. A timeout of a large call halves the estimated rate, and an answer raises it again. So a
 // slow link costs a few retries once, and a silent node is still noticed soon.
-import type { NodePort } from '../../base/ports.js';
+import type { NodePort } from '../../ports/ports.js';
 import type { NodeReply } from '../../protocol/types.js';
 
 /** The bounds of the estimated rate, in bytes per ms. The upper one is 50 MB/s. */

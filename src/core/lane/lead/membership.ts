@@ -1,8 +1,8 @@
 // Tracks the members of the cluster, as far as this sequencer knows them (docs/PROTOCOL.md section 8, I13). It learns
 // the configuration from the records of the nodes, whatever list it was started with. Each term counts by the
 // configuration that was known when the term began. After a replacement, the node is asked at its new address.
-import { clusterNamed, isRetired } from '../../format/generation.js';
-import type { NodePort } from '../../base/ports.js';
+import { clusterNamed, isRetired } from '../../format/chain/generation.js';
+import type { NodePort } from '../../ports/ports.js';
 import {
   compareVersions,
   contradicts,
@@ -17,7 +17,7 @@ import {
   type Configuration,
   type Version,
 } from '../../protocol/configuration.js';
-import { shownAsOther, showsIncarnation } from '../../nodes/node-address.js';
+import { shownAsOther, showsIncarnation } from '../../nodes/discovery/node-address.js';
 import { settingsFrom, type ChosenSettings } from '../../protocol/open-settings.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';

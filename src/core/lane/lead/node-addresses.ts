@@ -1,12 +1,12 @@
 // Chooses the address of a node whose listed and agreed addresses differ. An address is a hint. A list may be older
 // than the cluster, and an agreed address may not be reached from here. So both are asked from time to time, and the
-// port moves to the server that is the node (nodes/node-address.ts).
-import type { EmitEvent } from '../../base/events.js';
-import { showsIncarnation, whichAddress } from '../../nodes/node-address.js';
-import type { NodePort } from '../../base/ports.js';
+// port moves to the server that is the node (nodes/discovery/node-address.ts).
+import type { EmitEvent } from '../../ports/events.js';
+import { showsIncarnation, whichAddress } from '../../nodes/discovery/node-address.js';
+import type { NodePort } from '../../ports/ports.js';
 import { memberOf, type Configuration, type Member } from '../../protocol/configuration.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
-import type { Schedule } from '../../base/schedule.js';
+import type { Schedule } from '../../ports/schedule.js';
 
 export interface NodeAddressesOptions {
   /** Grows when a member is opened. */

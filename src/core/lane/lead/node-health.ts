@@ -1,6 +1,6 @@
 // Derives the leader's view of each node from the replies that one term receives. The view is published in the presence
 // record for `seq status`, `doctor`, `repair` and `watch`. No decision of the protocol depends on it.
-import type { NodeProblem } from '../../format/node-problems.js';
+import type { NodeProblem } from '../../format/heartbeat/node-problems.js';
 import { isCandidate, isMember } from '../../protocol/members.js';
 import { describeUnknown } from '../../protocol/no-answer.js';
 import { isNamed, type NodeIndex } from '../../protocol/node-progress.js';

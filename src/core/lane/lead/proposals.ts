@@ -1,6 +1,6 @@
 // The items of the inbox that are in proposed blocks. They get their outcome when the height of their block is decided,
 // or `unknown` when their term has ended and that takes too long.
-import type { CommittedBlock, Item, SubmitOutcome } from '../../base/ports.js';
+import type { CommittedBlock, Item, SubmitOutcome } from '../../ports/ports.js';
 import type { Epoch, Hash, Height } from '../../protocol/types.js';
 import { byProducer, notLeader, type Entry } from './inbox-entry.js';
 import type { ReceiptOptions, Receipts } from './receipts.js';

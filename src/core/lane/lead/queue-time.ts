@@ -1,7 +1,7 @@
 // Decides whether the work ahead of a new request exceeds `--max-queue-time` (docs/HTTP.md, "Overload"). The queue
 // drains at the speed of the child, or of full blocks, whichever is slower. What is not measured yet refuses nothing.
-import type { ChildPace } from '../../base/child-pace.js';
-import type { SubmitOutcome } from '../../base/ports.js';
+import type { ChildPace } from '../../ports/child-pace.js';
+import type { SubmitOutcome } from '../../ports/ports.js';
 
 /** The fastest of the last full blocks counts, so that one slow commit refuses nothing. */
 const FULL_BLOCKS = { min: 2, max: 3 };

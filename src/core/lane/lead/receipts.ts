@@ -1,7 +1,7 @@
 // Makes the receipts of the inbox from the store. A key always gets the receipt of its first place in the chain, and
 // no receipt is given before its block is synced (I10).
-import type { ChainStore, Clock, Item, Receipt, SubmitOutcome } from '../../base/ports.js';
-import { itemDigest } from '../../format/items.js';
+import type { ChainStore, Clock, Item, Receipt, SubmitOutcome } from '../../ports/ports.js';
+import { itemDigest } from '../../format/chain/items.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import { conflict, type Entry } from './inbox-entry.js';
 

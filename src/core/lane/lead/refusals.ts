@@ -1,9 +1,9 @@
 // Remembers the items that the producer has lately refused. A client that lost the answer sends its items again. Judged
 // anew, a refused one could be taken behind the items that followed it. A refusal may rest on a state that passes, such
 // as a gap between nonces, so it is forgotten after a while. Refusals are in no block: only their leader knows them.
-import type { Clock, Item } from '../../base/ports.js';
-import { itemDigest } from '../../format/items.js';
-import { TIMES } from '../../base/times.js';
+import type { Clock, Item } from '../../ports/ports.js';
+import { itemDigest } from '../../format/chain/items.js';
+import { TIMES } from '../../timings/times.js';
 
 const MOST_BYTES = 4 * 1024 * 1024;
 /** What an entry costs beside its key and its reason. */

@@ -2,13 +2,13 @@
 // sections 2 and 6). A leader repairs nodes by itself all the time. A request adds two things. The leader acts at once,
 // even on nodes that it had given up for this term. And it sets aside a stream that only a reader can know to be
 // damaged. A request never makes the leader write anything that it would not write anyway.
-import { pause } from '../../nodes/pause.js';
-import type { ChainStore, Clock, NodePort } from '../../base/ports.js';
-import type { LeaderAnswer } from '../../format/leader-answer.js';
+import { pause } from '../../base/pause.js';
+import type { ChainStore, Clock, NodePort } from '../../ports/ports.js';
+import type { LeaderAnswer } from '../../format/node-records/leader-answer.js';
 import type { Hash, Height, LeaderRequest } from '../../protocol/types.js';
 import type { NodeProgress } from '../../protocol/node-progress.js';
 import type { TermDriver } from './term-driver.js';
-import { TIMES } from '../../base/times.js';
+import { TIMES } from '../../timings/times.js';
 
 export interface RepairOrder {
   digest: string;

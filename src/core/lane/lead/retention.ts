@@ -2,8 +2,8 @@
 // memory (docs/PROTOCOL.md section 6). All nodes hold the same blocks, so they fill up together. A full node still
 // takes blocks, but it cannot be filled anew. Each narrowing step frees about a fifth, and must have worked before the
 // next step. Widening needs clear room. localChain still bounds what is trimmed.
-import type { Limits } from '../../base/config.js';
-import type { MemoryUse } from '../../base/schedule.js';
+import type { Limits } from '../../timings/config.js';
+import type { MemoryUse } from '../../ports/schedule.js';
 import type { Height } from '../../protocol/types.js';
 
 export interface RetentionOptions {

@@ -1,7 +1,7 @@
 // Decides whether a key that is not found was never seen, or may have been forgotten (docs/PROTOCOL.md section 6). Only
 // durations are compared, so the wall clocks of callers and sequencers do not matter. Pure.
-import { duration } from '../../base/duration.js';
-import type { DedupWindow, SubmitOutcome } from '../../base/ports.js';
+import { duration } from '../../text/duration.js';
+import type { DedupWindow, SubmitOutcome } from '../../ports/ports.js';
 
 /** Allows for the retry's time in transit, and for two leaders' different readings of the nodes' clocks. */
 const MAX_MARGIN_MS = 2000;

@@ -2,14 +2,14 @@
 // answers back, one at a time. It decides nothing itself. It releases the locks when the term has ended, unless the
 // term is being renewed (docs/PROTOCOL.md section 6.7).
 import { tellAll } from '../../nodes/ask-all.js';
-import type { BackfillBatch, ChainStore, Clock, NodePort } from '../../base/ports.js';
+import type { BackfillBatch, ChainStore, Clock, NodePort } from '../../ports/ports.js';
 import type { MembersChange } from '../../protocol/configuration.js';
 import { configurationOf } from '../../protocol/members.js';
 import { counts } from '../../protocol/node-progress.js';
 import type { Standing } from '../../protocol/node-progress.js';
 import { LinkRates } from './link-rates.js';
 import { NodeHealth } from './node-health.js';
-import type { NodeProblem } from '../../format/node-problems.js';
+import type { NodeProblem } from '../../format/heartbeat/node-problems.js';
 import { mayExtend } from '../../protocol/leading.js';
 import { nextWake, step } from '../../protocol/term.js';
 import {
@@ -33,7 +33,7 @@ import type {
   NodeReply,
   NodeView,
 } from '../../protocol/types.js';
-import { TIMES } from '../../base/times.js';
+import { TIMES } from '../../timings/times.js';
 
 /** A backfill batch stays below these limits, but has at least one block. */
 const BATCH = { bytes: 1024 * 1024, blocks: 128 };

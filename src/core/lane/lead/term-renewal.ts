@@ -2,12 +2,12 @@
 // that a node that never comes back does not cause one renewal after another. It also finds the epoch that must be
 // raised before the next term can reach a node.
 import { backoffMs } from '../../protocol/backoff.js';
-import type { Clock, NodePort } from '../../base/ports.js';
+import type { Clock, NodePort } from '../../ports/ports.js';
 import type { NodeProgress } from '../../protocol/node-progress.js';
 import { incarnationNamed, type Configuration } from '../../protocol/configuration.js';
 import { MAX_EPOCH_LEAP, type Epoch } from '../../protocol/types.js';
 import type { ProbeResult } from '../../nodes/probe.js';
-import { TIMES } from '../../base/times.js';
+import { TIMES } from '../../timings/times.js';
 
 const NEVER = { count: 0, at: -Infinity };
 

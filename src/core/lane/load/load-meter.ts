@@ -1,10 +1,10 @@
 // Measures the load and latency of one lane (docs/MONITORING.md). It works once per block, never per item, and has no
 // timer: unfinished work is examined whenever a summary is made.
-import type { Timing } from '../../base/config.js';
-import type { ErrorCode } from '../../base/error-codes.js';
-import { IDLE_LOAD, type Bottleneck, type EventLoopDelays, type LoadApi, type LoadSummary } from '../../base/load.js';
-import type { Clock } from '../../base/ports.js';
-import type { PublishedLoad } from '../../format/load-summary.js';
+import type { Timing } from '../../timings/config.js';
+import type { ErrorCode } from '../../errors/error-codes.js';
+import { IDLE_LOAD, type Bottleneck, type EventLoopDelays, type LoadApi, type LoadSummary } from '../../ports/load.js';
+import type { Clock } from '../../ports/ports.js';
+import type { PublishedLoad } from '../../format/heartbeat/load-summary.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import type { Inbox, ProposedItems } from '../lead/inbox.js';
 import { COUNTER, LATENCY, LoadWindow } from './load-window.js';

@@ -1,6 +1,6 @@
 // Counters and latency histograms over a sliding window. The window consists of the current period and the one before
 // it, so it needs no timer, and its size does not depend on the load. Pure.
-import { LATENCY_NAMES, type LoadSummary } from '../../base/load.js';
+import { LATENCY_NAMES, type LoadSummary } from '../../ports/load.js';
 
 /** A bucket is 5 % wider than the one below it. */
 const BUCKETS_PER_E = 20;

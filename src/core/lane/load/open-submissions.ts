@@ -1,6 +1,6 @@
 // The submissions of a lane that have no response yet. Every request enters and leaves, so this is a linked list,
 // which hashes nothing. Pure.
-import type { LoadSummary } from '../../base/load.js';
+import type { LoadSummary } from '../../ports/load.js';
 
 interface Submission {
   items: number;

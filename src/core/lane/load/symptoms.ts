@@ -1,6 +1,6 @@
 // Decides which delays count as slow, and when a symptom is sustained (docs/MONITORING.md). Pure.
-import type { Timing } from '../../base/config.js';
-import type { SustainedSymptom, Symptom } from '../../base/load.js';
+import type { Timing } from '../../timings/config.js';
+import type { SustainedSymptom, Symptom } from '../../ports/load.js';
 
 /** A symptom is sustained once it has affected 10 of the last 20 seconds, and ends after 6 seconds without it. */
 const MIN_AFFECTED_SECONDS = 10;

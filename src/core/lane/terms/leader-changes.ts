@@ -1,8 +1,8 @@
 // Decides which leader changes a sequencer has not logged yet, and what it knows about each. Pure.
-import type { LeaderChange } from '../../base/events.js';
-import type { StoredTerm } from '../../base/ports.js';
-import { describeTermEnd, recordedTerms, type RecordedTerm } from '../../format/recorded-terms.js';
-import type { TermEndRecord, TermRecord } from '../../format/term-record.js';
+import type { LeaderChange } from '../../ports/events.js';
+import type { StoredTerm } from '../../ports/ports.js';
+import { describeTermEnd, recordedTerms, type RecordedTerm } from '../../format/node-records/recorded-terms.js';
+import type { TermEndRecord, TermRecord } from '../../format/node-records/term-record.js';
 import type { Epoch } from '../../protocol/types.js';
 
 export interface KnownLeader {

@@ -1,8 +1,8 @@
 // The recent unplanned failovers in a term log. A sequencer publishes them with its heartbeat, so that `seq status` can
 // report a flapping lane without reading the log. Pure.
-import { FLAPPING } from '../../base/flapping.js';
-import { describeTermEnd, recordedTerms } from '../../format/recorded-terms.js';
-import type { TermRecord } from '../../format/term-record.js';
+import { FLAPPING } from '../../timings/flapping.js';
+import { describeTermEnd, recordedTerms } from '../../format/node-records/recorded-terms.js';
+import type { TermRecord } from '../../format/node-records/term-record.js';
 
 export interface RecentFailovers {
   /** The time of each successor's first block, oldest first. */

@@ -1,8 +1,8 @@
 // One sequencer's copy of the lane's term log or event log, and its exchange with the nodes (docs/PROTOCOL.md section
 // 2). The copy is in the store, so it can refill a node that lost its data, or all nodes after a power cut. Nothing
 // waits for these logs, and no decision of the protocol depends on them.
-import type { ChainStore, ClusterIdentity, NodePort } from '../../base/ports.js';
-import { maxLogRecords, mergeTermLogs, termLogDigest } from '../../format/term-record.js';
+import type { ChainStore, ClusterIdentity, NodePort } from '../../ports/ports.js';
+import { maxLogRecords, mergeTermLogs, termLogDigest } from '../../format/node-records/term-record.js';
 import { tellAll } from '../../nodes/ask-all.js';
 import type { LogName } from '../../protocol/types.js';
 

@@ -1,10 +1,15 @@
 // Records this sequencer's terms in the term log, and logs every leader change of the lane. It works on timers through
 // the host's schedule, so that it delays neither a commit nor a failover.
-import { SeqError } from '../../base/errors.js';
-import type { Cancel } from '../../base/schedule.js';
-import { TIMES } from '../../base/times.js';
-import type { ChainStore, NodePort } from '../../base/ports.js';
-import { readTermRecords, writeTermRecord, type Stamp, type TermRecord } from '../../format/term-record.js';
+import { SeqError } from '../../errors/errors.js';
+import type { Cancel } from '../../ports/schedule.js';
+import { TIMES } from '../../timings/times.js';
+import type { ChainStore, NodePort } from '../../ports/ports.js';
+import {
+  readTermRecords,
+  writeTermRecord,
+  type Stamp,
+  type TermRecord,
+} from '../../format/node-records/term-record.js';
 import { backoffMs } from '../../protocol/backoff.js';
 import type { TermEnd } from '../../protocol/term-codes.js';
 import type { Epoch, Header, HeadFacts, Height } from '../../protocol/types.js';

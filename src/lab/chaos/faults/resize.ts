@@ -1,6 +1,6 @@
 // The fault `resize`: spare servers become nodes while clients submit and other faults strike, and leave again. Each
 // step is the shipped command, given again until it is done, as an operator gives it.
-import { SeqError } from '../../../core/base/errors.js';
+import { SeqError } from '../../../core/errors/errors.js';
 import type { PrivateCluster } from '../../private-cluster.js';
 import { sleep, type Fault } from './targets.js';
 

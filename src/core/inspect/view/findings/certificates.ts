@@ -1,6 +1,6 @@
 // Expired and untrusted certificates, as the sequencers report them. Their open connections hide both. Pure.
 import { groupBy } from '../../../base/group-by.js';
-import { seq } from '../../../base/steps.js';
+import { seq } from '../../../errors/steps.js';
 import { idsOf, list, type Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 

@@ -1,14 +1,19 @@
 // What the sequencers say about their children (docs/EXEC.md): one that fails, is behind, has no snapshots that serve,
 // or replays blocks to something else than was recorded. Pure.
 import { groupBy } from '../../../base/group-by.js';
-import { advice, seq, type NextStep } from '../../../base/steps.js';
-import { describeRewrite, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../../format/child-report.js';
-import type { ChildReport } from '../../../base/child-report.js';
-import type { Rewrite } from '../../../base/state-history.js';
-import type { FaultId } from '../fault-id.js';
-import { isRunning, type SequencerRow } from '../presence.js';
-import { fact, mention, time } from '../statements.js';
-import { afterWrongSnapshot, fixChild, restoreDependency, withoutSnapshot } from '../why-unable.js';
+import { advice, seq, type NextStep } from '../../../errors/steps.js';
+import {
+  describeRewrite,
+  NOT_DETERMINISTIC,
+  stepsAfter,
+  withLastWords,
+} from '../../../format/heartbeat/child-report.js';
+import type { ChildReport } from '../../../ports/child-report.js';
+import type { Rewrite } from '../../../ports/state-history.js';
+import type { FaultId } from '../text/fault-id.js';
+import { isRunning, type SequencerRow } from '../sequencers/presence.js';
+import { fact, mention, time } from '../text/statements.js';
+import { afterWrongSnapshot, fixChild, restoreDependency, withoutSnapshot } from '../sequencers/why-unable.js';
 import { idsOf, list, type Facts } from './facts.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Reason, type Topic } from './topic.js';
 

@@ -1,11 +1,11 @@
 // Findings about the cluster as a whole: whether it is one cluster with one chain, and whether a quorum can vote. Pure.
 import { groupBy } from '../../../base/group-by.js';
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, manual, seq, type NextStep } from '../../../base/steps.js';
-import { clusterNamed, familyOf, isRetired } from '../../../format/generation.js';
-import { USE_NEWER_RELEASE } from '../../../format/newer.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
+import { advice, manual, seq, type NextStep } from '../../../errors/steps.js';
+import { clusterNamed, familyOf, isRetired } from '../../../format/chain/generation.js';
+import { USE_NEWER_RELEASE } from '../../../format/versions/newer.js';
 import { serverOf } from '../../../protocol/types.js';
-import { addIfNew, INIT_IF_NEW, unknownLaneSteps } from '../../../nodes/unknown-lane.js';
+import { addIfNew, INIT_IF_NEW, unknownLaneSteps } from '../../../nodes/discovery/unknown-lane.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { isHeld } from '../standstill.js';
 import { idsOf, isSilent, list, members, type Facts } from './facts.js';
@@ -16,7 +16,7 @@ import { RECOVER, RECOVER_ALL, RECOVER_FROM_STORE, restart } from './intents.js'
 import { reviveNodes } from './revive.js';
 import { joinRoster, recoveryFinding } from './roster.js';
 import { protectedReports, recoverReportedChain } from './start-reports.js';
-import { describeStores } from '../../../nodes/start-reports.js';
+import { describeStores } from '../../../nodes/records/start-reports.js';
 
 const FINDINGS = {
   WRONG_CLUSTER: { kind: 'availability', severity: 'CRIT', check: 'quorum', explanation: 'shared' },

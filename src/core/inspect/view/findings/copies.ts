@@ -1,10 +1,10 @@
 // Blocks that lack a copy which the operator expects them to have (I20, docs/GUARANTEES.md). Pure.
-import { advice, blank, restartRunning, seq } from '../../../base/steps.js';
-import { formatSize } from '../../../base/units.js';
-import type { UncopiedLimit } from '../../../format/copy-reports.js';
-import { blocksText } from '../copy-facts.js';
-import { activeLeader } from '../leader-view.js';
-import { isRunning, type SequencerRow } from '../presence.js';
+import { advice, blank, restartRunning, seq } from '../../../errors/steps.js';
+import { formatSize } from '../../../text/units.js';
+import type { UncopiedLimit } from '../../../format/heartbeat/copy-reports.js';
+import { blocksText } from '../sequencers/copy-facts.js';
+import { activeLeader } from '../nodes/leader-view.js';
+import { isRunning, type SequencerRow } from '../sequencers/presence.js';
 import type { Facts } from './facts.js';
 import { restart, type Intent } from './intents.js';
 import { withoutRetired } from './known-stores.js';

@@ -1,9 +1,9 @@
 // Reports the sequencers that an operator has cordoned. A cordon is planned, so it changes no verdict.
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { seq, type SeqStep } from '../../../base/steps.js';
-import { describeCordon } from '../../../format/cordon.js';
-import type { ReportedCordon } from '../cordons.js';
-import type { SequencerRow } from '../presence.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
+import { seq, type SeqStep } from '../../../errors/steps.js';
+import { describeCordon } from '../../../format/heartbeat/cordon.js';
+import type { ReportedCordon } from '../sequencers/cordons.js';
+import type { SequencerRow } from '../sequencers/presence.js';
 import { aboutSequencer, observed, type Declarations, type Topic } from './topic.js';
 
 const FINDINGS = {

@@ -1,6 +1,6 @@
 // Findings about the tokens and client certificates with which sequencers are called. Pure.
-import { advice } from '../../../base/steps.js';
-import type { SequencerRow } from '../presence.js';
+import { advice } from '../../../errors/steps.js';
+import type { SequencerRow } from '../sequencers/presence.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {

@@ -1,7 +1,7 @@
 // A sequencer whose store was deleted keeps writing to the open files, so nothing else shows the loss. Pure.
-import { advice, blank, restartRunning, seq } from '../../../base/steps.js';
-import type { SequencerRow } from '../presence.js';
-import { canLead } from '../why-unable.js';
+import { advice, blank, restartRunning, seq } from '../../../errors/steps.js';
+import type { SequencerRow } from '../sequencers/presence.js';
+import { canLead } from '../sequencers/why-unable.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {

@@ -1,8 +1,8 @@
 // Notices about errors that a sequencer reports and that need not be a fault of the cluster. Pure.
 import { groupBy } from '../../../base/group-by.js';
-import { seq } from '../../../base/steps.js';
-import { REPORT_WINDOW_MS } from '../../../format/host-reports.js';
-import type { SequencerRow } from '../presence.js';
+import { seq } from '../../../errors/steps.js';
+import { REPORT_WINDOW_MS } from '../../../format/heartbeat/host-reports.js';
+import type { SequencerRow } from '../sequencers/presence.js';
 import { list } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 

@@ -1,19 +1,19 @@
 // What every finding is made from, and the words and steps that all of them share. Pure.
-import { advice, blank, essential, seq, type NextStep, type SeqStep, type StepFlags } from '../../../base/steps.js';
-import { isAboutCertificate, mismatchedProtocol } from '../../../base/tls-causes.js';
-import { reachCommand } from '../reach-command.js';
-import { clusterNamed, familyOf, generationOf } from '../../../format/generation.js';
-import { deniedNext, locksUsOut } from '../no-answer.js';
-import type { CopiedNode } from '../copied-node.js';
-import type { OffClock } from '../off-clocks.js';
-import type { OtherLeader } from '../other-leader.js';
+import { advice, blank, essential, seq, type NextStep, type SeqStep, type StepFlags } from '../../../errors/steps.js';
+import { isAboutCertificate, mismatchedProtocol } from '../../../net/tls-causes.js';
+import { reachCommand } from '../nodes/reach-command.js';
+import { clusterNamed, familyOf, generationOf } from '../../../format/chain/generation.js';
+import { deniedNext, locksUsOut } from '../nodes/no-answer.js';
+import type { CopiedNode } from '../nodes/copied-node.js';
+import type { OffClock } from '../nodes/off-clocks.js';
+import type { OtherLeader } from '../sequencers/other-leader.js';
 import type { ClusterView, Diagnosis, NodeRow, SummarizeOptions } from '../cluster-view.js';
-import type { FaultId } from '../fault-id.js';
-import { verb } from '../words.js';
-import { repairDisk, whyNoWrites } from '../write-refusal.js';
+import type { FaultId } from '../text/fault-id.js';
+import { verb } from '../text/words.js';
+import { repairDisk, whyNoWrites } from '../nodes/write-refusal.js';
 import { groupBy } from '../../../base/group-by.js';
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import type { StartFacts } from '../../../format/start-report.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
+import type { StartFacts } from '../../../format/node-records/start-report.js';
 
 export type Facts = Omit<ClusterView, keyof Diagnosis> & {
   /** '' is the default lane. */

@@ -1,13 +1,13 @@
 // Repeated unplanned failovers. They change the verdict only while a child process keeps causing them. Pure.
-import { duration } from '../../../base/duration.js';
-import { FLAPPING } from '../../../base/flapping.js';
-import { seq } from '../../../base/steps.js';
-import { formatDuration } from '../../../base/units.js';
+import { duration } from '../../../text/duration.js';
+import { FLAPPING } from '../../../timings/flapping.js';
+import { seq } from '../../../errors/steps.js';
+import { formatDuration } from '../../../text/units.js';
 import { blameOtherLane, childFaults } from './children.js';
 import type { Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
-import { fact, mention, time } from '../statements.js';
-import { lastingFailure } from '../../../format/child-report.js';
+import { fact, mention, time } from '../text/statements.js';
+import { lastingFailure } from '../../../format/heartbeat/child-report.js';
 
 const WINDOW = duration(FLAPPING.windowMs);
 const SINCE = formatDuration(FLAPPING.windowMs);

@@ -1,9 +1,9 @@
 // The finding for a lane that has stopped because two chains exist (docs/RECOVERY.md, "A forked chain"). Pure. No step
 // chooses a side, so every command in it is advice.
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { namesText } from '../../../base/names-text.js';
-import { advice, seq } from '../../../base/steps.js';
-import { forkText } from '../../../nodes/roster-posts.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
+import { namesText } from '../../../text/names-text.js';
+import { advice, seq } from '../../../errors/steps.js';
+import { forkText } from '../../../nodes/records/roster-posts.js';
 import { openForks } from '../../../protocol/roster.js';
 import type { SummarizeOptions } from '../cluster-view.js';
 import type { Facts } from './facts.js';

@@ -1,6 +1,6 @@
 // A freeze is planned maintenance, so it changes no verdict and has no alert. Pure.
-import { seq } from '../../../base/steps.js';
-import { describeFreeze } from '../../../format/describe-freeze.js';
+import { seq } from '../../../errors/steps.js';
+import { describeFreeze } from '../../../format/node-records/describe-freeze.js';
 import { observed, type Declarations, type Topic } from './topic.js';
 
 const FINDINGS = { LANE_FROZEN: { kind: 'notice', explanation: 'shared' } } satisfies Declarations;

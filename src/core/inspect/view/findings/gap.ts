@@ -1,7 +1,7 @@
 // The steps for a lane whose running sequencers all end below the nodes' oldest block (docs/RECOVERY.md). Pure.
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, essential, manual, type NextStep } from '../../../base/steps.js';
-import { holdsOtherChain } from '../why-unable.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
+import { advice, essential, manual, type NextStep } from '../../../errors/steps.js';
+import { holdsOtherChain } from '../sequencers/why-unable.js';
 import { members, type Facts } from './facts.js';
 import { RECOVER, RECOVER_ALL, type Intent } from './intents.js';
 

@@ -1,6 +1,6 @@
 // A lane's group has no standby, no process at all, or not what a moving lane needs. No other group takes over, so the
 // steps must name the group.
-import { advice, essential, seq, type NextStep } from '../../../base/steps.js';
+import { advice, essential, seq, type NextStep } from '../../../errors/steps.js';
 import type { SummarizeOptions } from '../cluster-view.js';
 import type { Facts } from './facts.js';
 import { describeRetired, retiredIds, withoutRetired } from './known-stores.js';

@@ -1,8 +1,8 @@
 // Automatic recovery is switched in two places, the lanes' settings and the stores' roster. A command that is
 // interrupted between the two leaves it on in the lanes only, and then nothing recovers a power cut. Pure.
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, seq, type NextStep } from '../../../base/steps.js';
-import type { Posts } from '../../../nodes/roster-posts.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
+import { advice, seq, type NextStep } from '../../../errors/steps.js';
+import type { Posts } from '../../../nodes/records/roster-posts.js';
 import { isMember, isOn } from '../../../protocol/roster.js';
 import { observed, type Declarations, type Topic } from './topic.js';
 

@@ -1,7 +1,7 @@
 // The steps that take the leadership away from an impaired sequencer. Pure.
-import { seq, type NextStep } from '../../../base/steps.js';
+import { seq, type NextStep } from '../../../errors/steps.js';
 import type { SummarizeOptions } from '../cluster-view.js';
-import type { SequencerRow } from '../presence.js';
+import type { SequencerRow } from '../sequencers/presence.js';
 import { idsOf, isSilent, type Facts } from './facts.js';
 
 /** Empty unless one of the `others` is known to be better off. */

@@ -1,20 +1,20 @@
 // The harm that the flags of one host do to a lane. A difference alone is no finding, because rolling changes and a
 // single backup host are normal. A sequencer without a summary is unknown, and is never blamed. Pure.
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, blank, isBlank, restartRunning, seq } from '../../../base/steps.js';
-import type { NextStep, SeqStep, StepFlags } from '../../../base/steps.js';
-import { GUARDS, hasBackup, hasChild, type SettingsSummary } from '../../../format/settings-summary.js';
-import { flagValue } from '../../../nodes/retyped-start.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
+import { advice, blank, isBlank, restartRunning, seq } from '../../../errors/steps.js';
+import type { NextStep, SeqStep, StepFlags } from '../../../errors/steps.js';
+import { GUARDS, hasBackup, hasChild, type SettingsSummary } from '../../../format/node-records/settings-summary.js';
+import { flagValue } from '../../../nodes/records/retyped-start.js';
 import type { Statement, SummarizeOptions } from '../cluster-view.js';
-import type { FaultId } from '../fault-id.js';
-import { isRunning, type AbsentSequencer, type SequencerRow } from '../presence.js';
-import { isFresh } from '../summaries.js';
-import { verb } from '../words.js';
+import type { FaultId } from '../text/fault-id.js';
+import { isRunning, type AbsentSequencer, type SequencerRow } from '../sequencers/presence.js';
+import { isFresh } from '../sequencers/summaries.js';
+import { verb } from '../text/words.js';
 import { list, type Facts } from './facts.js';
 import { restart } from './intents.js';
 import { withoutRetired } from './known-stores.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
-import { fact, time } from '../statements.js';
+import { fact, time } from '../text/statements.js';
 
 const SERVICE = { kind: 'service', severity: 'WARN', check: 'leader', alert: { next: seq('doctor') } } as const;
 

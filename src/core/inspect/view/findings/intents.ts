@@ -1,6 +1,6 @@
 // What a rule asks for. Only the planner knows whether it can succeed, and which command does it (planner/). Pure.
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { blank, seq, type NextStep, type StepFlags } from '../../../base/steps.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
+import { blank, seq, type NextStep, type StepFlags } from '../../../errors/steps.js';
 import type { Seat } from '../../../protocol/roster.js';
 
 /** Start sequencers as they were last started. */

@@ -1,7 +1,7 @@
 // What the roster says about sequencers that do not run: where their stores are, and which were retired. Pure.
 import { isOn, type Roster } from '../../../protocol/roster.js';
 import type { SummarizeOptions } from '../cluster-view.js';
-import { verb } from '../words.js';
+import { verb } from '../text/words.js';
 import { list, type Facts } from './facts.js';
 
 /** Undefined unless the lane's sequencers register their stores, and the roster was read completely. */

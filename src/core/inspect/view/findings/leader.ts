@@ -1,10 +1,10 @@
 // Findings about leadership: who leads, whether the leader makes progress, and who could take over. Pure.
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, blank, seq, type NextStep } from '../../../base/steps.js';
-import { generationOf } from '../../../format/generation.js';
-import { isLate, leaseTiming } from '../lease.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
+import { advice, blank, seq, type NextStep } from '../../../errors/steps.js';
+import { generationOf } from '../../../format/chain/generation.js';
+import { isLate, leaseTiming } from '../sequencers/lease.js';
 import type { LeaderRow, Statement, SummarizeOptions } from '../cluster-view.js';
-import { isRunning, type AbsentSequencer, type SequencerRow } from '../presence.js';
+import { isRunning, type AbsentSequencer, type SequencerRow } from '../sequencers/presence.js';
 import {
   beforeStart,
   canLead,
@@ -14,7 +14,7 @@ import {
   isLockedOut,
   describeAbsent,
   whyUnable,
-} from '../why-unable.js';
+} from '../sequencers/why-unable.js';
 import { isHeld } from '../standstill.js';
 import { firstHttpAddress, idsOf, isSilent, list, members, restoreNodes, type Facts } from './facts.js';
 import { closeGap, findMissingBlock } from './gap.js';
@@ -24,8 +24,8 @@ import { describeUnmatched } from './unmatched-lane.js';
 import { describeRetired, retiredIds, unregisteredIds, withoutRetired } from './known-stores.js';
 import { addSequencer, NEW_SEQUENCER, restart, type Intent, type Restart } from './intents.js';
 import { forgetLostStores, joinRoster } from './roster.js';
-import { fact, mention, mentionedFaults, time } from '../statements.js';
-import { verb } from '../words.js';
+import { fact, mention, mentionedFaults, time } from '../text/statements.js';
+import { verb } from '../text/words.js';
 
 const NONE_READY = 'no sequencer is ready to lead';
 

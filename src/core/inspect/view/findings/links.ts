@@ -1,12 +1,12 @@
-// Notices from each sequencer's own view of the nodes (format/host-reports.ts). They show what a single probe of this
-// command would miss. The harm that follows has findings of its own, so they change no verdict. Pure.
-import { advice, redisAdmin } from '../../../base/steps.js';
-import { REPORT_WINDOW_MS, type NodeLink } from '../../../format/host-reports.js';
+// Notices from each sequencer's own view of the nodes (format/heartbeat/host-reports.ts). They show what a single probe
+// of this command would miss. The harm that follows has findings of its own, so they change no verdict. Pure.
+import { advice, redisAdmin } from '../../../errors/steps.js';
+import { REPORT_WINDOW_MS, type NodeLink } from '../../../format/heartbeat/host-reports.js';
 import type { NodeRow } from '../cluster-view.js';
-import { latencyText } from '../lane-load.js';
-import { connectionProblem } from '../leader-view.js';
-import type { SequencerRow } from '../presence.js';
-import { verb } from '../words.js';
+import { latencyText } from '../sequencers/lane-load.js';
+import { connectionProblem } from '../nodes/leader-view.js';
+import type { SequencerRow } from '../sequencers/presence.js';
+import { verb } from '../text/words.js';
 import { idsOf, isSilent, list, members, type Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 

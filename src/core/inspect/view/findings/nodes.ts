@@ -1,17 +1,17 @@
 // Findings about single nodes, each with the command that helps. Pure.
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, manual, seq, type NextStep } from '../../../base/steps.js';
-import { generationOf, replaces } from '../../../format/generation.js';
-import { USE_NEWER_RELEASE } from '../../../format/newer.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
+import { advice, manual, seq, type NextStep } from '../../../errors/steps.js';
+import { generationOf, replaces } from '../../../format/chain/generation.js';
+import { USE_NEWER_RELEASE } from '../../../format/versions/newer.js';
 import { shortHash } from '../../../protocol/describe.js';
 import { isNearEnd, MAX_EPOCH_LEAP } from '../../../protocol/types.js';
-import { deleteConfiguration, deleteEpoch, forgetRecord, setStreamAside } from '../epochs.js';
+import { deleteConfiguration, deleteEpoch, forgetRecord, setStreamAside } from '../nodes/epochs.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
-import { letWrite, whyNoWrites } from '../write-refusal.js';
-import { describeNodeProblem } from '../../../format/node-problems.js';
-import { activeLeader, leaderProblem } from '../leader-view.js';
-import { isInConflict } from '../node-row.js';
-import { count } from '../words.js';
+import { letWrite, whyNoWrites } from '../nodes/write-refusal.js';
+import { describeNodeProblem } from '../../../format/heartbeat/node-problems.js';
+import { activeLeader, leaderProblem } from '../nodes/leader-view.js';
+import { isInConflict } from '../nodes/node-row.js';
+import { count } from '../text/words.js';
 import {
   idsOf,
   isAtClientLimit,

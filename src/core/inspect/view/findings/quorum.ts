@@ -1,16 +1,16 @@
 // Findings about a quorum that is missing, or that this command cannot see. cluster.ts declares their codes. Pure.
 import { groupBy } from '../../../base/group-by.js';
-import { IF_MEMBERS_CHANGED } from '../../../base/remedies.js';
-import { advice, type NextStep } from '../../../base/steps.js';
+import { IF_MEMBERS_CHANGED } from '../../../errors/remedies.js';
+import { advice, type NextStep } from '../../../errors/steps.js';
 import { isNearEnd } from '../../../protocol/types.js';
 import type { NodeRow, Statement, SummarizeOptions } from '../cluster-view.js';
-import { findDistantLeader } from '../distant-leader.js';
-import { deleteEpoch } from '../epochs.js';
-import { deniedNext, locksUsOut } from '../no-answer.js';
-import { mention } from '../statements.js';
-import { isLockedOut, whyUnable } from '../why-unable.js';
-import { verb } from '../words.js';
-import { canVote, letWrite, voterCount } from '../write-refusal.js';
+import { findDistantLeader } from '../sequencers/distant-leader.js';
+import { deleteEpoch } from '../nodes/epochs.js';
+import { deniedNext, locksUsOut } from '../nodes/no-answer.js';
+import { mention } from '../text/statements.js';
+import { isLockedOut, whyUnable } from '../sequencers/why-unable.js';
+import { verb } from '../text/words.js';
+import { canVote, letWrite, voterCount } from '../nodes/write-refusal.js';
 import {
   describeByNote,
   hasLostWrites,

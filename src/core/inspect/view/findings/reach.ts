@@ -1,11 +1,11 @@
 // Findings about the way to a node rather than the node: this command and the leader may have different routes. Pure.
-import { shellWord } from '../../../base/step-lines.js';
-import { advice, shellLine } from '../../../base/steps.js';
-import { describeNodeProblem } from '../../../format/node-problems.js';
+import { shellWord } from '../../../errors/step-lines.js';
+import { advice, shellLine } from '../../../errors/steps.js';
+import { describeNodeProblem } from '../../../format/heartbeat/node-problems.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
-import { findDistantLeader } from '../distant-leader.js';
-import { locksUsOut } from '../no-answer.js';
-import { canVote } from '../write-refusal.js';
+import { findDistantLeader } from '../sequencers/distant-leader.js';
+import { locksUsOut } from '../nodes/no-answer.js';
+import { canVote } from '../nodes/write-refusal.js';
 import { idsOf, isAtClientLimit, letIn, list, members, nodeFaults, type Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 

@@ -1,11 +1,11 @@
 // Decides who fixes a node whose stream differs from the committed chain: the leader, the next leader, or `seq repair`.
 // Every command takes the answer from here, so they all name the same step. Pure.
-import { advice, restartRunning, seq, type NextStep } from '../../../base/steps.js';
-import { describeNodeProblem } from '../../../format/node-problems.js';
+import { advice, restartRunning, seq, type NextStep } from '../../../errors/steps.js';
+import { describeNodeProblem } from '../../../format/heartbeat/node-problems.js';
 import type { NodeRow } from '../cluster-view.js';
-import { activeLeader, connectionProblem, type Leadership } from '../leader-view.js';
+import { activeLeader, connectionProblem, type Leadership } from '../nodes/leader-view.js';
 import { somebodyMayLead, isHeld } from '../standstill.js';
-import { canLead } from '../why-unable.js';
+import { canLead } from '../sequencers/why-unable.js';
 import type { Facts } from './facts.js';
 import type { Intent } from './intents.js';
 import type { Observation } from './topic.js';

@@ -1,10 +1,10 @@
 // The steps that undo what keeps a node out. They lose nothing, so they come before a manual recovery, which may. Pure.
-import { advice, redis, type NextStep } from '../../../base/steps.js';
+import { advice, redis, type NextStep } from '../../../errors/steps.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
-import type { CopiedNode } from '../copied-node.js';
-import { deleteConfiguration, forgetRecord, restoreCluster, setStreamAside } from '../epochs.js';
-import { deniedNext, locksUsOut } from '../no-answer.js';
-import { letWrite, whyNoWrites } from '../write-refusal.js';
+import type { CopiedNode } from '../nodes/copied-node.js';
+import { deleteConfiguration, forgetRecord, restoreCluster, setStreamAside } from '../nodes/epochs.js';
+import { deniedNext, locksUsOut } from '../nodes/no-answer.js';
+import { letWrite, whyNoWrites } from '../nodes/write-refusal.js';
 import { isMisnamed, members, resumeHanging, type Facts } from './facts.js';
 
 /** A server that is down is left out, because it may be lost for good, and its step would then hide the recovery. */

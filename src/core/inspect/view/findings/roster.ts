@@ -1,16 +1,16 @@
 // What the roster of stores says of a cluster: for which store a recovery waits, or would. Pure.
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { startMembers } from '../../../base/remedies.js';
-import { advice, essential, manual, redis, restartRunning, seq, type NextStep } from '../../../base/steps.js';
-import { HOST_TIMES } from '../../../base/times.js';
-import { absentStores, LIVE_MS, seatText, type Posts } from '../../../nodes/roster-posts.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
+import { startMembers } from '../../../errors/remedies.js';
+import { advice, essential, manual, redis, restartRunning, seq, type NextStep } from '../../../errors/steps.js';
+import { HOST_TIMES } from '../../../timings/times.js';
+import { absentStores, LIVE_MS, seatText, type Posts } from '../../../nodes/records/roster-posts.js';
 import { parseConfiguration, type Member } from '../../../protocol/configuration.js';
 import { quorumOf } from '../../../protocol/quorum.js';
 import { isMember, isOn, openForks, type Seat } from '../../../protocol/roster.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
-import { LATE_MS } from '../power-cut.js';
+import { LATE_MS } from '../sequencers/power-cut.js';
 import { hasLostWrites, idsOf, isSilent, list, members, nodeFaults, startStopped, type Facts } from './facts.js';
-import { verb } from '../words.js';
+import { verb } from '../text/words.js';
 import { observed, type Declarations, type Observation, type Reason, type Topic } from './topic.js';
 import { addSequencer, RECOVER_ALL, restart, type Intent } from './intents.js';
 import { reviveNodes } from './revive.js';

@@ -1,8 +1,8 @@
 // The limit on the number of keys can cut a window of a day down to seconds. Only a late retry is harmed, so this is a
 // notice. Pure.
-import { seq } from '../../../base/steps.js';
+import { seq } from '../../../errors/steps.js';
 import { DEFAULT_AGREED } from '../../../protocol/configuration.js';
-import { fact, time } from '../statements.js';
+import { fact, time } from '../text/statements.js';
 import { observed, type Declarations, type Topic } from './topic.js';
 
 const MIN_WINDOW_MS = 5 * 60_000;

@@ -1,18 +1,18 @@
 // Findings about present or imminent harm to callers, from the load summaries in the heartbeats. Each sequencer decides
 // for itself which symptoms are sustained (lane/load/symptoms.ts). This file adds the cause and the remedy. Pure.
-import type { Bottleneck, LoadSummary } from '../../../base/load.js';
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, isSeq, seq, type NextStep } from '../../../base/steps.js';
-import { formatSize } from '../../../base/units.js';
-import { answerWaitMs, latencyText, rateText } from '../lane-load.js';
-import { isRunning, type SequencerRow } from '../presence.js';
-import { count } from '../words.js';
+import type { Bottleneck, LoadSummary } from '../../../ports/load.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
+import { advice, isSeq, seq, type NextStep } from '../../../errors/steps.js';
+import { formatSize } from '../../../text/units.js';
+import { answerWaitMs, latencyText, rateText } from '../sequencers/lane-load.js';
+import { isRunning, type SequencerRow } from '../sequencers/presence.js';
+import { count } from '../text/words.js';
 import { idsOf, list, members, type Facts } from './facts.js';
 import { deniedForwarding } from './credentials.js';
 import { handOverSteps, withHostReports } from './hand-over.js';
 import { locateSlowness } from './links.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
-import { fact, time } from '../statements.js';
+import { fact, time } from '../text/statements.js';
 
 const SLOW = {
   kind: 'service',

@@ -1,11 +1,16 @@
 // Sequencers that cannot start, according to their reports on the nodes. After a mistaken initialisation, nothing else
 // shows that the cluster on the nodes is not the one that issued the earlier receipts. Pure.
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, seq, type NextStep } from '../../../base/steps.js';
-import { formerChains, holdsForeignChain, mayHoldChain } from '../../../format/start-report.js';
-import type { ChainReport, SeenReport, StartFacts } from '../../../format/start-report.js';
-import { describeReports, describeStores, giveUpChainStep, recoverySteps } from '../../../nodes/start-reports.js';
-import { fact, mention } from '../statements.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
+import { advice, seq, type NextStep } from '../../../errors/steps.js';
+import { formerChains, holdsForeignChain, mayHoldChain } from '../../../format/node-records/start-report.js';
+import type { ChainReport, SeenReport, StartFacts } from '../../../format/node-records/start-report.js';
+import {
+  describeReports,
+  describeStores,
+  giveUpChainStep,
+  recoverySteps,
+} from '../../../nodes/records/start-reports.js';
+import { fact, mention } from '../text/statements.js';
 import { list, type Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 

@@ -1,10 +1,10 @@
 // Do the children of the sequencers have one state? Each sequencer judges its own (protocol/divergence.ts), and this
 // finding tells what they say. Pure.
-import { advice, seq, type NextStep } from '../../../base/steps.js';
-import { describeVotes } from '../../../format/state-record.js';
+import { advice, seq, type NextStep } from '../../../errors/steps.js';
+import { describeVotes } from '../../../format/heartbeat/state-record.js';
 import type { StateStanding, StateVote } from '../../../protocol/divergence.js';
-import { isRunning } from '../presence.js';
-import { fact, mention } from '../statements.js';
+import { isRunning } from '../sequencers/presence.js';
+import { fact, mention } from '../text/statements.js';
 import { childFaults, restoreHistory } from './children.js';
 import { idsOf, list, type Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';

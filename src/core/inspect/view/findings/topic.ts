@@ -1,10 +1,10 @@
 // The form in which findings are declared. A topic is one file with the declarations of its codes and the rule that
 // detects them. registry.ts lists the topics, and CONTRIBUTING.md has the recipe.
-import type { SeqStep } from '../../../base/steps.js';
-import type { Impact, Verdict } from '../../../base/verdicts.js';
+import type { SeqStep } from '../../../errors/steps.js';
+import type { Impact, Verdict } from '../../../errors/verdicts.js';
 import type { CheckName } from '../check-answer.js';
 import type { FindingDetails, ReasonCode, Statement, SummarizeOptions } from '../cluster-view.js';
-import type { AbsentSequencer } from '../presence.js';
+import type { AbsentSequencer } from '../sequencers/presence.js';
 import type { Facts } from './facts.js';
 import type { Intent } from './intents.js';
 
@@ -57,7 +57,7 @@ interface Remark extends Explained {
   kind: 'notice' | 'cause';
 }
 
-/** A risk that only `seq doctor` finds, because its rule needs deeper readings (report/doctor-registry.ts). */
+/** A risk that only `seq doctor` finds, because its rule needs deeper readings (doctor/doctor-registry.ts). */
 interface Checkup extends Explained {
   kind: 'checkup';
   severity: 'CRIT' | 'WARN' | 'INFO';

@@ -1,7 +1,7 @@
 // Explains a lane that has no leader because no running process of the fleet has a pattern for it. Pure.
-import { namesText } from '../../../base/names-text.js';
-import { shellWord } from '../../../base/step-lines.js';
-import { advice } from '../../../base/steps.js';
+import { namesText } from '../../../text/names-text.js';
+import { shellWord } from '../../../errors/step-lines.js';
+import { advice } from '../../../errors/steps.js';
 import type { SummarizeOptions } from '../cluster-view.js';
 import type { Facts } from './facts.js';
 import { addSequencer, NEW_SEQUENCER, type Intent } from './intents.js';

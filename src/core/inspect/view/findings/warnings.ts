@@ -1,14 +1,14 @@
 // Findings that do not stop the cluster but still need an operator. Pure.
-import { configStep, EVICTION_CAVEAT } from '../../../base/config-step.js';
+import { configStep, EVICTION_CAVEAT } from '../../../errors/config-step.js';
 import { groupBy } from '../../../base/group-by.js';
-import { advice, blank, essential, restartRunning, seq, type NextStep } from '../../../base/steps.js';
+import { advice, blank, essential, restartRunning, seq, type NextStep } from '../../../errors/steps.js';
 import { producerText } from '../../../protocol/producers.js';
 import { wrongClockText } from '../../../nodes/node-clocks.js';
-import { flagValue } from '../../../nodes/retyped-start.js';
+import { flagValue } from '../../../nodes/records/retyped-start.js';
 import type { LeaderRow } from '../cluster-view.js';
-import { pendingStatements } from '../pending-text.js';
-import { isRunning, type SequencerRow } from '../presence.js';
-import { count, describeDifference } from '../words.js';
+import { pendingStatements } from '../nodes/pending-text.js';
+import { isRunning, type SequencerRow } from '../sequencers/presence.js';
+import { count, describeDifference } from '../text/words.js';
 import { AGREED_PRODUCERS } from '../../../protocol/producers.js';
 import { idsOf, list, members, type Facts } from './facts.js';
 import { deniedForwarding } from './credentials.js';
@@ -16,7 +16,7 @@ import { withHostReports } from './hand-over.js';
 import { serves } from './host-settings.js';
 import { needsManualRepair } from './remedies.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
-import { fact, time } from '../statements.js';
+import { fact, time } from '../text/statements.js';
 
 const FINDINGS = {
   PENDING_BLOCK: {

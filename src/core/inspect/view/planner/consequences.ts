@@ -1,8 +1,8 @@
 // Arranges the findings for a terminal, so that each fault is described once. Programs get every finding. Pure.
-import type { ClusterFinding, ClusterNotice } from '../cluster-report.js';
+import type { ClusterFinding, ClusterNotice } from './cluster-report.js';
 import type { Statement } from '../cluster-view.js';
-import { isSharedByLanes, type FaultId } from '../fault-id.js';
-import { isSameFact } from '../statements.js';
+import { isSharedByLanes, type FaultId } from '../text/fault-id.js';
+import { isSameFact } from '../text/statements.js';
 
 type Found = ClusterNotice & Partial<ClusterFinding>;
 

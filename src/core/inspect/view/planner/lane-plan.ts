@@ -1,6 +1,6 @@
 // The planner's part for one lane. It puts each observation under its cause, and turns those of its intents that can
 // succeed into steps. Commands that read a single lane stop here, and cluster-report.ts plans across lanes. Pure.
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
 import {
   advice,
   blank,
@@ -11,17 +11,17 @@ import {
   restartRunning,
   seq,
   type NextStep,
-} from '../../../base/steps.js';
+} from '../../../errors/steps.js';
 import type { Notice } from '../cluster-view.js';
-import type { FaultId } from '../fault-id.js';
+import type { FaultId } from '../text/fault-id.js';
 import { uncordonStep, uncordonSteps } from '../findings/cordon.js';
 import { findGroupFault } from '../findings/groups.js';
 import type { Intent } from '../findings/intents.js';
 import { protectedReports, START_REPORTS } from '../findings/start-reports.js';
 import type { LaneContext, Observation } from '../findings/topic.js';
 import { isHeld } from '../standstill.js';
-import { mention, reasonText } from '../statements.js';
-import { canLead, reconnect } from '../why-unable.js';
+import { mention, reasonText } from '../text/statements.js';
+import { canLead, reconnect } from '../sequencers/why-unable.js';
 import { prepareRestart, restartedBy, withStandby } from './safe-restarts.js';
 import { stageOf, withPreconditions } from './stages.js';
 import { additionSteps, lacksLastStart, restartSteps } from './starts.js';

@@ -1,7 +1,7 @@
 // The steps of a finding that several lanes share, which must end it in all of them. Pure.
-import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { readsLanes, stepLine } from '../../../base/step-lines.js';
-import { seqIn, withCommand, type NextStep, type SeqStep } from '../../../base/steps.js';
+import { DEFAULT_LANE } from '../../../text/default-lane.js';
+import { readsLanes, stepLine } from '../../../errors/step-lines.js';
+import { seqIn, withCommand, type NextStep, type SeqStep } from '../../../errors/steps.js';
 import { restartedBy } from './safe-restarts.js';
 import { effectOf } from './stages.js';
 

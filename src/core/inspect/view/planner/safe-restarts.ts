@@ -1,8 +1,8 @@
 // What must happen before an operator stops a running sequencer, so that the restart causes no outage. Pure.
-import { advice, essential, seq, type NextStep } from '../../../base/steps.js';
+import { advice, essential, seq, type NextStep } from '../../../errors/steps.js';
 import type { Facts } from '../findings/facts.js';
 import { lacksAddress, restoreAddress, serves } from '../findings/host-settings.js';
-import { isRunning } from '../presence.js';
+import { isRunning } from '../sequencers/presence.js';
 import { isHeld } from '../standstill.js';
 
 /** The id of the running sequencer that this step stops, if it stops one. */

@@ -2,8 +2,8 @@
 //
 // A rule lists the steps of its own finding, and that order is kept, because a sentence may be the condition for the
 // command after it. Such a list is a remedy, and its first step decides its stage.
-import { isRestart } from '../../../base/launch.js';
-import { distinct, isSeq, seqIn, type NextStep } from '../../../base/steps.js';
+import { isRestart } from '../../../errors/launch.js';
+import { distinct, isSeq, seqIn, type NextStep } from '../../../errors/steps.js';
 
 /**
  * A hold, cordon or drain would defeat a start or a handover. A sequencer that has a store is started before a new one

@@ -1,19 +1,19 @@
 // The steps that start sequencers again, or add one. Pure.
-import { START_EACH, startStep, type Launch } from '../../../base/launch.js';
-import { shellWord } from '../../../base/step-lines.js';
-import { advice, blank, essential, manual, seq } from '../../../base/steps.js';
-import type { AdviceStep, NextStep, SeqStep, StepFlags } from '../../../base/steps.js';
-import { codeOfLastWord } from '../../../format/final-record.js';
-import { GUARDS } from '../../../format/settings-summary.js';
-import { isStillWaiting, type SeenReport } from '../../../format/start-report.js';
-import { retypedStart } from '../../../nodes/retyped-start.js';
+import { START_EACH, startStep, type Launch } from '../../../errors/launch.js';
+import { shellWord } from '../../../errors/step-lines.js';
+import { advice, blank, essential, manual, seq } from '../../../errors/steps.js';
+import type { AdviceStep, NextStep, SeqStep, StepFlags } from '../../../errors/steps.js';
+import { codeOfLastWord } from '../../../format/heartbeat/final-record.js';
+import { GUARDS } from '../../../format/node-records/settings-summary.js';
+import { isStillWaiting, type SeenReport } from '../../../format/node-records/start-report.js';
+import { retypedStart } from '../../../nodes/records/retyped-start.js';
 import { list, runStep, type Facts } from '../findings/facts.js';
 import type { Restart } from '../findings/intents.js';
 import { rosterOf } from '../findings/known-stores.js';
 import { awaitsNodes } from '../findings/start-reports.js';
 import type { LaneContext } from '../findings/topic.js';
-import type { AbsentSequencer, SequencerRow } from '../presence.js';
-import { IF_IT_RUNS } from '../why-unable.js';
+import type { AbsentSequencer, SequencerRow } from '../sequencers/presence.js';
+import { IF_IT_RUNS } from '../sequencers/why-unable.js';
 
 type KnownSequencers = Pick<Facts, 'sequencers' | 'absent'>;
 

@@ -1,0 +1,145 @@
+// A backup in a directory. A file is written under a draft name, synced, and then renamed.
+import { randomBytes } from 'node:crypto';
+import { lchown, mkdir, open, opendir, readFile, rename, rm, rmdir, stat, unlink } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { ROOT_PREFIX, formatOf } from '../../core/backup/layout/files.js';
+import { targetFailed, type BackupTarget, type Doing, type ListedFile } from '../../core/backup/target.js';
+import { unlessMissing } from '../../core/base/missing-file.js';
+
+const NAMES_AT_ONCE = 40_000;
+/** The buffer of a folder is freed only by a garbage collection, and each snapshot has a folder. */
+const ENTRIES_AT_ONCE = 128;
+
+interface Wanted {
+  prefix: string;
+  after: string;
+}
+
+interface Owner {
+  uid: number;
+  gid: number;
+}
+
+export function folderTarget(root: string): BackupTarget {
+  const failed = (doing: Doing) => (error: unknown) => Promise.reject(targetFailed(root, doing, error));
+  /** The top folder of a file that was seen. It is never made again: its disk may have been unmounted meanwhile. */
+  let seen: string | undefined;
+  const see = (name: string): void => {
+    // A file at the top is somebody else's.
+    if (name.includes('/')) seen ??= join(root, name.split('/')[0]!);
+  };
+  const write = async (name: string, bytes: Buffer): Promise<void> => {
+    const attempt = async (): Promise<void> => {
+      const top = seen === undefined ? undefined : await stat(seen);
+      // A writer must still be able to read its backup after root has pruned it, or has added to it.
+      const owner = process.getuid?.() === 0 && top?.uid !== 0 ? top : undefined;
+      await writeWhole(resolve(root, name), bytes, owner);
+    };
+    try {
+      await attempt();
+    } catch (error) {
+      // A prune removes a folder that is empty, also one that was just made for this file.
+      unlessMissing(error);
+      await attempt();
+    }
+    see(name);
+  };
+  return {
+    name: root,
+    atOnce: 8,
+    async *list(prefix, after = '') {
+      try {
+        for await (const file of walk(root, prefix.slice(0, prefix.lastIndexOf('/') + 1), { prefix, after })) {
+          see(file.name);
+          yield file;
+        }
+      } catch (error) {
+        throw targetFailed(root, 'read', error);
+      }
+    },
+    read: (name) => readFile(join(root, name)).catch(unlessMissing).catch(failed('read')),
+    remove: (name) => removeFile(join(root, name)).catch(failed('pruned')),
+    removeFolder: (folder) =>
+      rm(join(root, folder), { recursive: true, force: true, maxRetries: 3 }).catch(failed('pruned')),
+    write: (name, bytes) => write(name, bytes).catch(failed('written')),
+    close: () => undefined,
+  };
+}
+
+async function removeFile(path: string): Promise<void> {
+  await unlink(path).catch(unlessMissing);
+  // Only an empty folder goes.
+  await rmdir(dirname(path)).catch(() => undefined);
+}
+
+async function* walk(root: string, folder: string, { prefix, after }: Wanted): AsyncGenerator<ListedFile> {
+  const isWanted = (name: string): boolean => {
+    if (!name.endsWith('/')) return name.startsWith(prefix) && name > after;
+    // Somebody else's folder may be unreadable.
+    if (prefix === ROOT_PREFIX && folder === '' && formatOf(name) === undefined) return false;
+    return name.startsWith(prefix) && (name > after || after.startsWith(name));
+  };
+  for await (const name of namesIn(root, folder, isWanted)) {
+    if (name.endsWith('/')) yield* walk(root, name, { prefix, after });
+    else {
+      const found = await stat(join(root, name)).catch(unlessMissing);
+      if (found) yield { name, bytes: found.size };
+    }
+  }
+}
+
+/** In order. A folder of very many files is read several times, each time for the next part of its names. */
+async function* namesIn(root: string, folder: string, isWanted: (name: string) => boolean): AsyncGenerator<string> {
+  for (let given = ''; ;) {
+    const entries = await opendir(join(root, folder), { bufferSize: ENTRIES_AT_ONCE }).catch(unlessMissing);
+    let names: string[] = [];
+    let highest: string | undefined;
+    for await (const entry of entries ?? []) {
+      const name = entry.isDirectory() ? `${entry.name}/` : entry.name;
+      // Drafts begin with a dot. Another writer may rename one at any moment.
+      if (name[0] === '.' || name <= given || (highest !== undefined && name > highest)) continue;
+      if (!isWanted(folder + name) || names.push(name) < 2 * NAMES_AT_ONCE) continue;
+      names = names.sort().slice(0, NAMES_AT_ONCE);
+      highest = names.at(-1);
+    }
+    for (const name of names.sort()) yield folder + name;
+    if (highest === undefined) return;
+    given = names.at(-1)!;
+  }
+}
+
+/** Some file systems, such as NFS with root squashing, choose the owner by themselves. */
+async function handOver(path: string, owner: Owner | undefined): Promise<void> {
+  if (owner === undefined) return;
+  await lchown(path, owner.uid, owner.gid).catch((error: NodeJS.ErrnoException) => {
+    if (!['EPERM', 'EINVAL', 'ENOTSUP'].includes(error.code ?? '')) throw error;
+  });
+}
+
+async function writeWhole(path: string, bytes: Buffer, owner: Owner | undefined): Promise<void> {
+  const folder = dirname(path);
+  // A backup holds every item, so only its owner may read it.
+  const made = await mkdir(folder, { recursive: true, mode: 0o700 });
+  const top = made === undefined ? folder : dirname(made);
+  for (let at = folder; at !== top; at = dirname(at)) await handOver(at, owner);
+  const draft = join(folder, `.draft-${randomBytes(8).toString('hex')}`);
+  try {
+    const file = await open(draft, 'wx', 0o600);
+    try {
+      await handOver(draft, owner);
+      await file.writeFile(bytes);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await rename(draft, path);
+  } finally {
+    await rm(draft, { force: true });
+  }
+  // A new name is durable once the directory that holds it is synced.
+  for (let at = folder; ; at = dirname(at)) {
+    const handle = await open(at, 'r');
+    await handle.sync().finally(() => handle.close());
+    if (at === top) return;
+  }
+}

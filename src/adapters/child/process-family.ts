@@ -1,0 +1,94 @@
+// Tracks all descendants of one exec child. They must not survive the child or `seq`, because they would write to the
+// same state as the next child. The child leads a process group, and every descendant inherits a mark in its
+// environment, also one that left the group (setsid). Linux shows the marks in /proc without privileges. A descendant
+// of another user, or one with an empty environment outside of the group, cannot be found: EXEC.md says so.
+import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import type { Clock } from '../../core/ports/ports.js';
+import { kill, processIds, readProc, statOf } from '../../core/base/processes.js';
+
+/** The name of the mark. */
+const MARK = 'SEQUENCER_CHILD';
+const CHECK_EVERY_MS = 50;
+
+/**
+ * A shell that waits until `seq` is gone, however it ended, and then ends the family. A word on its stdin sends it away
+ * before. It has a session of its own, so that nothing that is meant for the family reaches it.
+ */
+const GUARD = `
+trap '' TERM INT HUP
+read -r word && exit 0
+marked() {
+  for file in /proc/[0-9]*/environ; do
+    if grep -qsa "${MARK}=$2" "$file"; then pid=\${file#/proc/}; kill -s "$1" "\${pid%/environ}"; fi
+  done
+}
+kill -s TERM -- "-$1"
+marked TERM "$2"
+sleep 1
+kill -s KILL -- "-$1"
+marked KILL "$2"
+`;
+
+export class ProcessFamily {
+  private readonly mark = randomBytes(8).toString('hex');
+  private pid: number | undefined;
+  private dismiss = (): void => {};
+
+  /** What the child's environment gets. */
+  get environment(): Record<string, string> {
+    return { [MARK]: this.mark };
+  }
+
+  /** The child was started. `unguarded` is called when nothing ends the family if `seq` is killed. */
+  began(pid: number | undefined, unguarded: (why: string) => void): void {
+    this.pid = pid;
+    if (pid === undefined) return;
+    const guard = spawn('/bin/sh', ['-c', GUARD, 'seq-guard', String(pid), this.mark], {
+      stdio: ['pipe', 'ignore', 'ignore'],
+      detached: true,
+    });
+    guard.on('error', (error) => unguarded(`processes started by the child process may outlive seq: ${error.message}`));
+    guard.stdin.on('error', () => {}); // it is gone
+    (guard.stdin as unknown as { unref?(): void }).unref?.();
+    guard.unref();
+    this.dismiss = () => void guard.stdin.end('done\n');
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    if (this.pid !== undefined) kill(-this.pid, signal);
+    for (const pid of this.marked()) kill(pid, signal);
+  }
+
+  /**
+   * Ends who is left of the family once the child itself is gone, at `from`: SIGTERM, then SIGKILL. Resolves when
+   * nobody is left. `stuck` is called once, with the processes that do not end.
+   */
+  async gone(clock: Clock, from: number, killAfterMs: number, stuck: (why: string) => void): Promise<void> {
+    let sent: NodeJS.Signals | null = null;
+    let told = false;
+    while (this.livesOn()) {
+      const due = clock.now() - from >= killAfterMs ? 'SIGKILL' : 'SIGTERM';
+      if (due !== sent || due === 'SIGKILL') this.signal(due);
+      sent = due;
+      if (!told && clock.now() - from > 2 * killAfterMs) {
+        told = true;
+        stuck(`process ${this.marked().join(', ') || `group ${this.pid}`} of the previous child process does not exit`);
+      }
+      await new Promise<void>((done) => clock.after(CHECK_EVERY_MS, done));
+    }
+    this.dismiss();
+  }
+
+  private livesOn(): boolean {
+    return (this.pid !== undefined && kill(-this.pid, 0)) || this.marked().length > 0;
+  }
+
+  /** The living processes that bear the mark. [] where there is no /proc. */
+  private marked(): number[] {
+    return processIds().filter((pid) => {
+      const environment = readProc(`${pid}/environ`);
+      return environment.split('\0').includes(`${MARK}=${this.mark}`) && !statOf(pid)?.isDead;
+    });
+  }
+}

@@ -1,0 +1,157 @@
+// The files of the HTTP server that are replaced while it runs: tokens, its certificate and key, the authority that
+// signed the other sequencers' certificates, and the authority of callers' certificates. A file that cannot be used is
+// ignored, and its last valid content stays in effect.
+import { readFileSync } from 'node:fs';
+import { advice } from '../../../core/errors/steps.js';
+import {
+  authorityIn,
+  certificatesIn,
+  neededCertificates,
+  validityOf,
+  type CertificateSource,
+} from '../../../core/net/certificates.js';
+import { SeqError } from '../../../core/errors/errors.js';
+import type { ClientTls } from '../../../core/net/http-call.js';
+import { caFault, pairFault } from '../../../core/net/pem.js';
+import { readCaFile } from '../listener/listen.js';
+import { TokenFile, versionOf } from './tokens.js';
+
+/** '' for a file that is not in use. */
+export interface HttpFilePaths {
+  tokens: string;
+  certificate: string;
+  key: string;
+  authority: string;
+  clientAuthority: string;
+}
+
+interface Certificate {
+  cert: Buffer;
+  key: Buffer;
+  clientCa?: string;
+}
+
+export class HttpFiles {
+  readonly tokens: TokenFile | undefined;
+  private certified: Certificate | undefined;
+  private trusted: string | undefined;
+
+  /** The `tlsVersion` that was last read, whether it could be used or not. */
+  readTlsVersion: string;
+
+  /** Throws SeqError 78. */
+  constructor(private readonly paths: HttpFilePaths) {
+    this.readTlsVersion = this.tlsVersion;
+    this.tokens = paths.tokens === '' ? undefined : new TokenFile(paths.tokens);
+    this.certified = this.readCertificate();
+    this.trusted = this.paths.authority === '' ? undefined : readCaFile(paths.authority);
+  }
+
+  /** Changes whenever one of the certificate, key or authority files does. */
+  get tlsVersion(): string {
+    const { certificate, key, authority, clientAuthority } = this.paths;
+    return [certificate, key, authority, clientAuthority].map((path) => path && versionOf(path)).join();
+  }
+
+  /** The certificates that are in force. */
+  certificates(): CertificateSource[] {
+    const { paths, certified, trusted } = this;
+    const own = neededCertificates(certified?.cert, trusted);
+    return [
+      { use: 'http', source: paths.certificate, chain: own.map(validityOf) },
+      { use: 'http-ca', source: paths.authority, chain: authorityIn(trusted, own) },
+      { use: 'http-client-ca', source: paths.clientAuthority, chain: authorityIn(certified?.clientCa, own) },
+    ];
+  }
+
+  get certificate(): Certificate | undefined {
+    return this.certified;
+  }
+
+  /** For calls to other sequencers. One that asks for a certificate is shown the one of this server. */
+  get outgoing(): ClientTls {
+    return { cert: this.certified?.cert, key: this.certified?.key, ca: this.trusted };
+  }
+
+  /** The token for calls to other sequencers. */
+  get token(): string | undefined {
+    return this.tokens?.current()[0].token;
+  }
+
+  /** The current token and TLS settings for calls to other sequencers. */
+  access(): { token: string | undefined; tls: ClientTls } {
+    return { token: this.token, tls: this.outgoing };
+  }
+
+  /** Reads the files again. Returns what is wrong with those that could not be used. */
+  reload(which: 'all' | 'tls' = 'all'): SeqError[] {
+    const problems: SeqError[] = [];
+    this.readTlsVersion = this.tlsVersion;
+    const attempt = (read: () => void): void => {
+      try {
+        read();
+      } catch (error) {
+        if (!(error instanceof SeqError)) throw error;
+        problems.push(error);
+      }
+    };
+    if (which === 'all') attempt(() => this.tokens?.reload());
+    attempt(() => (this.certified = this.readCertificate()));
+    attempt(() => (this.trusted = this.readAuthority()));
+    return problems;
+  }
+
+  private readCertificate(): Certificate | undefined {
+    const { certificate, key, clientAuthority } = this.paths;
+    if (certificate === '') return undefined;
+    const pair = pemPair(certificate, key);
+    if (clientAuthority === '') return pair;
+    return { ...pair, clientCa: readAuthorities(clientAuthority, this.certified?.clientCa) };
+  }
+
+  private readAuthority(): string | undefined {
+    const { authority } = this.paths;
+    return authority === '' ? undefined : readAuthorities(authority, this.trusted);
+  }
+}
+
+/** A file with a usable beginning is good enough to start with, but does not replace `inForce`. Throws SeqError 78. */
+export function readAuthorities(path: string, inForce: string | undefined): string {
+  const pem = readCaFile(path);
+  const why = caFault(pem);
+  if (why === undefined || (certificatesIn(pem).length > 0 && (inForce ?? pem) === pem)) return pem;
+  throw new SeqError({
+    code: 'CERTIFICATE_UNREADABLE',
+    message: `the CA file ${path} cannot be used`,
+    why,
+    changed: 'nothing',
+    next: [advice("write the CA's certificate into the file, in PEM format")],
+  });
+}
+
+/** Throws SeqError 78. */
+export function pemPair(certificate: string, key: string): { cert: Buffer; key: Buffer } {
+  const pair = { cert: pem(certificate, '--http-cert'), key: pem(key, '--http-key') };
+  const why = pairFault(pair);
+  if (why === undefined) return pair;
+  throw unusable(`--http-cert ${certificate} and --http-key ${key} are not a usable certificate and key pair`, why);
+}
+
+function pem(path: string, flag: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    throw unusable(`${flag}: ${path} cannot be read`, (error as Error).message, error);
+  }
+}
+
+function unusable(message: string, why: string, cause?: unknown): SeqError {
+  return new SeqError({
+    code: 'CERTIFICATE_UNREADABLE',
+    message,
+    why,
+    changed: 'nothing',
+    next: [advice('check that both are PEM files, and that the key is the key of that certificate')],
+    cause,
+  });
+}

@@ -1,0 +1,205 @@
+// Bearer tokens and their scopes. A token file has a line for each token: the token, then its scopes. A token without a
+// scope may submit, read and get metrics, and `read:t-*` is a scope for the lanes that fit. The file is read again when
+// it changes, so tokens are replaced while the server runs: add the new one below on every sequencer, move it to the
+// top, remove the old one.
+import { readFileSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
+import { shellWord } from '../../../core/errors/step-lines.js';
+import { advice, program, shellLine, type NextStep } from '../../../core/errors/steps.js';
+import { SeqError } from '../../../core/errors/errors.js';
+import { lanePattern } from '../../../core/fleet/pattern.js';
+import { HELD_LANE } from '../../../core/format/heartbeat/process-lane.js';
+import { readTokenNames } from './token-names.js';
+import { isPlaceholder } from './token-placeholders.js';
+
+const SCOPES = ['submit', 'read', 'metrics'] as const;
+/** `lanes` exists only with a pattern, so no token has it by default. */
+export type Scope = (typeof SCOPES)[number] | 'lanes';
+
+export interface HttpToken {
+  token: string;
+  /** For every lane. */
+  scopes: readonly Scope[];
+  laneScopes?: readonly LaneScope[];
+  /** Its line in the token file. */
+  line?: number;
+  /** From the `# name:` comment above that line. */
+  name?: string | undefined;
+}
+
+interface LaneScope {
+  scope: Scope;
+  pattern: string;
+  fits(lane: string): boolean;
+}
+
+/** Room for a token for each of 10,000 lanes. */
+const MOST_BYTES = 1024 * 1024;
+const RETRY_MS = 500;
+
+/** The first line's token, for a caller. Throws SeqError 78. */
+export function readTokenFile(path: string): string {
+  return readTokens(path)[0]!.token;
+}
+
+/** The tokens of a file that may change. */
+export class TokenFile {
+  private tokens: readonly [HttpToken, ...HttpToken[]];
+  private version: string;
+  /** A file that is of no use is not read for every request. */
+  private refused: { version: string; until: number; problem: SeqError } | undefined;
+
+  /** Throws SeqError 78. */
+  constructor(private readonly path: string) {
+    this.version = versionOf(path);
+    this.tokens = this.read();
+  }
+
+  /**
+   * Looks at the file each time: a script takes the next step of a rotation as soon as it has written it. A file that
+   * cannot be read now, or holds no tokens, changes nothing.
+   */
+  current(): readonly [HttpToken, ...HttpToken[]] {
+    const version = versionOf(this.path);
+    if (version === this.version) return this.tokens;
+    if (version === this.refused?.version && performance.now() < this.refused.until) return this.tokens;
+    try {
+      this.reload();
+    } catch (error) {
+      this.refused = { version, until: performance.now() + RETRY_MS, problem: error as SeqError };
+    }
+    return this.tokens;
+  }
+
+  /** Why the file's present content is not in force. */
+  problem(): SeqError | undefined {
+    this.current();
+    const { refused } = this;
+    return refused?.version === versionOf(this.path) ? refused.problem : undefined;
+  }
+
+  /** Reads the file now. Throws SeqError 78, and keeps what it had. */
+  reload(): void {
+    const version = versionOf(this.path);
+    this.tokens = this.read();
+    this.version = version;
+    this.refused = undefined;
+  }
+
+  private read(): [HttpToken, ...HttpToken[]] {
+    const tokens = readTokens(this.path);
+    if (hasFullAccess(tokens[0])) return tokens;
+    throw refusal(
+      this.path,
+      `the first token in ${this.path} does not have full access`,
+      'the sequencers use that token to forward submissions to each other and to read blocks',
+    );
+  }
+}
+
+/** Sequencers call each other with such a token. */
+export function hasFullAccess({ scopes }: HttpToken): boolean {
+  return scopes.length >= SCOPES.length;
+}
+
+export function versionOf(path: string): string {
+  try {
+    const { ino, size, mtimeMs, ctimeMs } = statSync(path);
+    return `${ino} ${size} ${mtimeMs} ${ctimeMs}`;
+  } catch {
+    return '';
+  }
+}
+
+function readTokens(path: string): [HttpToken, ...HttpToken[]] {
+  const refuse = (message: string, why: string, cause?: unknown) => refusal(path, message, why, cause);
+  let text: string;
+  try {
+    if (statSync(path).size > MOST_BYTES)
+      throw refuse(`the token file ${path} is larger than ${MOST_BYTES} bytes`, 'each token should be one short line');
+    text = readFileSync(path, 'utf8');
+  } catch (error) {
+    if (error instanceof SeqError) throw error;
+    throw refuse(`the token file ${path} cannot be read`, (error as Error).message, error);
+  }
+  const names = readTokenNames(text);
+  const [first, ...others] = text
+    .split('\n')
+    .map((line, at) => ({ raw: line, line: line.trim(), number: at + 1 }))
+    .filter(({ line }) => line !== '' && !line.startsWith('#'))
+    .map(({ raw, line, number }): HttpToken => {
+      const [token = '', words, ...rest] = line.split(/\s+/);
+      const missing = whyNoToken(token, raw);
+      if (missing !== undefined) throw refuse(`line ${number} of the token file ${path} has no token`, missing);
+      const named = words?.split(',') ?? SCOPES;
+      const scopes = named.filter(isScope);
+      const laneScopes = named.flatMap((word) => laneScopeOf(word) ?? []);
+      const isUnderstood = rest.length === 0 && scopes.length + laneScopes.length === named.length;
+      if (/^[\x21-\x7e]{8,4096}$/.test(token) && isUnderstood)
+        return { token, scopes, laneScopes, line: number, name: names.get(number) };
+      throw refuse(
+        `the token file ${path} does not hold a token in each line: see line ${number}`,
+        'each line is a token of at least 8 printable ASCII characters, optionally followed by scopes from ' +
+          `${SCOPES.join(',')}; submit and read may name lanes, as in submit:t-*,read:t-1; ` +
+          'the scope lanes must name them, as in lanes:t-*',
+      );
+    });
+  if (first === undefined) throw refuse(`the token file ${path} is empty`, 'the file needs at least one token');
+  return [first, ...others];
+}
+
+/** A template that was rendered without its variable leaves text that anybody can guess. */
+function whyNoToken(word: string, line: string): string | undefined {
+  if (word.split(',').some((part) => isScope(part.split(':', 1)[0]!)) || isLanesScopeAlone(line))
+    return (
+      "the line begins with scopes instead of a token, which happens when a template's variable for " +
+      'the token is empty'
+    );
+  return isPlaceholder(word) ? 'the line begins with a template variable that was not expanded' : undefined;
+}
+
+/** Releases up to 0.4.0 accept a token such as `lanes:3f9a7c21d0`, so the prefix alone proves nothing. */
+function isLanesScopeAlone(line: string): boolean {
+  const parts = line.trim().split(',');
+  return /^\s|[*,]/.test(line) && parts.every((part) => laneScopeOf(part)?.scope === 'lanes');
+}
+
+function refusal(path: string, message: string, why: string, cause?: unknown): SeqError {
+  return new SeqError({
+    code: 'HTTP_TOKEN_FILE',
+    message,
+    why,
+    changed: 'nothing',
+    next: stepsFor(path, (cause as NodeJS.ErrnoException | undefined)?.code),
+    cause,
+  });
+}
+
+/** Callers and the other sequencers have the token of a file that exists, so only a missing file is made. */
+function stepsFor(path: string, cause: string | undefined): NextStep[] {
+  if (cause === 'ENOENT')
+    return [
+      advice('if other sequencers have a token file, copy it. For a new cluster, create a token file'),
+      shellLine(`(umask 077 && set -C && head -c 32 /dev/urandom | base64 > ${shellWord(path)})`),
+    ];
+  const remedy = cause === 'EACCES' ? `let user ${process.getuid?.()} read the file` : 'correct the file';
+  return [program('ls', '-ld', resolve(path)), advice(remedy)];
+}
+
+/** Metrics and health tell of all lanes, so that scope has no pattern. */
+function laneScopeOf(word: string): LaneScope | undefined {
+  const [, name, pattern] = /^(submit|read|lanes):(.+)$/.exec(word) ?? [];
+  if (pattern === undefined) return undefined;
+  const scope = name as Scope;
+  if (pattern === HELD_LANE && scope !== 'lanes') return { scope, pattern, fits: (lane) => lane === DEFAULT_LANE };
+  try {
+    return { scope, pattern, fits: lanePattern(pattern) };
+  } catch {
+    return undefined;
+  }
+}
+
+function isScope(word: string): word is Scope {
+  return (SCOPES as readonly string[]).includes(word);
+}

@@ -1,0 +1,105 @@
+// Measures the callers and consumers of an HTTP server, and publishes the result for the heartbeat and the metrics.
+// A request counts at the process that its caller sent it to, and not again where it is forwarded.
+import { isDeepStrictEqual } from 'node:util';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { HostLog } from '../../../core/ports/log.js';
+import type { Route } from '../../../core/format/http/routes.js';
+import type { HostFacts } from '../../../core/format/heartbeat/presence.js';
+import { laneInPath } from '../lanes.js';
+import { routeOf } from '../route-lookup.js';
+import { CallerRates } from './caller-rates.js';
+import { ConsumerLags, type Consumer } from './consumer-lags.js';
+import { callerOf } from './identity.js';
+import { PERIOD_MS, Rejections } from './rejections.js';
+
+export type CallerFacts = Pick<HostFacts, 'callers' | 'consumers' | 'httpErrors' | 'unreachedGroups'>;
+
+/** The start of an error envelope, which is a whole response or a line in the response to a batch. */
+const ERROR_LINE = /^\{"error":\{"code":"([A-Z_]{1,40})"/m;
+
+export class CallerMeter {
+  readonly #rates = new CallerRates();
+  readonly #consumers = new ConsumerLags();
+  readonly #rejections: Rejections;
+  #periodStartedAt = performance.now();
+
+  constructor(
+    readonly facts: CallerFacts = {},
+    log: Pick<HostLog, 'line'> = { line() {} },
+  ) {
+    this.#rejections = new Rejections(log);
+  }
+
+  /** Publishes until `over` is aborted. */
+  start(over: AbortSignal): void {
+    Object.assign(this.facts, { callers: [], consumers: [] });
+    const timer = setInterval(() => this.#publish(), PERIOD_MS).unref();
+    over.addEventListener('abort', () => clearInterval(timer));
+  }
+
+  /** Reads the responses themselves, so that the errors of a leader and those of single items count too. */
+  countResponsesOf(app: FastifyInstance): void {
+    app.addHook('onSend', (request, { statusCode, raw }, payload, done) => {
+      const hasFailed = (statusCode >= 400 || statusCode === 207) && !raw.destroyed;
+      const text = hasFailed && (typeof payload === 'string' || Buffer.isBuffer(payload)) ? payload.toString() : '';
+      this.#countRequest(request);
+      const code = text && ERROR_LINE.exec(text)?.[1];
+      if (code) this.countError(request, code);
+      done();
+    });
+  }
+
+  countError(request: FastifyRequest, code: string): void {
+    const route = routeOf(request);
+    const { name, address, isCounted } = callerOf(request);
+    // An operator has asked for a freeze, and its callers only wait.
+    if (route === undefined || code === 'LANE_FROZEN' || !isCounted) return;
+    // This answer tells a client that the address is a fleet's.
+    if (route.id === 'getStatus' && code === 'LANE_NOT_FOUND' && laneInPath(request) === undefined) return;
+    const counters = this.#rates.countersFor(name, address);
+    if (isProbe(route)) counters.requests += 1;
+    counters.errors += 1;
+    counters.errorCode = code;
+    this.#rejections.record(route.id, code, name);
+  }
+
+  countItems(request: FastifyRequest, lane: string, items: number): void {
+    const { name, address, isCounted } = callerOf(request);
+    if (!isCounted) return;
+    this.#rates.addItems(name, address, lane, items);
+  }
+
+  /** Returns the function to call when the feed has ended. */
+  addConsumer(request: FastifyRequest, lane: string, progress: Consumer['progress']): () => void {
+    const { name, address } = callerOf(request);
+    return this.#consumers.add({ name, address, lane, progress });
+  }
+
+  #countRequest(request: FastifyRequest): void {
+    const { name, address, isCounted } = callerOf(request);
+    if (!isCounted || request.is404) return;
+    // No probe is a POST, which spares every submission the lookup of its route.
+    if (request.method === 'POST' || !isProbe(routeOf(request))) this.#rates.countersFor(name, address).requests += 1;
+  }
+
+  #publish(): void {
+    const periodMs = performance.now() - this.#periodStartedAt;
+    this.#periodStartedAt += periodMs;
+    const errors = this.#rejections.endPeriod();
+    this.#update('httpErrors', errors.length === 0 ? undefined : errors);
+    this.#update('callers', this.#rates.endPeriod(periodMs));
+    this.#update('consumers', this.#consumers.endPeriod(periodMs, Date.now()));
+  }
+
+  /** A fleet writes a heartbeat whenever a fact is a new object. */
+  #update<Name extends keyof CallerFacts>(name: Name, value: CallerFacts[Name]): void {
+    if (!isDeepStrictEqual(this.facts[name], value)) this.facts[name] = value;
+  }
+}
+
+/** Balancers, scrapers and sequencers send these all the time, so they count only when they are rejected. */
+function isProbe(route: Route | undefined): boolean {
+  if (route === undefined) return true;
+  const { id, needs } = route;
+  return needs === 'metrics' || needs === 'nothing' || id === 'getStatus';
+}

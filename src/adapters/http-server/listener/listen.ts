@@ -1,0 +1,91 @@
+// Checks the address on which the HTTP server is to listen. Loopback is open to every program on the machine. A wider
+// address needs a bearer token or TLS, because everybody who reaches the port can put items into the chain. An unsafe
+// address is refused before anything is bound (exit 78).
+import { readFileSync } from 'node:fs';
+import { advice, program } from '../../../core/errors/steps.js';
+import { SeqError } from '../../../core/errors/errors.js';
+import { isLoopback } from '../../../core/net/loopback.js';
+
+export interface Listen {
+  host: string;
+  port: number;
+}
+
+/**
+ * `HOST:PORT`, `[::1]:PORT`, `:PORT` or `PORT` (the last two mean 127.0.0.1). Port 0 asks for any free one. Throws
+ * SeqError 78.
+ */
+export function parseListen(text: string, flag = '--http'): Listen {
+  const match =
+    /^(?:\[([0-9a-fA-F:.]+)\]|([^\s:\[\]]*)):(\d{1,5})$/.exec(text) ??
+    (/^\d{1,5}$/.test(text) ? [text, undefined, '', text] : null);
+  const port = match ? Number(match[3]) : NaN;
+  const host = match ? (match[1] ?? (match[2] === '' ? '127.0.0.1' : match[2])) : undefined;
+  if (host === undefined || !(port <= 65535)) {
+    throw new SeqError({
+      code: 'HTTP_ADDRESS',
+      message: `${flag} ${JSON.stringify(text)} is not HOST:PORT`,
+      why:
+        'the address must be a host (or nothing, for loopback), a colon and a port from 0 to 65535; put IPv6 ' +
+        'addresses in brackets',
+      changed: 'nothing',
+      next: [advice(`${flag} 127.0.0.1:7070`)],
+    });
+  }
+  return { host, port };
+}
+
+/** Throws SeqError 78 HTTP_NOT_LOOPBACK when a wider address has neither token nor TLS. */
+export function checkListen(listen: Listen, protection: { token: boolean; tls: boolean }, flag = '--http'): void {
+  if (isLoopback(listen.host) || protection.token || protection.tls) return;
+  throw new SeqError({
+    code: 'HTTP_NOT_LOOPBACK',
+    message: `${flag} ${listen.host}:${listen.port} is not a loopback address, and there is neither a token nor TLS`,
+    why: 'anyone who reaches this port could put items into the chain and read it',
+    changed: 'nothing',
+    next: [
+      advice(`--http 127.0.0.1:${listen.port}`),
+      advice('--http-token-file FILE (a secret that callers send as a bearer token)'),
+    ],
+  });
+}
+
+/** Throws SeqError 78. */
+export function readCaFile(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    throw new SeqError({
+      code: 'CERTIFICATE_UNREADABLE',
+      message: `the certificate file ${path} cannot be read`,
+      why: (error as Error).message,
+      changed: 'nothing',
+      next: [program('ls', '-l', path)],
+      cause: error,
+    });
+  }
+}
+
+/** Turns an error of listening into an error for the operator. */
+export function listenError(listen: Listen, error: unknown, flag = '--http'): SeqError {
+  const code = (error as { code?: string }).code ?? '';
+  const at = `${listen.host}:${listen.port}`;
+  if (code === 'EADDRINUSE') {
+    return new SeqError({
+      code: 'PORT_IN_USE',
+      message: `${flag} ${at}: the port is in use`,
+      why: 'another process listens there',
+      changed: 'nothing',
+      next: [program('ss', '-ltnp', `sport = :${listen.port}`), advice(`${flag} ${listen.host}:0 (any free port)`)],
+      cause: error,
+    });
+  }
+  return new SeqError({
+    code: 'HTTP_ADDRESS',
+    message: `${flag} ${at}: cannot listen there`,
+    why: (error as Error).message,
+    changed: 'nothing',
+    next: [advice('choose an address of this machine and a port that this user may bind (above 1023)')],
+    cause: error,
+  });
+}

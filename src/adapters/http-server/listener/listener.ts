@@ -1,0 +1,226 @@
+// One listening port without its routes: TLS, connection limits, access checks, error responses and a bounded close.
+import type { AddressInfo } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { Server as TlsServer, type TlsOptions } from 'node:tls';
+import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
+import type { ErrorCode } from '../../../core/errors/error-codes.js';
+import { pathsOf, ROUTES } from '../../../core/format/http/routes.js';
+import { ClientCertificates } from '../auth/client-certificates.js';
+import { limitConnections } from '../limits/connections.js';
+import { deferContinue } from './continue.js';
+import { systemClock } from '../../../core/base/system-clock.js';
+import { envelope, failureFrom, HttpError, retryAfter } from '../../../core/routing/envelope.js';
+import { ID_HEADER } from '../../../core/routing/leader-port.js';
+import { jsonLine } from '../json-line.js';
+import { enableLingeringClose } from './lingering-close.js';
+import { listenError, type Listen } from './listen.js';
+import { HEALTH_PROBES, refuseBrowsers, refuseOtherNames } from '../auth/guards.js';
+import { limitPipelining, limitUnsentAnswers } from '../limits/load.js';
+import { routeAt } from '../route-lookup.js';
+import { limitSlowBodies } from '../limits/slow-bodies.js';
+import type { TokenAccess } from '../auth/token-access.js';
+import { laneUrl } from '../lanes.js';
+import type { HttpToken } from '../auth/tokens.js';
+import type { Bounds } from '../limits/bounds.js';
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    /** Null on a port that asks for no client certificate. */
+    clientCertificates: ClientCertificates | null;
+  }
+}
+
+export interface ServerTls {
+  cert: string | Buffer;
+  key: string | Buffer;
+  clientCa?: string | Buffer;
+}
+
+/** Node's code for a request that did not arrive in time. */
+const TIMED_OUT = 'ERR_HTTP_REQUEST_TIMEOUT';
+
+/** How long the last answer on a connection has to reach its caller. */
+const LINGER_MS = 1000;
+
+/** Returns the address, with the actual port. Throws SeqError 78. */
+export async function listenOn(
+  app: FastifyInstance,
+  listen: Listen,
+  secure: boolean,
+  flag = '--http',
+): Promise<string> {
+  try {
+    await app.listen(listen);
+  } catch (error) {
+    throw listenError(listen, error, flag);
+  }
+  const { port } = app.server.address() as AddressInfo;
+  const host = listen.host.includes(':') ? `[${listen.host}]` : listen.host;
+  return `${secure ? 'https' : 'http'}://${host}:${port}`;
+}
+
+export async function closeApp(app: FastifyInstance, closing: AbortController, closeMs: number): Promise<void> {
+  closing.abort();
+  const cut = setTimeout(() => app.server.closeAllConnections(), closeMs);
+  try {
+    await app.close();
+  } finally {
+    clearTimeout(cut);
+  }
+}
+
+/**
+ * A client certificate is asked for on the port that can put items into the chain and read it. A caller without one is
+ * told so by `ClientCertificates`: a connection that is only cut would tell nothing.
+ */
+function secureContext({ cert, key, clientCa }: ServerTls, asksClients: boolean): TlsOptions {
+  return asksClients && clientCa !== undefined
+    ? { cert, key, ca: clientCa, requestCert: true, rejectUnauthorized: false }
+    : { cert, key };
+}
+
+/** Applies new TLS files to a listener of `createApp`. */
+export function replaceTls({ server, clientCertificates }: FastifyInstance, tls: ServerTls): void {
+  if (server instanceof TlsServer) server.setSecureContext(secureContext(tls, clientCertificates !== null));
+  if (tls.clientCa !== undefined) clientCertificates?.useAuthorities(tls.clientCa);
+}
+
+interface AppOptions {
+  id: string;
+  tokens?: () => readonly HttpToken[];
+  tls?: ServerTls;
+}
+
+/** A listener with the limits, access checks and error responses that all of a sequencer's ports share. */
+export function createApp(
+  options: AppOptions,
+  access: TokenAccess,
+  bounds: Bounds,
+  asksClients: boolean,
+): FastifyInstance {
+  // Says who answers: an address may lead to another sequencer than the one that announced it.
+  const { id } = options;
+  const shared = {
+    logger: false as const,
+    forceCloseConnections: 'idle' as const,
+    // Fastify's own 503 is not our JSON: callers would take it for a proxy's. The routes say STOPPING themselves.
+    return503OnClosing: false,
+    // A body may take any time while it moves: see limitSlowBodies.
+    requestTimeout: 0,
+    // Longer than the 60 s of common balancers: the side that waits for answers must not be the one that closes.
+    keepAliveTimeout: 75_000,
+    routerOptions: { maxParamLength: 64 },
+    rewriteUrl: (request: { url?: string }) => laneUrl(request.url ?? '/'),
+    frameworkErrors: (error: Error, _request: unknown, reply: unknown) => {
+      sendFailure((reply as FastifyReply).header(ID_HEADER, id), error);
+    },
+    clientErrorHandler: (error: Error & { code?: string }, socket: Duplex) => refuseUnread(socket, id, error),
+  };
+  const http = {
+    maxHeaderSize: 16 * 1024,
+    headersTimeout: bounds.requestMs,
+    connectionsCheckingInterval: 1000,
+  };
+  const app = (options.tls
+    ? Fastify({
+        ...shared,
+        https: { ...http, ...secureContext(options.tls, asksClients), handshakeTimeout: bounds.requestMs },
+      })
+    : Fastify({ ...shared, http })) as unknown as FastifyInstance;
+  limitConnections(app.server, asksClients ? bounds.connections : bounds.adminConnections, options.tls !== undefined);
+  enableLingeringClose(app.server);
+  limitSlowBodies(app.server, bounds.requestMs, (socket) =>
+    refuseUnread(socket, id, { code: TIMED_OUT, message: 'timed out while receiving the request body' }),
+  );
+  app.addHook('onRoute', ({ method, url, handler }) => {
+    for (const one of [method].flat())
+      if (routeAt(one, url) === undefined) throw new Error(`${one} ${url} is not in the route table`);
+    // HAProxy's health checks use OPTIONS by default.
+    if (method === 'GET' && HEALTH_PROBES.has(url)) app.options(url, handler);
+  });
+  // Bodies stay streams: routes read them within their own bounds. An item is bytes, whatever its Content-Type says.
+  app.removeAllContentTypeParsers();
+  app.addContentTypeParser('*', (_request, payload, done) => done(null, payload));
+  app.decorateRequest('bearer', null);
+  app.decorateRequest('caller', null);
+  const clientCa = asksClients ? options.tls?.clientCa : undefined;
+  const certificates =
+    clientCa !== undefined && app.server instanceof TlsServer
+      ? new ClientCertificates(app.server, clientCa, bounds.requestMs)
+      : null;
+  app.decorate('clientCertificates', certificates);
+  const guards = guardsOf(options, access);
+  app.addHook('onRequest', (request, reply, done) => {
+    reply.header(ID_HEADER, id);
+    certificates?.checkRequest(request, reply);
+    for (const guard of guards) guard(request);
+    done();
+  });
+  deferContinue(app);
+  limitPipelining(app);
+  limitUnsentAnswers(app);
+  app.setErrorHandler((error, _request, reply) => sendFailure(reply, error));
+  app.setNotFoundHandler((request, reply) => {
+    sendFailure(
+      reply,
+      new HttpError({
+        status: 404,
+        code: 'NO_ROUTE',
+        message: `there is no ${request.method} ${request.url.slice(0, 200)}`,
+        why: 'this API has no route for that path and method',
+        next: Object.values(ROUTES).map((route) => `${route.method} ${pathsOf(route)[0]!.replace(/:(\w+)/, '{$1}')}`),
+        retryable: false,
+      }),
+    );
+  });
+  return app;
+}
+
+/** Answers a request that never reached a route, or whose body will not reach it, and closes its connection. */
+function refuseUnread(socket: Duplex, id: string, error: { code?: string; message: string }): void {
+  if (error.code === 'ECONNRESET' || socket.destroyed) return void socket.destroy();
+  // Without this the caller keeps the half-closed connection as long as it likes.
+  setTimeout(() => socket.destroy(), LINGER_MS).unref();
+  // The parser repeats its error for each further chunk. To close now would reset a caller that is still sending.
+  if (!socket.writable) return;
+  const [status, code]: readonly [string, ErrorCode] =
+    error.code === 'HPE_HEADER_OVERFLOW'
+      ? ['431 Request Header Fields Too Large', 'HEADERS_TOO_LARGE']
+      : error.code === TIMED_OUT
+        ? ['408 Request Timeout', 'REQUEST_TIMEOUT']
+        : ['400 Bad Request', 'MALFORMED'];
+  const body = JSON.stringify(
+    envelope({
+      status: 0,
+      code,
+      message: 'the request could not be read',
+      why: error.message,
+      next: [],
+      retryable: code === 'REQUEST_TIMEOUT',
+    }),
+  );
+  socket.end(
+    `HTTP/1.1 ${status}\r\n${ID_HEADER}: ${id}\r\nDate: ${new Date(systemClock.wall()).toUTCString()}\r\n` +
+      `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n` +
+      `Connection: close\r\n\r\n${body}`,
+  );
+}
+
+/** The access checks of the routes. Each throws its refusal. */
+function guardsOf(options: AppOptions, access: TokenAccess): ((request: FastifyRequest) => void)[] {
+  if (options.tokens !== undefined) return [access.authorize];
+  // A certificate is proof of the name already.
+  return [refuseBrowsers, ...(options.tls ? [] : [refuseOtherNames])];
+}
+
+function sendFailure(reply: FastifyReply, error: unknown): void {
+  const failure = failureFrom(error);
+  const wait = retryAfter(failure);
+  if (wait !== undefined) reply.header('retry-after', wait);
+  if (failure.location !== undefined) reply.header('location', failure.location);
+  if (failure.status === 401) reply.header('www-authenticate', 'Bearer');
+  void reply
+    .code(failure.status)
+    .type('application/json')
+    .send(jsonLine(envelope(failure)));
+}

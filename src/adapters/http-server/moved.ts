@@ -1,0 +1,78 @@
+// A process that is being drained tells its callers where each lane has gone (docs/HTTP.md). New requests get 307, or
+// 421 when the new leader has no address. A live feed gets a last line with `moved`.
+import { setMaxListeners } from 'node:events';
+import type { FastifyRequest } from 'fastify';
+import type { SequencerApi, SequencerStatus } from '../../core/ports/ports.js';
+import { REPLICATION_HEADER } from '../../core/sequencer-api/peer-feed.js';
+import { envelope, HttpError, type HttpFailure } from '../../core/routing/envelope.js';
+import { HOP_HEADER } from '../../core/routing/leader-port.js';
+import { RequestParameters } from './request-parameters.js';
+import { routeOf } from './route-lookup.js';
+
+/** False while the lane is led here, or by nobody that this process knows. */
+function hasMoved({ id, role, leader }: SequencerStatus): boolean {
+  return role !== 'leader' && role !== 'promoting' && leader !== null && leader.id !== id;
+}
+
+/** For a lane that has moved. `path`: below `/v1` of the lane. */
+export function movedFailure(
+  { id, lane, leader: seen }: Pick<SequencerStatus, 'id' | 'lane' | 'leader'>,
+  path: string,
+): HttpFailure {
+  const leader = seen!;
+  const location = `${leader.url.replace(/\/+$/, '')}/v1${path}`;
+  return {
+    ...(leader.url === ''
+      ? { status: 421, next: [`ask another process: ${leader.id} runs without --http`] }
+      : { status: 307, location, next: [`send the same request to ${location}`] }),
+    code: 'LANE_MOVED',
+    message: `lane ${lane} has moved to ${leader.id}`,
+    why: `${id} is being drained`,
+    retryable: true,
+    facts: { leader: leader.id, url: leader.url },
+  };
+}
+
+/** The request's path below `/v1` of its lane, if a draining process redirects it. */
+export function redirectedPath(request: FastifyRequest): string | undefined {
+  const route = routeOf(request);
+  return route?.isRedirected && new RequestParameters(request, route.id).toTarget();
+}
+
+/**
+ * Throws for a lane that has moved. A sequencer that forwards finds the leader by itself, and one that copies blocks
+ * may be that leader.
+ */
+export function refuseMoved(request: FastifyRequest, api: SequencerApi): void {
+  const path = redirectedPath(request);
+  if (path === undefined || HOP_HEADER in request.headers || REPLICATION_HEADER in request.headers) return;
+  const status = api.status();
+  if (hasMoved(status)) throw new HttpError(movedFailure(status, path));
+}
+
+/** The last line of a feed that goes on elsewhere at `from`. It is an error, too, for readers that know only those. */
+export function movedLine(failure: HttpFailure, from: number): string {
+  const { leader = '', url = '' } = failure.facts ?? {};
+  return `${JSON.stringify(envelope(failure, { leader, url, from }))}\n`;
+}
+
+/** Calls `moved` when the process drains and the lane has another leader. Returns a function that stops it. */
+export function onMoved(
+  api: SequencerApi,
+  draining: AbortSignal,
+  moved: (status: SequencerStatus) => void,
+): () => void {
+  let stop = (): void => draining.removeEventListener('abort', watch);
+  const check = (status: SequencerStatus): void => {
+    if (hasMoved(status)) moved(status);
+  };
+  const watch = (): void => {
+    stop = api.onLeadership(check);
+    check(api.status());
+  };
+  // Every open feed listens.
+  setMaxListeners(0, draining);
+  if (draining.aborted) watch();
+  else draining.addEventListener('abort', watch, { once: true });
+  return () => stop();
+}

@@ -1,0 +1,336 @@
+// Serves one request through a process that runs its lane. Relayed requests count against the same limits on waiting
+// submissions, reads and feeds as local ones.
+import { setMaxListeners } from 'node:events';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { Cancellation } from '../../../core/net/cancellation.js';
+import { MAX_BLOCK_BYTES } from '../../../core/timings/config.js';
+import { parseObject } from '../../../core/net/http-answer.js';
+import { HttpStream } from '../../../core/net/http-stream.js';
+import { clusterIdOf } from '../../../core/format/chain/generation.js';
+import { RETRY_AGE_HEADER, ROUTES, type Route } from '../../../core/format/http/routes.js';
+import { laneAddress } from '../../../core/format/heartbeat/process-lane.js';
+import type { GroupDirectory, LaneDirectory } from '../../../core/host/directory.js';
+import { CLIENT_ROUTES, type RouteName } from '../../../core/sequencer-api/sequencer-routes.js';
+import { systemClock } from '../../../core/base/system-clock.js';
+import { HttpError, stopping, unavailable } from '../../../core/routing/envelope.js';
+import { formatAge, formatTimeLeft, RELAY_HEADER, RESULT_TIMEOUT_HEADER } from '../../../core/routing/leader-port.js';
+import {
+  relayRequest,
+  type RelayedAnswer,
+  type RelayRequest,
+  type RelayTarget,
+} from '../../../core/routing/relay-routing.js';
+import { BodyReader } from '../limits/body.js';
+import type { CallerMeter } from '../callers/caller-meter.js';
+import { callerHeaders } from '../callers/identity.js';
+import type { FeedSlots } from '../feed/feed-slots.js';
+import type { HttpLeaders } from '../../peer-client/http-leaders.js';
+import type { HttpLimits } from '../limits/limits.js';
+import { movedFailure, redirectedPath } from '../moved.js';
+import type { Pace } from '../limits/pace.js';
+import { QUERY_BODY_LIMITS } from '../routes/query-routes.js';
+import type { RequestParameters } from '../request-parameters.js';
+import type { Shares } from '../limits/shares.js';
+import { describeSubmission, firstSentAtOf } from '../submit/submission-request.js';
+import { resultDeadlineOf } from '../submit/submit-results.js';
+import { GroupReach } from './group-reach.js';
+import { Liveness } from './liveness.js';
+import { copyHead, leaderOf, toOutgoing, toRelayStatus, type Outgoing } from './message.js';
+import { copyStream, openStream } from './stream.js';
+import { RelayTargets } from './targets.js';
+
+interface Quota {
+  shares: Shares;
+  mostOfLane: number;
+}
+
+export interface RelayOptions {
+  directory: LaneDirectory;
+  leaders: HttpLeaders;
+  callers: CallerMeter;
+  authorize(request: FastifyRequest): void;
+  authorizeFeed(request: FastifyRequest): void;
+  limitsFor(maxBlockBytes: number): HttpLimits;
+  bounds: { submitMs: number; holdMs: number; stallMs: number; heartbeatMs: number };
+  bodyPace: Pace;
+  queryBodies: BodyReader;
+  submissions: Quota & { answeredAt: number };
+  reads: Quota;
+  feeds: FeedSlots;
+  closing: AbortSignal;
+}
+
+export interface RelayCall {
+  request: FastifyRequest;
+  parameters: RequestParameters;
+  reply: FastifyReply;
+  route: Route;
+  lane: string;
+  isRemoved: boolean;
+}
+
+interface Exchange extends Outgoing {
+  route: RouteName;
+  body?: Buffer | undefined;
+  submission?: RelayRequest['submission'];
+}
+
+/** The target may use all of `submitMs`, and then wait for the results. */
+const TIMEOUT_FACTOR = 1.5;
+/** A feed of blocks has no heartbeat, so only the probes of `Liveness` end the wait. This is the longest timer. */
+const NO_IDLE_TIMEOUT_MS = 2 ** 31 - 1;
+const REACH_TIMEOUT_MS = 3000;
+
+export class Relay {
+  readonly #liveness: Liveness;
+  readonly #targets: RelayTargets;
+  readonly #reach: GroupReach;
+  /** Apart from the local lanes' memory, because only the target knows the lane's block size. */
+  readonly #bodies: BodyReader;
+  readonly #limits: HttpLimits;
+  readonly #id: string;
+  readonly #clusterId: string;
+
+  constructor(
+    groups: GroupDirectory,
+    private readonly options: RelayOptions,
+  ) {
+    const { id, cluster } = options.directory.status();
+    this.#id = id;
+    this.#clusterId = clusterIdOf(cluster);
+    this.#liveness = new Liveness((url, timeoutMs) => options.leaders.isAlive(url, timeoutMs));
+    this.#targets = new RelayTargets(id, groups, this.#liveness);
+    this.#reach = new GroupReach({
+      groups,
+      facts: options.callers.facts,
+      clock: systemClock,
+      closing: options.closing,
+      probe: (url) => options.leaders.identify(url, REACH_TIMEOUT_MS),
+    });
+    this.#bodies = new BodyReader(options.bodyPace);
+    this.#limits = options.limitsFor(MAX_BLOCK_BYTES);
+  }
+
+  /** Resolves with the body to send, or with undefined after a stream. */
+  async serve(call: RelayCall): Promise<unknown> {
+    const { directory, reads, queryBodies } = this.options;
+    const { request, route, lane } = call;
+    const moved = directory.draining?.aborted ? this.#movedError(call) : undefined;
+    if (moved) throw moved;
+    if (route.kind === 'feed') return this.#serveFeed(call);
+    if (route.id === 'getBlock') return withinQuota(reads, lane, () => this.#stream(call));
+    // Clients probe the status while their other requests wait, so a flood of those must not refuse it.
+    if (route.id === 'getStatus') return withinQuota(reads, `${lane}/status`, () => this.#exchange(call));
+    if (route.method === 'GET') return withinQuota(reads, lane, () => this.#exchange(call));
+    if (route.id === 'query')
+      return withinQuota(reads, lane, () =>
+        queryBodies.hold(request.raw, { lane, limits: QUERY_BODY_LIMITS }, (body) => this.#exchange(call, body)),
+      );
+    return this.#submit(call);
+  }
+
+  close(): void {
+    this.#liveness.close();
+  }
+
+  /** The relay's own limits are those of the largest possible lane. A refusal must state those of this lane. */
+  async #submit(call: RelayCall): Promise<unknown> {
+    const { submissions, callers } = this.options;
+    const { request, lane } = call;
+    const firstSentAt = firstSentAtOf(request, systemClock);
+    let hasBody = false;
+    try {
+      return await this.#bodies.hold(request.raw, { lane, limits: this.#limits }, async (body) => {
+        hasBody = true;
+        const { items, isKeyed } = await this.#describe(call, body);
+        const submission = { items, isKeyed, firstSentAt };
+        callers.countItems(request, lane, submission.items);
+        const answer = await withinQuota(submissions, lane, () => this.#exchange(call, body, submission));
+        submissions.answeredAt = performance.now();
+        return answer;
+      });
+    } catch (error) {
+      if (hasBody || !hasStatus(error, 413)) throw error;
+      throw this.#bodies.tooLarge((await this.#fetchLimits(call)).maxBodyBytes);
+    }
+  }
+
+  /** Throws what the lane's own process would throw for a malformed or oversized body. */
+  async #describe(call: RelayCall, body: Buffer): ReturnType<typeof describeSubmission> {
+    const { bodyPace } = this.options;
+    try {
+      return await describeSubmission(call.request, body, this.#limits, bodyPace);
+    } catch (error) {
+      if (!hasStatus(error, 400) && !hasStatus(error, 413)) throw error;
+      const limits = await this.#fetchLimits(call).catch((failure: unknown) => {
+        throw hasStatus(error, 400) ? error : failure;
+      });
+      if (body.length > limits.maxBodyBytes) throw this.#bodies.tooLarge(limits.maxBodyBytes);
+      return describeSubmission(call.request, body, limits, bodyPace);
+    }
+  }
+
+  /** Throws 503 if no process of the lane states them. */
+  async #fetchLimits(call: RelayCall): Promise<HttpLimits> {
+    const { request, lane } = call;
+    const headers = { ...callerHeaders(request), [RELAY_HEADER]: this.#clusterId };
+    const { answer, target } = await withinQuota(this.options.reads, lane, () =>
+      this.#send(call, { route: 'getStatus', path: `/v1/lanes/${lane}/status`, headers }),
+    );
+    const status = CLIENT_ROUTES.getStatus.decode(parseObject(answer.body) ?? {});
+    if (status) return { ...this.#limits, ...status.limits };
+    const why = `${target.id} answered ${answer.status} to the request for its status`;
+    throw unavailable('STATE_NOT_READY', `the limits of lane ${lane} are unknown`, why);
+  }
+
+  async #exchange(call: RelayCall, body?: Buffer, submission?: RelayRequest['submission']): Promise<unknown> {
+    const { request, reply, route, lane } = call;
+    // A slow body may have outlived its token.
+    if (body) this.options.authorize(request);
+    const outgoing = toOutgoing(call.parameters, lane, this.#clusterId);
+    const relayed = await this.#send(call, { ...outgoing, route: route.id as RouteName, body, submission });
+    copyHead(reply, route, call.parameters, relayed);
+    if (relayed.answer.status !== 200) return relayed.answer.body;
+    if (submission || route.id === 'getHead') this.#targets.recordLeader(lane, leaderOf(relayed));
+    return route.id === 'getStatus' ? toRelayStatus(relayed, this.options.directory.status()) : relayed.answer.body;
+  }
+
+  #send(call: RelayCall, { route, path, headers, body, submission }: Exchange): Promise<RelayedAnswer> {
+    const { leaders, bounds } = this.options;
+    const { request, reply } = call;
+    const { method } = ROUTES[route];
+    const { maxReplyBytes } = CLIENT_ROUTES[route];
+    const timeoutMs = TIMEOUT_FACTOR * bounds.submitMs;
+    const resultsDueAt = submission && resultDeadlineOf(request);
+    return this.#route(call, submission, async (target, isPooled, firstSentAt) => {
+      if (firstSentAt !== undefined) headers[RETRY_AGE_HEADER] = formatAge(firstSentAt, performance.now());
+      if (resultsDueAt !== undefined) headers[RESULT_TIMEOUT_HEADER] = formatTimeLeft(resultsDueAt, performance.now());
+      const attempt = new Cancellation();
+      const onClose = (): void => attempt.abort('the client disconnected');
+      let isRepeatable = true;
+      const onConnected = (): void => void (isRepeatable = submission?.isKeyed ?? true);
+      const unwatch = this.#targets.watch(target, attempt, () => (isRepeatable ? this.#targetsOf(call) : []));
+      reply.raw.once('close', onClose);
+      const sending = { url: target.url, body, timeoutMs, isPooled, cancellation: attempt, onConnected };
+      const answer = await leaders.send(sending, { method, path, headers, maxReplyBytes });
+      reply.raw.off('close', onClose);
+      unwatch(answer.outcome === 'answered');
+      return answer;
+    });
+  }
+
+  async #serveFeed(call: RelayCall): Promise<unknown> {
+    const { feeds } = this.options;
+    // A relayed feed needs two sockets.
+    const freeSlot = feeds.take('consumer', call.lane, { ...this.#limits, maxFeeds: this.#limits.maxFeeds >> 1 || 1 });
+    feeds.open += 1;
+    return this.#stream(call).finally(() => {
+      feeds.open -= 1;
+      freeSlot();
+    });
+  }
+
+  async #stream(call: RelayCall): Promise<unknown> {
+    const { directory, leaders, bounds, closing } = this.options;
+    const { request, reply, route, lane } = call;
+    const outgoing = { ...toOutgoing(call.parameters, lane, this.#clusterId), idleMs: NO_IDLE_TIMEOUT_MS };
+    const draining = route.kind === 'feed' ? directory.draining : undefined;
+    let attempt = new AbortController();
+    let stream: HttpStream | undefined;
+    const stop = (): void => attempt.abort(stopping());
+    const drain = (): void => {
+      const { failure } = this.#movedError(call) ?? stopping();
+      attempt.abort(new HttpError({ ...failure, next: ['continue after the last line at another process'] }));
+    };
+    reply.raw.once('close', stop);
+    closing.addEventListener('abort', stop);
+    if (draining) setMaxListeners(0, draining);
+    draining?.addEventListener('abort', drain);
+    try {
+      const relayed = await this.#route(call, undefined, (target) => {
+        attempt.abort();
+        attempt = new AbortController();
+        const { signal } = attempt;
+        const unwatch = this.#targets.watch(target, attempt, () => (reply.sent ? [] : this.#targetsOf(call)));
+        signal.addEventListener('abort', () => unwatch(false));
+        return openStream((stream = new HttpStream({ ...outgoing, ...leaders.access(), url: target.url, signal })));
+      });
+      copyHead(reply, route, call.parameters, relayed);
+      if (relayed.answer.status !== 200) return relayed.answer.body;
+      const isFeed = route.kind === 'feed';
+      // The relay may add a last line to a feed.
+      const length = isFeed ? undefined : relayed.answer.headers['content-length'];
+      if (length !== undefined) void reply.header('content-length', length);
+      if (request.method === 'HEAD') return sendHeadersOnly(reply);
+      const authorize = (): void => (isFeed ? this.options.authorizeFeed(request) : this.options.authorize(request));
+      return await copyStream(stream!, reply, { ...bounds, call: attempt, authorize, isFeed });
+    } finally {
+      attempt.abort();
+      closing.removeEventListener('abort', stop);
+      draining?.removeEventListener('abort', drain);
+    }
+  }
+
+  #route(
+    call: RelayCall,
+    submission: RelayRequest['submission'],
+    send: RelayRequest['send'],
+  ): ReturnType<typeof relayRequest> {
+    const { bounds, closing } = this.options;
+    const { request, route, lane, isRemoved } = call;
+    if (closing.aborted) throw stopping();
+    const endAt = performance.now() + bounds.submitMs;
+    // A client waits only briefly for a status.
+    const holdMs = isRemoved || route.id === 'getStatus' ? 0 : bounds.holdMs;
+    const targets = (): RelayTarget[] => this.#targetsOf(call);
+    const isAbandoned = (): boolean => request.raw.socket.destroyed || closing.aborted || performance.now() >= endAt;
+    const selfId = this.#id;
+    const relayed = relayRequest(
+      { selfId, lane, submission, isRemoved, holdMs, targets, send, isAbandoned },
+      systemClock,
+    );
+    relayed.catch(() => this.#reach.suspect(lane));
+    return relayed;
+  }
+
+  #targetsOf({ lane, isRemoved }: RelayCall): RelayTarget[] {
+    return isRemoved ? this.#targets.ofRemovedLane(lane) : this.#targets.ofOpenLane(lane);
+  }
+
+  /** A caller that has only this address needs another one before the drained process exits. */
+  #movedError(call: RelayCall): HttpError | undefined {
+    const { request, lane } = call;
+    const path = redirectedPath(request);
+    const target = this.#targetsOf(call).find(({ id }) => id !== this.#id);
+    if (path === undefined || target === undefined) return undefined;
+    const leader = { id: target.id, epoch: 0, url: laneAddress(target.url, lane) };
+    return new HttpError(movedFailure({ id: this.#id, lane, leader }, path));
+  }
+}
+
+function hasStatus(error: unknown, status: number): boolean {
+  return error instanceof HttpError && error.failure.status === status;
+}
+
+/** Fastify would state the length of the empty payload, instead of the length that GET has. */
+function sendHeadersOnly(reply: FastifyReply): void {
+  reply
+    .hijack()
+    .raw.writeHead(200, reply.getHeaders() as Record<string, string>)
+    .end();
+}
+
+async function withinQuota<T>({ shares, mostOfLane }: Quota, lane: string, run: () => Promise<T>): Promise<T> {
+  if (!shares.hasRoom(lane, 1, mostOfLane))
+    throw unavailable(
+      'BUSY',
+      'too many relayed requests are waiting',
+      'pending requests use all HTTP connections that this process allows for the lane',
+    );
+  shares.add(lane, 1);
+  try {
+    return await run();
+  } finally {
+    shares.add(lane, -1);
+  }
+}

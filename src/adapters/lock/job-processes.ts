@@ -1,0 +1,112 @@
+// The processes of the command that `seq lock` runs, and their end at a deadline. `seq` and its guard each have one of
+// these, so the command ends in time while either of them runs. Without a terminal the command leads a process group.
+// On Linux, its session, its descendants and whoever inherited its mark are found too, also outside of that group.
+import { kill, processIds, readProc, statOf, type ProcessStat } from '../../core/base/processes.js';
+
+export interface JobIdentity {
+  /** The name of a variable in the command's environment. Each lock has its own, so that locks can be nested. */
+  mark: string;
+  /** 0 while the command is being started: then only the mark finds it. */
+  pid: number;
+  /** False on a terminal, where the command shares the process group of `seq`. */
+  hasGroup: boolean;
+}
+
+/** In ms of `systemTime`. */
+export interface Deadlines {
+  stopAt: number;
+  killAt: number;
+}
+
+const CHECK_MS = 10;
+/** A process in an uninterruptible wait dies when that wait ends. It runs no more code of its own. */
+const DYING_MS = 1000;
+
+/** The monotonic clock of the machine, in ms. Unlike `performance.now()`, it is the same in all processes. */
+export function systemTime(): number {
+  return Number(process.hrtime.bigint() / 1000n) / 1000;
+}
+
+export class JobProcesses {
+  /** Another process has sent SIGTERM. Many programs take a second one as the order to skip their clean-up. */
+  wasAskedToEnd = false;
+  /** A descendant stays known after the death of its parent. */
+  private readonly known = new Map<number, string>();
+  private ending: Promise<void> | undefined;
+
+  constructor(readonly identity: JobIdentity) {}
+
+  /** Notes the descendants while their parents live: one that has cleared its environment has no other tie. */
+  remember(): void {
+    this.targets('all');
+  }
+
+  /** Resolves when nobody is left in the command's process group, or at this time. */
+  async groupGone(until: number): Promise<void> {
+    while (systemTime() < until && this.targets('group').length > 0)
+      await new Promise((done) => setTimeout(done, CHECK_MS));
+  }
+
+  /** SIGTERM now, and SIGKILL at `killAt()`. Resolves when no process is left. A second call joins the first. */
+  end(killAt: () => number, reach: 'group' | 'all' = 'all'): Promise<void> {
+    return (this.ending ??= this.endNow(killAt, reach));
+  }
+
+  /** `group`: without processes that have left the command's process group on purpose, such as an agent. */
+  private async endNow(killAt: () => number, reach: 'group' | 'all'): Promise<void> {
+    let targets = this.targets(reach);
+    // A stopped process handles SIGTERM only once it runs again.
+    if (!this.wasAskedToEnd) for (const signal of ['SIGTERM', 'SIGCONT'] as const) send(targets, signal);
+    for (let killedAt = Infinity; targets.length > 0 && systemTime() < killedAt + DYING_MS;) {
+      if (systemTime() >= killAt()) {
+        send(targets, 'SIGKILL');
+        killedAt = Math.min(killedAt, systemTime());
+      }
+      await new Promise((done) => setTimeout(done, CHECK_MS));
+      targets = this.targets(reach);
+    }
+  }
+
+  /** Ids for `kill`, each process once: a negative one is a process group. */
+  private targets(reach: 'group' | 'all'): number[] {
+    const { pid, hasGroup } = this.identity;
+    const group = hasGroup ? pid : statOf(process.pid)?.group;
+    const isAlive = pid > 0 && kill(hasGroup ? -pid : pid, 0);
+    if (reach === 'group' && hasGroup && !isAlive) return [];
+    const all = processIds()
+      .flatMap((id) => statOf(id) ?? [])
+      .filter(({ isDead }) => !isDead);
+    if (all.length === 0) return isAlive ? [hasGroup ? -pid : pid] : [];
+    const family = this.familyAmong(all).filter((one) => reach === 'all' || one.group === group);
+    if (!hasGroup) return family.map((one) => one.pid);
+    const outside = family.filter((one) => one.group !== pid).map((one) => one.pid);
+    return family.length > outside.length ? [-pid, ...outside] : outside;
+  }
+
+  private familyAmong(all: readonly ProcessStat[]): ProcessStat[] {
+    const { pid, hasGroup, mark } = this.identity;
+    const family = new Set(
+      all.filter(
+        (one) =>
+          (pid > 0 && (hasGroup ? one.session : one.pid) === pid) ||
+          this.known.get(one.pid) === one.startedAt ||
+          readProc(`${one.pid}/environ`).includes(`${mark}=`),
+      ),
+    );
+    for (const member of family) {
+      this.known.set(member.pid, member.startedAt);
+      for (const one of all) if (one.parent === member.pid) family.add(one);
+    }
+    return [...family];
+  }
+}
+
+/** True when keys such as Ctrl-C reach this process's group. Without /proc, that is assumed. */
+export function isInForeground(): boolean {
+  const own = statOf(process.pid);
+  return own === null || own.foreground === own.group;
+}
+
+export function send(targets: readonly number[], signal: NodeJS.Signals): void {
+  for (const target of targets) kill(target, signal);
+}

@@ -1,0 +1,396 @@
+// One Redis server as a NodePort. Every call is answered accepted, refused or unknown, within its limit; nothing that
+// a server does makes it throw (docs/PROTOCOL.md sections 1, 4, 11). Calls, the leader's blocks, bulk transfers, the
+// tail and hints have one connection each, so that none delays another. Each connection opens when it is first used.
+import { needsConfigChange } from '../../core/errors/config-step.js';
+import type {
+  BackfillBatch,
+  ClusterIdentity,
+  NodeCheckup,
+  NodePort,
+  NodeReading,
+  OrphansRead,
+  NodeHint,
+} from '../../core/ports/ports.js';
+import type {
+  Accepted,
+  Block,
+  EntriesRead,
+  NodeCall,
+  NodeReply,
+  NodeView,
+  ReplyTo,
+  ScriptName,
+} from '../../core/protocol/types.js';
+import { FastAppend } from './fast-append/fast-append.js';
+import type { WriteCall } from './fast-append/watched-state.js';
+import {
+  Connection,
+  readAnswer,
+  send,
+  type Answer,
+  type ConnectionSettings,
+  type SentinelSettings,
+  type ServerAccess,
+} from './connection.js';
+import { sendBackfill } from './backfill.js';
+import { checkUp } from './checkup.js';
+import { followPrimary } from './follow-name.js';
+import { Hints, type LaneHints } from './hints.js';
+import { hintChannelOf, keysOf } from './keys.js';
+import type { RightsAsked } from './missing-rights.js';
+import { ORPHAN_MS, orphanBlock, readOrphans } from './orphans.js';
+import { parseSentinelUrl } from './sentinel.js';
+import { list, parseReply, text } from './replies.js';
+import { scanLanes } from './scan-lanes.js';
+import { ReplyDetails } from './reply-details.js';
+import { OwnWire } from './own-resp/own-wire.js';
+import { scriptText } from './script-texts.js';
+import { keysAndArguments, SCRIPTS, type ScriptContext } from './scripts.js';
+import { StreamReader, type EntryRange } from './stream-reader.js';
+import { parseNodeUrl, type NodeUrl } from './url.js';
+import type { LinePool, SharedLines } from './shared/lines.js';
+import { runScript } from './wire/run-script.js';
+import { readDataId, UNHURRIED_MS, DataWatch } from './data-watch.js';
+
+export interface RedisNodeOptions extends ServerAccess {
+  id: string;
+  /** `redis://…`, `rediss://…`, `unix:…` or `host:port` (url.ts). */
+  url: string;
+  identity: ClusterIdentity;
+  /** The id is a guess, made while the node did not answer. `inspect` ignores a wrong id. Other scripts refuse it. */
+  guessed?: boolean;
+  /** false: every block goes through the script write_block (SEQ_DISABLE=fast-append), as it does without `ownResp`. */
+  fastAppend?: boolean;
+  /** The connections of a process that has many lanes. Then every block goes through the script write_block. */
+  pool?: LinePool;
+}
+
+interface Lines {
+  address: NodeUrl;
+  calls: Connection;
+  writes: Connection;
+  bulk: Connection;
+  tailing: Connection;
+  hints: LaneHints;
+  /** Null on shared connections: they have one for all lanes. */
+  dataWatch: DataWatch | null;
+  /** Other lanes use these connections, too. */
+  shared: SharedLines | null;
+}
+
+type WriteReply = ReplyTo<WriteCall>;
+
+export class RedisNode implements NodePort {
+  readonly id: string;
+  private readonly context: ScriptContext;
+  private readonly asking: ScriptContext;
+  private lines: Lines;
+  private reachedBy!: Pick<RedisNodeOptions, 'url' | 'sentinel'>;
+  private readonly listeners = new Map<(hint: NodeHint) => void, () => void>();
+  private readonly appends = new WeakMap<OwnWire, FastAppend>();
+  private readonly reader: StreamReader;
+  private inspections = 0;
+  private readonly details = new ReplyDetails(() => ({ connection: this.bulk, asked: this.rightsAsked }));
+  /** Sum of the generations of connections to former addresses. */
+  private formerGenerations = 0;
+
+  constructor(private readonly options: RedisNodeOptions) {
+    this.id = options.id;
+    this.context = { identity: options.identity, nodeId: options.id, keys: keysOf(options.identity.lane) };
+    this.asking = options.guessed === true ? { ...this.context, nodeId: '' } : this.context;
+    this.lines = this.open(options.url, options.sentinel);
+    this.reader = new StreamReader(this.context, () => this.lines);
+  }
+
+  get lane(): string {
+    return this.options.identity.lane;
+  }
+
+  get url(): string {
+    return this.address.redacted;
+  }
+
+  /** The address in its parts. Only `redacted` is free of secrets. */
+  get address(): NodeUrl {
+    return this.lines.address;
+  }
+
+  private get calls(): Connection {
+    return this.lines.calls;
+  }
+  private get writes(): Connection {
+    return this.lines.writes;
+  }
+  private get bulk(): Connection {
+    return this.lines.bulk;
+  }
+  private get tailing(): Connection {
+    return this.lines.tailing;
+  }
+
+  get connectionGeneration(): number {
+    const { shared } = this.lines;
+    if (shared !== null) return this.formerGenerations + shared.generation;
+    return (
+      this.formerGenerations +
+      this.calls.generation +
+      this.writes.generation +
+      this.bulk.generation +
+      this.tailing.generation
+    );
+  }
+
+  async connect(which: 'calls' | 'all', limitMs: number): Promise<boolean> {
+    const connections = which === 'all' ? [this.calls, this.writes, this.bulk] : [this.calls];
+    return (await Promise.all(connections.map((connection) => connection.preconnect(limitMs)))).every(Boolean);
+  }
+
+  /**
+   * Opens the connections of a takeover, and makes the server load its scripts and `admit`. Nothing changes on the
+   * server: a script refuses the empty owner before it reads a key. A takeover reads the dead leader's last blocks over
+   * the bulk connection. So this opens that connection too.
+   */
+  async prepare(limitMs: number): Promise<void> {
+    if (this.lines.shared?.wasPrepared() === true) return;
+    const block = { height: 1, hash: '', parent: '', timestamp: 0, data: Buffer.alloc(0) };
+    const calls: NodeCall[] = [
+      { script: 'promote_leader', owner: '', expectedEpoch: 0, ttlMs: 1 },
+      { script: 'claim', owner: '', epoch: 0 },
+      { script: 'release_lock', owner: '' },
+      { script: 'write_block', owner: '', epoch: 0, ttlMs: 1, mode: 'append', block, entryEpoch: 0 },
+      { script: 'admit', owner: '', epoch: 0, nonce: '', ttlMs: 1, head: 0, headHash: '' },
+    ];
+    await Promise.all([
+      ...calls.map((call) => this.call(call, limitMs)),
+      this.bulk.run(limitMs, (client) => send(client, 'ping', [])),
+    ]);
+  }
+
+  /** Calls that are under way on the old connections end as unknown. */
+  moveTo(url: string): void {
+    const former = this.lines;
+    this.formerGenerations = this.connectionGeneration + 1;
+    // Only a `sentinel://` address is resolved through sentinels. Their credentials stay, like all other credentials.
+    this.lines = this.open(url, parseSentinelUrl(url) === null ? undefined : this.options.sentinel);
+    closeLines(former);
+    for (const listener of this.listeners.keys()) this.listeners.set(listener, this.lines.hints.add(listener));
+  }
+
+  elsewhere(url: string): RedisNode {
+    const { sentinel, ...options } = this.options;
+    return new RedisNode({ ...options, url, ...(sentinel && parseSentinelUrl(url) !== null ? { sentinel } : {}) });
+  }
+
+  inLane(lane: string): RedisNode {
+    const { sentinel: _first, ...options } = this.options;
+    return new RedisNode({ ...options, ...this.reachedBy, identity: { ...options.identity, lane } });
+  }
+
+  private open(url: string, watched: SentinelSettings | undefined): Lines {
+    this.reachedBy = { url, ...(watched && { sentinel: watched }) };
+    const { pool, identity } = this.options;
+    const settings = connectionSettings(Object.assign({}, this.options, { url, sentinel: watched }), pool);
+    settings.expected = { cluster: identity.cluster, lane: identity.lane, nodeId: this.asking.nodeId };
+    const { address } = settings;
+    const hintChannel = hintChannelOf(identity.lane);
+    const { lock } = this.context.keys;
+    const shared = pool?.at(settings) ?? null;
+    if (shared !== null) {
+      const { calls, writes, bulk, hints } = shared;
+      const own = hints.lane(hintChannel, lock);
+      return { address, calls, writes, bulk, shared, tailing: bulk, dataWatch: null, hints: own };
+    }
+    const calls = new Connection(settings);
+    const hints = new Hints(settings);
+    return {
+      address,
+      shared,
+      calls,
+      dataWatch: new DataWatch(calls, this.context.keys),
+      writes: new Connection(settings),
+      bulk: new Connection(settings),
+      tailing: new Connection(settings),
+      hints: { add: hints.lane(hintChannel, lock).add, close: () => hints.close() },
+    };
+  }
+
+  /**
+   * A node may say that it was restarted when it was not (data-watch.ts). It is then asked once more, because a refusal
+   * changes nothing.
+   */
+  async call<C extends NodeCall>(call: C, limitMs: number): Promise<ReplyTo<C>> {
+    const startedAt = performance.now();
+    const reply = await this.once(call, limitMs);
+    const { dataWatch, shared } = this.lines;
+    const leftMs = (): number => Math.max(0, limitMs - (performance.now() - startedAt));
+    if (reply.outcome === 'refused' && reply.reason === 'NOPERM')
+      return this.details.withRights(reply, call.script === 'inspect', leftMs());
+    if (!saysRestarted(reply)) {
+      this.keepWatching(call, reply);
+      if (call.script !== 'inspect' || reply.outcome !== 'accepted') return reply;
+      const inspected = reply as Accepted<NodeView>;
+      if (!needsConfigChange(inspected.value.info)) return reply;
+      return (await this.details.withConfigBlock(inspected, leftMs())) as ReplyTo<C>;
+    }
+    const vouched = await (dataWatch?.vouches(leftMs()) ?? shared?.dataWatch.vouches(this.context.keys, leftMs()));
+    return vouched ? this.once(call, leftMs()) : reply;
+  }
+
+  private get rightsAsked(): RightsAsked {
+    const { keys, identity } = this.context;
+    const user = this.options.username ?? this.address.username ?? 'default';
+    return { keys, channel: hintChannelOf(identity.lane), db: this.address.db, user };
+  }
+
+  private once<C extends NodeCall>(call: C, limitMs: number): Promise<ReplyTo<C>> {
+    const appends = call.script === 'write_block' && this.lines.shared === null;
+    return (appends ? this.write(call, limitMs) : this.run(call, limitMs)) as Promise<ReplyTo<C>>;
+  }
+
+  private keepWatching(call: NodeCall, reply: NodeReply<unknown>): void {
+    const { dataWatch, shared } = this.lines;
+    if (reply.outcome !== 'accepted') return;
+    if (call.script === 'announce' || call.script === 'claim') shared?.dataWatch.keepWatching();
+    if (dataWatch === null) return;
+    if (call.script === 'claim' || call.script === 'admit') dataWatch.changed();
+    if (call.script !== 'inspect') return;
+    // A command-line process asks once, so a data watch is useless to it.
+    const { admission, epoch, incarnation } = reply.value as NodeView;
+    if (admission === 'admitted' && this.inspections++ > 0) dataWatch.admitted(epoch, incarnation);
+  }
+
+  private async run<C extends NodeCall>(call: C, limitMs: number): Promise<ReplyTo<C>> {
+    const context = call.script === 'inspect' ? this.asking : this.context;
+    const parts = keysAndArguments(call, context);
+    const answer = await (this.lines.shared
+      ?.batchesFor(call.script)
+      .run(context.identity.lane, call.script, parts, limitMs) ??
+      this.calls.run(limitMs, (client, at) => runScript(client, at, scriptText(call.script), parts)));
+    return this.scriptReply(call.script, answer) as ReplyTo<C>;
+  }
+
+  private write(call: WriteCall, limitMs: number): Promise<WriteReply> {
+    let append: FastAppend | undefined;
+    return this.writes
+      .run(limitMs, (client, at) => {
+        if (this.options.fastAppend === false || !(client instanceof OwnWire))
+          return runScript(client, at, scriptText(call.script), keysAndArguments(call, this.context));
+        append = this.appends.get(client);
+        if (append === undefined) this.appends.set(client, (append = new FastAppend(client, this.context)));
+        return append.write(call, () => {
+          at.step = 'load';
+        });
+      })
+      .then((answer) => {
+        if (append?.asksAgain() === true) void this.askDataId(append);
+        return this.scriptReply('write_block', answer) as WriteReply;
+      });
+  }
+
+  /** Inside its transaction a writer cannot ask whose data the server has. Another connection asks. */
+  private async askDataId(append: FastAppend): Promise<void> {
+    const answer = await this.calls.run(UNHURRIED_MS, readDataId);
+    if (answer.answered) append.shown(answer.value);
+  }
+
+  backfill(batch: BackfillBatch, limitMs: number): Promise<WriteReply[]> {
+    const parse = (script: ScriptName, answer: Answer<unknown>) => this.scriptReply(script, answer) as WriteReply;
+    return sendBackfill({ connection: this.bulk, context: this.context, parseReply: parse }, batch, limitMs);
+  }
+
+  read(range: EntryRange, limitMs: number): Promise<NodeReply<EntriesRead>> {
+    return this.reader.read(range, limitMs);
+  }
+
+  tail(afterId: string, waitMs: number, limit: number): Promise<NodeReply<EntriesRead>> {
+    return this.reader.tail(afterId, waitMs, limit);
+  }
+
+  get reading(): NodeReading {
+    return this.reader.reading;
+  }
+
+  async readAudit(limit: number, limitMs: number): Promise<NodeReply<Record<string, string>[]>> {
+    const answer = await this.bulk.run(limitMs, (client) =>
+      send(client, 'xrevrange', [this.context.keys.audit, '+', '-', 'COUNT', limit]),
+    );
+    return readAnswer(answer, (raw) =>
+      list(raw).map((one) => {
+        const fields = list(list(one)[1]).map(text);
+        return Object.fromEntries(fields.flatMap((name, at) => (at % 2 === 0 ? [[name, fields[at + 1] ?? '']] : [])));
+      }),
+    );
+  }
+
+  scanLanes(limitMs: number, mostKeys?: number): ReturnType<typeof scanLanes> {
+    return scanLanes(this.bulk, limitMs, mostKeys);
+  }
+
+  async readOrphans(limit: number, limitMs: number): Promise<NodeReply<OrphansRead>> {
+    const answer = await this.bulk.run(limitMs + ORPHAN_MS, (client) => readOrphans(client, this.context.keys, limit));
+    return readAnswer(answer, (read) => read());
+  }
+
+  async readOrphan(id: string, limitMs: number): Promise<NodeReply<Block>> {
+    const answer = await this.bulk.run(limitMs + ORPHAN_MS, (client) =>
+      send(client, 'xrange', [this.context.keys.orphans, id, id]),
+    );
+    return readAnswer(answer, (raw) => orphanBlock(list(raw)[0]));
+  }
+
+  onHint(listener: (hint: NodeHint) => void): () => void {
+    this.listeners.set(listener, this.lines.hints.add(listener));
+    return () => {
+      this.listeners.get(listener)?.();
+      this.listeners.delete(listener);
+    };
+  }
+
+  hintLeaving(limitMs: number): void {
+    void this.calls.run(limitMs, (client) => send(client, 'publish', [hintChannelOf(this.lane), 'leaving']));
+  }
+
+  /** For `seq doctor`: settings, rights and round trips of this server, as far as this user may see them. */
+  async checkup(limitMs: number, purpose?: 'start'): Promise<NodeReply<NodeCheckup>> {
+    const answer = await this.bulk.stream(limitMs, (client) => checkUp(client, this.rightsAsked, purpose));
+    return answer.answered ? { outcome: 'accepted', incarnation: '', value: answer.value } : answer.reply;
+  }
+
+  async close(): Promise<void> {
+    this.reader.close();
+    closeLines(this.lines);
+  }
+
+  private scriptReply(script: ScriptName, answer: Answer<unknown>): NodeReply<unknown> {
+    const reply = answer.answered ? parseReply<unknown>(answer.value, SCRIPTS[script].parse) : answer.reply;
+    if (showsReplica(script, reply)) followPrimary(this.calls.settings);
+    return reply;
+  }
+}
+
+/** Throws BAD_NODE_URL. */
+export function connectionSettings(access: ServerAccess & { url: string }, pool?: LinePool): ConnectionSettings {
+  const { url, username, password, tls, ownResp, renew } = access;
+  const named = parseSentinelUrl(url);
+  const parsed = (text: string): NodeUrl => pool?.address(text) ?? parseNodeUrl(text);
+  const address = named === null ? parsed(url) : { ...parsed(named.url), redacted: url };
+  const sentinel = named === null ? access.sentinel : { ...access.sentinel, ...named.sentinel };
+  return { address, username, password, renew, tls, sentinel, ownResp };
+}
+
+/** A replica refuses every write, and has no run id in its view. */
+function showsReplica(script: ScriptName, reply: NodeReply<unknown>): boolean {
+  if (reply.outcome === 'refused') return reply.reason === 'READONLY';
+  return script === 'inspect' && reply.outcome === 'accepted' && (reply.value as NodeView).runId === '';
+}
+
+/** Shared connections stay open for the other lanes. */
+function closeLines({ shared, hints, calls, writes, bulk, tailing }: Lines): void {
+  hints.close();
+  if (shared === null) for (const line of [calls, writes, bulk, tailing]) line.close();
+}
+
+function saysRestarted(reply: NodeReply<unknown>): boolean {
+  if (reply.outcome === 'refused') return reply.reason === 'NOT_ADMITTED' && reply.detail.why === 'restarted';
+  return reply.outcome === 'accepted' && (reply.value as Partial<NodeView> | null)?.admission === 'restarted';
+}

@@ -1,0 +1,115 @@
+// Reads the whole store slowly in the background, so that damage is found before the data is needed (docs/PROTOCOL.md
+// section 7). It verifies the pages of the key index, and then each block by its hash, those of the de-duplication
+// window first. Other threads bring pages into memory first: a disk that hangs must not stop the main loop.
+import type { CommittedBlock } from '../../../core/ports/ports.js';
+import { keyNamesOf } from '../../../core/format/chain/items.js';
+import type { Height } from '../../../core/protocol/types.js';
+import { commitReason, readHeader, type ChainFile } from '../chain-file.js';
+import type { KeyIndex } from '../keys/key-index.js';
+import { encodeHeader, headerOf, heightKey } from '../records/records.js';
+
+/** The limits of one step in blocks and in bytes, which keep it to a few milliseconds. */
+const STEP_BLOCKS = 256;
+const STEP_BYTES = 1024 * 1024;
+
+export interface ScrubOptions {
+  file: ChainFile;
+  keys: KeyIndex;
+  /** A proven block; undefined when it is damaged. */
+  read(height: Height): CommittedBlock | undefined;
+  /** The lowest block of the store. */
+  first(): Height;
+  /** The highest block that is on disk. */
+  synced(): Height;
+  closed(): boolean;
+}
+
+export class Scrub {
+  /** The next height of this pass, and the last one. The window comes first, then what is below it. */
+  private at = 0;
+  private end = 0;
+  private inWindow = false;
+  /** The next page of the key log. Undefined: this pass has verified all pages. */
+  private page: number | undefined;
+
+  constructor(private readonly options: ScrubOptions) {}
+
+  /** True: there is more to look at in this pass. */
+  async step(): Promise<boolean> {
+    const { options } = this;
+    if (this.at === 0) this.begin();
+    if (this.page !== undefined) {
+      this.page = await options.keys.log.verify(this.page, options.closed);
+      options.keys.replaceDamagedLog();
+      return !options.closed();
+    }
+    const heights = await this.next();
+    for (const height of heights) {
+      if (options.closed()) return false;
+      const block = options.read(height);
+      if (block !== undefined && this.inWindow) await this.repairHeader(block);
+    }
+    if (this.at <= this.end) return true;
+    if (!this.inWindow) return this.restart();
+    this.inWindow = false;
+    this.at = options.first();
+    this.end = options.keys.from - 1;
+    return this.at <= this.end || this.restart();
+  }
+
+  private restart(): false {
+    this.at = 0;
+    return false;
+  }
+
+  private begin(): void {
+    this.inWindow = true;
+    this.at = Math.max(1, this.options.keys.from);
+    this.end = this.options.synced();
+    this.page = 0;
+  }
+
+  private async next(): Promise<Height[]> {
+    const { file } = this.options;
+    const from = (this.at = Math.max(this.at, this.options.first()));
+    const wanted = Array.from({ length: Math.max(0, Math.min(STEP_BLOCKS, this.end - from + 1)) }, (_, i) => from + i);
+    await file.headers.prefetch(wanted.map(heightKey));
+    const heights: Height[] = [];
+    for (let bytes = 0; heights.length < wanted.length && (heights.length === 0 || bytes < STEP_BYTES);) {
+      if (this.options.closed()) return [];
+      const height = wanted[heights.length]!;
+      bytes += sizeOf(file, height);
+      heights.push(height);
+    }
+    await file.blocks.prefetch(heights.map(heightKey));
+    this.at += heights.length;
+    return heights;
+  }
+
+  /** No hash covers the size and the key count in a header. */
+  private async repairHeader(block: CommittedBlock): Promise<void> {
+    const { file } = this.options;
+    const { height, data } = block;
+    const stored = readHeader(file, height)!;
+    const keyed = keyNamesOf(data).length;
+    if (stored.keyed === keyed && stored.size === data.length) return;
+    await written(file.headers.put(heightKey(height), encodeHeader(headerOf(block, keyed))));
+    file.meta.report(`header ${height}`, 'rebuilt');
+  }
+}
+
+async function written(write: Promise<unknown>): Promise<void> {
+  try {
+    await write;
+  } catch (error) {
+    throw await commitReason(error);
+  }
+}
+
+function sizeOf(file: ChainFile, height: Height): number {
+  try {
+    return readHeader(file, height)?.size ?? 0;
+  } catch {
+    return 0; // The block is read next, and reported as damaged then.
+  }
+}

@@ -1,0 +1,50 @@
+// What the metadata says about the key index. It is a field of the window's record, so it shares that record's
+// checksum and transaction. Earlier releases ignore the field.
+import type { KeyEviction } from '../../../core/ports/ports.js';
+import type { Hash, Height } from '../../../core/protocol/types.js';
+import { META, readHeader, readRetained, type ChainFile } from '../chain-file.js';
+import type { KeyWindow, StoredHeader } from '../records/records.js';
+import type { LogExtent } from './key-log.js';
+import { unknownEviction, type WindowState } from './sliding-window.js';
+
+/** The blocks whose keys the log still lacks. Both ends are inclusive. */
+export interface Backlog {
+  from: Height;
+  to: Height;
+}
+
+export interface IndexRecord {
+  window: WindowState;
+  /** Undefined: the store has no log that matches its chain. */
+  log: LogExtent | undefined;
+  backlog: Backlog | undefined;
+}
+
+interface StoredWindow extends KeyWindow {
+  index?: Omit<IndexRecord, 'window'> & { head: string; evicted: KeyEviction | undefined };
+}
+
+const shortHash = (hash: Hash): string => hash.slice(0, 16);
+
+export function readIndexRecord(file: ChainFile, head: StoredHeader | undefined): IndexRecord {
+  const { from, keyed, index }: StoredWindow = readRetained(file);
+  if (head === undefined) return { window: { from, keyed, evicted: undefined }, log: undefined, backlog: undefined };
+  const unindexed = { log: undefined, backlog: { from, to: head.height } };
+  // An earlier release may have extended the chain, and copied the field.
+  if (index?.head !== shortHash(head.hash)) {
+    const { timestamp } = readHeader(file, from) ?? head;
+    return { window: { from, keyed, evicted: unknownEviction({ height: from, timestamp }) }, ...unindexed };
+  }
+  const { log, backlog, evicted } = index;
+  // Whoever removed this flag has replaced the log with the legacy table.
+  const hasLog = file.meta.get(META.rebuild) !== undefined;
+  return { window: { from, keyed, evicted }, ...(hasLog ? { log, backlog } : unindexed) };
+}
+
+/** Call it inside the transaction that stores the block `head`, or while that block is the newest. */
+export function putIndexRecord(file: ChainFile, head: Hash, { window, log, backlog }: IndexRecord): void {
+  const { from, keyed, evicted } = window;
+  const index = { head: shortHash(head), log, backlog, evicted };
+  const record: StoredWindow = { from, keyed, prunedTo: from - 1, index };
+  void file.meta.put(META.window, Buffer.from(JSON.stringify(record)));
+}

@@ -1,0 +1,370 @@
+// What operators do to the roster of stores (docs/PROTOCOL.md section 8). A command posts its change on the nodes, like
+// a store does, and waits until every store that runs has synced it.
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { amended, EXIT, SeqError } from '../../errors/errors.js';
+import { namesText } from '../../text/names-text.js';
+import { advice, seq } from '../../errors/steps.js';
+import { surveyRegistry, requireQuorum, type RegistryNodes } from '../../fleet/registry.js';
+import { clusterIdOf, generationOf } from '../../format/chain/generation.js';
+import { operatorPost, parseMembership } from '../../format/node-records/roster-text.js';
+import { pause } from '../../base/pause.js';
+import { absentStores, LIVE_MS, RosterPosts, seatText, type Posts } from '../../nodes/records/roster-posts.js';
+import { configurationText } from '../../protocol/configuration.js';
+import { quorumOf } from '../../protocol/quorum.js';
+import {
+  isMember,
+  isOn,
+  merged,
+  replacedByCopies,
+  resolvingForks,
+  seatsIn,
+  withSeats,
+  type Membership,
+  type Post,
+  type Roster,
+  type Seat,
+} from '../../protocol/roster.js';
+import { MAX_NUMBER, type Height } from '../../protocol/types.js';
+import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
+import { inTurns } from '../../base/in-turns.js';
+import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
+import { storesToForget, type KnownRoster } from '../recovery/roster-evidence.js';
+import type { FolderAtHand } from '../recovery/read-store.js';
+
+const POLL_MS = 50;
+/** A store takes a turn twice a second. While a node is silent, its turns take several node timeouts each. */
+const SYNC_LIMIT = { leastMs: 10_000, timeouts: 10 };
+
+export interface RosterAt extends RegistryNodes {
+  /** With or without its generation. */
+  cluster: string;
+}
+
+/** It must give the same result when it is applied again. */
+export type RosterChange = (roster: Roster) => Partial<Roster>;
+
+/** The stores that run on these nodes, in whatever cluster. Empty nodes that show one have lost their data. */
+export async function runningStores(at: Pick<RosterAt, 'nodes' | 'limitMs' | 'clock'>): Promise<Seat[]> {
+  const { posts } = await new RosterPosts('', at).exchange(at.nodes);
+  return posts.flatMap(({ id, isLive, roster }) => (isLive && roster.stores.get(id)) || []);
+}
+
+/** `cluster init --lane` has made this lane a cluster of its own. It shares the servers, but not the roster. */
+export function isOfOtherCluster(found: FoundLane, cluster: string): boolean {
+  return found.cluster !== '' && clusterIdOf(found.cluster) !== clusterIdOf(cluster);
+}
+
+export function readRoster(at: RosterAt): Promise<Posts> {
+  return new RosterPosts(clusterIdOf(at.cluster), at).exchange(at.nodes);
+}
+
+/**
+ * Resolves when every member that runs has synced the change, the lane registry and the members of the default lane.
+ * `founds`: stores may form a first roster. Throws OUTCOME_UNKNOWN.
+ */
+export async function changeRoster(at: RosterAt, change: RosterChange, { founds = false } = {}): Promise<Posts> {
+  const { nodes, clock } = at;
+  const posts = new RosterPosts(clusterIdOf(at.cluster), at);
+  let seen = await posts.exchange(nodes);
+  const asked = seen.roster.asked + 1;
+  const changed = (roster: Roster): Roster => merged(roster, { ...change(roster), asked });
+  const limitMs = Math.max(SYNC_LIMIT.leastMs, SYNC_LIMIT.timeouts * at.limitMs);
+  for (const until = clock.now() + limitMs; ; await pause(clock, POLL_MS)) {
+    seen = await posts.exchange(nodes, operatorPost(changed(seen.roster)), { founds });
+    const behind = seen.posts.filter(
+      ({ id, isLive, roster }) => isLive && !roster.gone.has(id) && changed(roster) !== roster,
+    );
+    if (seen.trouble === '' && behind.length === 0) return seen;
+    if (clock.now() < until) continue;
+    throw new SeqError({
+      code: 'OUTCOME_UNKNOWN',
+      exit: EXIT.outcomeUnknown,
+      message: `the stores have not saved the change yet: ${seen.trouble || behind.map(({ id }) => id).join(', ')}`,
+      why: 'a change that only the nodes have would not survive a power cut',
+      changed: 'unknown',
+      next: [seq('status'), advice('then run the same command again')],
+      retryable: true,
+    });
+  }
+}
+
+/** For a new cluster, before it exists: its first sequencers form the roster. */
+export async function beginRoster(at: RosterAt): Promise<void> {
+  await changeRoster(at, switching(true), { founds: true });
+}
+
+export function switching(on: boolean): RosterChange {
+  return (roster) => ({ switched: roster.switched + (isOn(roster) === on ? 0 : 1) });
+}
+
+/** `untilMs` 0 lifts the hold. */
+export function holding(lanes: readonly { lane: string; by: string; reason: string; untilMs: number }[]): RosterChange {
+  return ({ holds }) => {
+    const other = lanes.filter(({ lane, untilMs }) => (holds.get(lane)?.untilMs ?? 0) !== untilMs);
+    return {
+      holds: new Map(other.map(({ lane, ...hold }) => [lane, { ...hold, turn: (holds.get(lane)?.turn ?? 0) + 1 }])),
+    };
+  };
+}
+
+/**
+ * How far a store that is not asked may have acknowledged blocks in each lane. For a lane without a quorum that is
+ * unknown until it has one again (`leastOf`). Throws as `requireQuorum` does: then not even the lanes are known.
+ */
+export async function headsOnNodes(access: RosterAt & LaneAccess): Promise<Roster['least']> {
+  const nodes = await openFound(access, await findLane(access, DEFAULT_LANE));
+  const registry = await surveyRegistry({ ...access, nodes }).finally(() =>
+    Promise.all(nodes.map((one) => one.close())),
+  );
+  const open = [...requireQuorum(registry).possible.values()].filter(({ state }) => state !== 'removed');
+  const { roster, posts } = await readRoster(access);
+  const newestRound = Math.max(0, ...posts.map(({ round }) => round));
+  const heads = await inTurns([DEFAULT_LANE, ...open.map(({ name }) => name)], LANES_AT_ONCE, async (lane) => {
+    const found = await findLane(access, lane);
+    const height = headOnNodes(found);
+    // An unknown height must not lose against an earlier entry, such as that of a lane that was made anew.
+    const newest = Math.max(newestRound, roster.least.get(lane)?.generation ?? 0);
+    const generation = Math.max(generationOf(found.cluster), height === undefined ? newest : 0);
+    return [lane, { generation, height: height ?? MAX_NUMBER }] as const;
+  });
+  return new Map(heads);
+}
+
+/** A store is forgotten together with the heads of all lanes, which only a quorum knows. */
+export async function refusalWithoutQuorum(access: RosterAt & LaneAccess): Promise<SeqError | undefined> {
+  try {
+    await headsOnNodes(access);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof SeqError) || !['NO_QUORUM', 'LANES_FORGOTTEN'].includes(error.code)) throw error;
+    return amended(error, {
+      message: 'a store cannot be forgotten while the cluster has no quorum',
+      why: 'only seq cluster recover can state what is lost without the store; it then forgets the store itself',
+      next: [seq('cluster recover', { 'dry-run': true })],
+    });
+  }
+}
+
+/** No committed block is above it. Undefined: the lane has no quorum. */
+export function headOnNodes(found: FoundLane): Height | undefined {
+  const views = memberViews(found).filter((view) => view.admission === 'admitted' && view.cluster === found.cluster);
+  return views.length >= quorumOf(found.members.length) ? Math.max(...views.map(({ head }) => head)) : undefined;
+}
+
+/**
+ * The warning for those of `forgotten` that may know no surviving store. A store that knows one waits for it after a
+ * power cut, and learns from it that it was forgotten. `posts`: what each store has synced, as far as that is known.
+ */
+export function forkWarnings(
+  forgotten: readonly (Seat & { id: string })[],
+  { roster, posts }: { roster: Roster; posts: readonly Membership[] },
+): string[] {
+  const survivors = [...roster.stores.keys()].filter((id) => !forgotten.some((one) => one.id === id));
+  const isolated = forgotten.filter(
+    ({ id }) => !posts.some((post) => post.id === id && survivors.some((other) => post.roster.stores.has(other))),
+  );
+  if (isolated.length === 0) return [];
+  const isCertain = isolated.every(({ id }) => posts.some((post) => post.id === id));
+  const knows = !isCertain ? 'may know' : isolated.length === 1 ? 'knows' : 'know';
+  return [`${namesText(isolated.map(seatText))} ${knows} none of the stores that remain. ${FORK_REMEDIES}`];
+}
+
+export const FORK_REMEDIES =
+  'If the sequencer of such a forgotten store starts first after a power cut, it can recover its ' +
+  'outdated chain and cause a fork. To prevent that, ' +
+  'delete the old stores afterwards or move them to an archive, and run SAVE on every Redis node';
+
+/** A copy of a store remembers production's stores, and a recovery on other servers forgets those too. */
+const IF_DRILL = "In a restore drill, leave production's stores and nodes as they are";
+
+/** A copy may have its original's path, or may have been made only to read all stores on one host. */
+const IF_COPIES =
+  'some of the stores that were read count as copies. Start each sequencer on either the copy or the original, ' +
+  'which then registers as a new store. Keep that directory, even if the next warning names its path';
+
+/** For a recovery of every lane, which forgets each store that neither runs nor is passed as the original. */
+export function forgettingWarnings(known: KnownRoster | undefined): string[] {
+  if (known === undefined)
+    return [
+      'this recovery resets the list of stores that automatic recovery waits for (the roster), so ' +
+        `every earlier store is forgotten. ${FORK_REMEDIES}. ${IF_DRILL}`,
+    ];
+  const forgotten = storesToForget(known);
+  if (forgotten.length === 0) return [];
+  const [risk] = forkWarnings(forgotten, { roster: known, posts: known.posts ?? [] });
+  const forgets = `after this recovery, automatic recovery no longer waits for ${namesText(forgotten.map(seatText))}`;
+  return [
+    ...(known.originals?.length ? [IF_COPIES] : []),
+    risk === undefined ? forgets : `${forgets}; ${risk}. ${IF_DRILL}`,
+  ];
+}
+
+/** The stores that these identities or ids of sequencers mean. Throws for one that is unknown, or runs. */
+export function requireAbsent(seen: Posts, names: readonly string[]): (Seat & { id: string })[] {
+  const absent = absentStores(seen);
+  const isMeant = (name: string) => (seat: Seat & { id: string }) => seat.id === name || seat.name === name;
+  const wrong = names.find((name) => !absent.some(isMeant(name)) && !seen.roster.gone.has(name));
+  if (wrong === undefined && seen.trouble === '')
+    return absent.filter((seat) => names.some((name) => isMeant(name)(seat)));
+  const runs = [...seen.roster.stores].some(([id, seat]) => isMeant(wrong ?? '')({ id, ...seat }));
+  const [code, exit, message] = seen.trouble
+    ? ([
+        'NO_QUORUM',
+        EXIT.noQuorum,
+        `the list of stores for automatic recovery (the roster) cannot be read: ${seen.trouble}`,
+      ] as const)
+    : runs
+      ? ([
+          'STORE_LOCKED',
+          EXIT.precondition,
+          `the sequencer of ${wrong} is running or has just stopped; stop it, and wait ${LIVE_MS / 1000} s`,
+        ] as const)
+      : (['STORE_NOT_FOUND', EXIT.notFound, `automatic recovery knows no store or sequencer named ${wrong}`] as const);
+  const why =
+    'a store can be forgotten only if it is registered for automatic recovery and its sequencer is ' + 'stopped';
+  throw new SeqError({
+    code,
+    exit,
+    message,
+    why,
+    changed: 'nothing',
+    next: [seq('store forget', { 'dry-run': true })],
+  });
+}
+
+/**
+ * The operator's word that these stores never lead again. Without them, the stores that run may form a roster.
+ * `members`: the nodes may have forgotten stores, so every store but these must join anew.
+ */
+export async function forgetStores(
+  at: RosterAt & LaneAccess,
+  ids: readonly string[],
+  { known = {}, members }: { known?: Partial<Roster>; members?: readonly string[] } = {},
+): Promise<Posts> {
+  const change: Partial<Roster> = { gone: new Set(ids), least: await headsOnNodes(at) };
+  if (members !== undefined) {
+    const { cluster, configuration } = await findLane(at, DEFAULT_LANE);
+    change.confirmed = { generation: generationOf(cluster), epoch: 0, turn: 0, ...configuration?.version, members };
+  }
+  return changeRoster(at, (roster) => merged(merged(roster, known), change), { founds: true });
+}
+
+/** The posts of the cluster that the nodes name, or else the given stores. */
+export function postsForRecovery(at: RegistryNodes, cluster: string, stores: readonly FolderAtHand[]): Promise<Posts> {
+  const id = idForRecovery(cluster, stores);
+  const trusted = recordsIn(stores).flatMap((one) => (one.cluster === id ? one.post : []));
+  return new RosterPosts(id, at).exchange(at.nodes, undefined, { trusted });
+}
+
+function idForRecovery(cluster: string, stores: readonly FolderAtHand[]): string {
+  return clusterIdOf(cluster) || (recordsIn(stores)[0]?.cluster ?? '');
+}
+
+function recordsIn(stores: readonly FolderAtHand[]): { cluster: string; post: Post }[] {
+  return stores.flatMap(({ roster }) => parseMembership(roster) ?? []);
+}
+
+/** The roster that the nodes and these stores know, for a person's recovery. Undefined when there is none. */
+export function rosterForRecovery(
+  seen: Posts,
+  cluster: string,
+  stores: readonly FolderAtHand[],
+): KnownRoster | undefined {
+  const id = idForRecovery(cluster, stores);
+  const given = recordsIn(stores).flatMap((one) => (one.cluster === id ? one.post : []));
+  const union = given.reduce((all, post) => merged(all, post.roster), seen.roster);
+  const roster = withSeats(union, seatsIn([...given, ...seen.posts]));
+  if (roster.switched === 0 && roster.confirmed.generation === 0) return undefined;
+  const absent = new Set(absentStores({ roster, posts: seen.posts }).map((one) => one.id));
+  const present = [...roster.stores].filter(([store]) => !absent.has(store) || given.some((post) => post.id === store));
+  const others = [...(isOn(roster) ? roster.stores : [])]
+    .filter(([store]) => !given.some((post) => post.id === store))
+    .map(([store, seat]) => ({
+      id: store,
+      text: seatText({ id: store, ...seat }),
+      seat,
+      isRunning: !absent.has(store),
+      isReplaced: present.some(([other, { host, dir }]) => other !== store && host === seat.host && dir === seat.dir),
+    }));
+  const members = [...given, ...seen.posts].flatMap((post) => (isMember(post, roster) ? post.id : []));
+  const heard = [...given, ...seen.posts.filter(({ isLive }) => isLive)].filter((post) => isMember(post, roster));
+  const isEveryMemberAway = heard.length === 0 && others.some(({ isRunning }) => !isRunning);
+  const copies = recordsIn(stores.filter(({ isCopy }) => isCopy)).flatMap(({ post }) => {
+    const seat = roster.stores.get(post.id);
+    return seat ? seatText({ id: post.id, ...seat }) : [];
+  });
+  const isCurrent = isOn(roster) && heard.length > 0;
+  return {
+    ...roster,
+    others,
+    members: [...new Set(members)],
+    posts: seen.posts,
+    isEveryMemberAway,
+    isCurrent,
+    copies,
+    // Also while the roster is off: after an interrupted `cluster set --auto-recover`, lanes still require membership.
+    originals: originalsOf(stores, { ...seen, roster }),
+  };
+}
+
+function originalsOf(stores: readonly FolderAtHand[], { roster, posts }: Posts): (Seat & { id: string })[] {
+  const given = stores.flatMap((store) =>
+    recordsIn([store]).map(({ post }) => ({ id: post.id, isCopy: startsAsCopy(store) })),
+  );
+  const running = posts.flatMap(({ id, isLive, hasStopped }) => (isLive && !hasStopped ? { id, isCopy: false } : []));
+  const replaced = replacedByCopies([...given, ...running]);
+  return [...roster.stores].flatMap(([id, seat]) => (replaced.includes(id) ? { id, ...seat } : []));
+}
+
+/** A store whose journal loss was accepted is marked as a copy at its next start. */
+function startsAsCopy(store: FolderAtHand): boolean {
+  return store.isCopy === true || store.chainOf(store.lanes[0] ?? DEFAULT_LANE)?.isLossAccepted === true;
+}
+
+/**
+ * An operator has recovered the cluster, and has done without some stores (`storesToForget`). After the
+ * loss of everything, the first store that starts forms a new roster. `confirms` is false if no loss was accepted. A
+ * member that the plan did not know then stays a member, so that it can report a fork. `isRosterUsed`: a recovered lane
+ * requires membership, whether or not the default lane does.
+ */
+export async function rosterAfterRecovery(
+  access: LaneAccess,
+  known: KnownRoster | undefined,
+  { confirms, isRosterUsed }: { confirms: boolean; isRosterUsed: boolean },
+): Promise<void> {
+  const home = await findLane(access, DEFAULT_LANE);
+  if (home.configuration === null || !(isRosterUsed || home.configuration.settings.autoRecover)) return;
+  // Stores of release 0.3.0 drop bounds and forks, so the command would wait in vain until they have synced those.
+  const { members = [], bounds: _bounds, forks: _forks, ...roster } = known ?? { switched: 1 };
+  // A store learns who is forgotten only together with the generation that has forgotten them. If this is a drill,
+  // production then recognises that store's roster as foreign (I17).
+  const { configuration } = home;
+  const recovered = {
+    generation: generationOf(home.cluster),
+    ...configuration.version,
+    config: configurationText(configuration),
+  };
+  const at = { ...access, cluster: home.cluster, nodes: await openFound(access, home) };
+  await forgetStores(at, known ? storesToForget(known).map(({ id }) => id) : [], {
+    known: { ...roster, home: recovered },
+    ...(confirms && { members }),
+  }).finally(() => Promise.all(at.nodes.map((one) => one.close())));
+}
+
+/** An operator has recovered these lanes, and so has chosen a side of each fork in them. */
+export async function resolveForks(
+  access: LaneAccess,
+  known: KnownRoster | undefined,
+  lanes: readonly string[],
+): Promise<void> {
+  const change = known && resolvingForks(known, lanes);
+  if (!change?.forks.size) return;
+  const home = await findLane(access, DEFAULT_LANE);
+  const nodes = await openFound(access, home);
+  try {
+    const posts = new RosterPosts(clusterIdOf(home.cluster), access);
+    await posts.exchange(nodes, operatorPost(merged((await posts.exchange(nodes)).roster, change)));
+  } finally {
+    await Promise.all(nodes.map((node) => node.close()));
+  }
+}

@@ -1,0 +1,17 @@
+// The field `after` of the audit record of a repair: the head that the repair left. `seq repair undo` of every release
+// reads it, so its beginning never changes.
+import type { Hash, Height } from '../../protocol/types.js';
+
+interface Head {
+  height: Height;
+  hash: Hash;
+}
+
+export function repairedHeadText({ height, hash }: Head): string {
+  return `height ${height} ${hash}`;
+}
+
+export function readRepairedHead(text: string): Head | undefined {
+  const [, height, hash] = /^height (\d+) ([0-9a-f]{64})/.exec(text) ?? [];
+  return hash === undefined ? undefined : { height: Number(height), hash };
+}

@@ -1,0 +1,51 @@
+// The format level of a lane (docs/UPGRADING.md): which forms may stand on its nodes, and so which releases may use
+// them. It is an agreed setting of the configuration, and each node's record repeats it. It never falls. Pure.
+import { seq } from '../../errors/steps.js';
+import { SeqError } from '../../errors/errors.js';
+import { newest } from '../../protocol/configuration.js';
+import type { NodeView, Presence } from '../../protocol/types.js';
+import { factOf } from '../heartbeat/presence.js';
+
+/** The highest level that this release knows. A new cluster starts at it. */
+export const FORMAT_LEVEL = 5;
+const FIRST_RELEASE_OF: Readonly<Record<number, string>> = {
+  1: '0.1.0',
+  2: '0.2.0',
+  3: '0.3.0',
+  4: '0.5.0',
+  5: '0.6.0',
+};
+
+/** The releases that can use a lane of this level, in words. */
+export function releasesFor(level: number): string {
+  const release = FIRST_RELEASE_OF[level];
+  return release === undefined ? 'a newer seq' : `seq ${release} or later`;
+}
+
+/** The level of the lane that these nodes hold. A record may be ahead of the configuration until a leader notes it. */
+export function levelOf(views: readonly Pick<NodeView, 'config' | 'level'>[]): number {
+  const agreed = newest(...views.map(({ config }) => config))?.settings.level ?? 1;
+  return Math.max(agreed, ...views.map(({ level = 1 }) => level));
+}
+
+/** The highest level that a sequencer knows, by its presence record. The releases 0.1.0 announce none. */
+export function levelKnownBy(record: Pick<Presence, 'extra'>): number {
+  return factOf(record, 'format') ?? 1;
+}
+
+/**
+ * Throws FORMAT_TOO_LOW unless a lane of `level` may use a feature.
+ * `feature` begins the message: `requireLevel(levelOf(views), 2, 'to use the name of a lane again')`.
+ */
+export function requireLevel(level: number, needed: number, feature: string): void {
+  if (level >= needed) return;
+  throw new SeqError({
+    code: 'FORMAT_TOO_LOW',
+    message: `${feature} needs format level ${needed}, and this cluster is at level ${level}`,
+    why:
+      `only ${releasesFor(needed)} can read the data that this would write, and older sequencers may still be ` +
+      'using this cluster',
+    changed: 'nothing',
+    next: [seq('cluster upgrade', { 'dry-run': true }), seq('cluster upgrade')],
+  });
+}

@@ -1,0 +1,53 @@
+// What one sequencer's heartbeat says about the copies of its lane. Pure.
+import { DEFAULT_LIMITS } from '../../../timings/config.js';
+import type { HeightRange, UncopiedLimit } from '../../../format/heartbeat/copy-reports.js';
+import { factOf } from '../../../format/heartbeat/presence.js';
+import type { Height, Presence } from '../../../protocol/types.js';
+
+export interface Heights {
+  heightFrom: Height;
+  heightTo: Height;
+}
+
+export interface CopyFacts {
+  /** Present with `--backup`. `saved` is null before the first round, and for a release before 0.8.0. */
+  backup?: { ageMs: number; saved: Heights | null; lost: Heights | null };
+  /** What a leader retains on the nodes beyond the ordinary range. */
+  uncopied?: { blocks: number; bytes: number; lastsMs: number | null };
+  /** What the nodes have trimmed without a second copy. `isChosen`: the operator has set that limit. */
+  singleCopy?: Heights & { limit: UncopiedLimit; isChosen: boolean; capBytes: number };
+}
+
+export function copyFacts(presence: Presence): CopyFacts {
+  const facts: CopyFacts = {};
+  const lagMs = factOf(presence, 'backupLagMs');
+  if (lagMs !== undefined) {
+    // A quiet lane of a fleet rarely rewrites its record, and only `seenAtMs` comes from its process.
+    const sinceMs = (factOf(presence, 'seenAtMs') ?? 0) - (factOf(presence, 'backupAsOfMs') ?? Infinity);
+    const saved = factOf(presence, 'backupRange');
+    const lost = factOf(presence, 'backupLost');
+    const ageMs = Math.round(Math.max(lagMs, sinceMs));
+    facts.backup = { ageMs, saved: saved ? heightsOf(saved) : null, lost: lost ? heightsOf(lost) : null };
+  }
+  const blocks = factOf(presence, 'uncopiedBlocks');
+  if (blocks !== undefined) {
+    const lastsMs = factOf(presence, 'uncopiedLastsMs') ?? null;
+    facts.uncopied = { blocks, bytes: factOf(presence, 'uncopiedBytes') ?? 0, lastsMs };
+  }
+  const trimmed = factOf(presence, 'singleCopy');
+  if (trimmed !== undefined) {
+    const limit = factOf(presence, 'singleCopyLimit') ?? 'cap';
+    const isChosen =
+      limit === 'retain-bytes' ? factOf(presence, 'retainBytes') !== DEFAULT_LIMITS.retainBytes : limit !== 'cap';
+    facts.singleCopy = { ...heightsOf(trimmed), limit, isChosen, capBytes: factOf(presence, 'uncopiedCapBytes') ?? 0 };
+  }
+  return facts;
+}
+
+function heightsOf({ from, to }: HeightRange): Heights {
+  return { heightFrom: from, heightTo: to };
+}
+
+export function blocksText({ heightFrom, heightTo }: Heights): string {
+  return heightFrom === heightTo ? `block ${heightFrom}` : `blocks ${heightFrom} to ${heightTo}`;
+}

@@ -1,0 +1,87 @@
+// The blocks below the store's first one, for a child that cannot begin from a snapshot above them (docs/EXEC.md,
+// "Snapshots"). They go from the backup or a peer straight to the child, and are not stored. Those of a
+// peer are proven by the parent of the store's first block.
+import { BlockTrimmed } from '../../ports/trimmed.js';
+import type { CommittedBlock } from '../../ports/ports.js';
+import { backupCopy, peerCopy } from '../../block-source/block-copies.js';
+import { BlockSource, BlockUnavailable, type BlockCopy } from '../../block-source/block-source.js';
+import type { Hash, Height } from '../../protocol/types.js';
+import { lowestBacked } from '../older-blocks.js';
+import type { SequencerOptions } from '../options.js';
+
+type LowerChainOptions = Pick<SequencerOptions, 'store' | 'backup' | 'peerPort' | 'emit'>;
+
+export class LowerChain {
+  /** Those that reached up to the store at the last search. */
+  private sources: BlockCopy[] = [];
+  /** The lowest block that the backup gives by itself. */
+  private backedFrom: Height = Infinity;
+
+  constructor(
+    private readonly options: LowerChainOptions,
+    private readonly stopping: AbortSignal,
+  ) {}
+
+  /** The lowest block from which the child can be led up to the store. A source that gives no answer is left out. */
+  async search(peers: readonly string[]): Promise<Height> {
+    const { store, backup, peerPort, emit } = this.options;
+    const skipBackup = (error: Error): Height => {
+      const why = `the blocks below ${store.first()} could not be read from the backup (${error.message})`;
+      emit({ type: 'copy-skipped', source: 'the backup', height: store.first() - 1, why });
+      return store.first();
+    };
+    const feeds = peers.map((url) => peerCopy(url, peerPort, this.stopping));
+    const [backedFrom, firsts] = await Promise.all([
+      lowestBacked(this.options).catch(skipBackup),
+      Promise.all(feeds.map((feed) => this.firstOf(feed).catch(() => Infinity))),
+    ]);
+    this.backedFrom = backedFrom;
+    this.sources = feeds.filter((_, at) => firsts[at] !== Infinity);
+    if (backup && backedFrom < store.first()) this.sources.push(backupCopy(backup));
+    return Math.min(backedFrom, ...firsts);
+  }
+
+  /** The hash of a block below the store, as the block after it names it. `blocks` proves that link. */
+  async hashAt(height: Height): Promise<Hash> {
+    const found = await new BlockSource(this.sources).find(height + 1, () => true);
+    if (found) return found.block.parent;
+    throw new Error(`neither a peer nor the backup returned block ${height + 1}`);
+  }
+
+  /** From here up to the store. Undefined: no peer is needed for them, or none has them. */
+  blocks(from: Height): AsyncGenerator<CommittedBlock> | undefined {
+    const { store } = this.options;
+    const anchor = store.header(store.first())?.parent;
+    if (anchor === undefined || from >= this.backedFrom || this.sources.length === 0) return undefined;
+    return this.read(from, store.first() - 1, anchor);
+  }
+
+  private async *read(from: Height, to: Height, anchor: Hash): AsyncGenerator<CommittedBlock> {
+    const source = new BlockSource(this.sources, {
+      signal: this.stopping,
+      onFailover: (why, { copy, height }) =>
+        this.options.emit({ type: 'copy-skipped', source: copy.name, height, why }),
+    });
+    try {
+      yield* source.readAnchored({ from, to, anchor });
+    } catch (error) {
+      throw (error instanceof BlockUnavailable && error.trimmed) || error;
+    }
+  }
+
+  /** Infinity: it does not have the block with which the store's chain goes on downwards. */
+  private async firstOf({ read }: BlockCopy): Promise<Height> {
+    const { store } = this.options;
+    const last = store.first() - 1;
+    const parent = store.header(last + 1)?.parent;
+    let links = false;
+    for await (const { hash } of read(last, last)) links = hash === parent;
+    if (!links) return Infinity;
+    try {
+      for await (const { height } of read(1, 1)) return height;
+    } catch (error) {
+      if (error instanceof BlockTrimmed) return error.firstHeight;
+    }
+    return Infinity;
+  }
+}
