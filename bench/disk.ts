@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { PrivateCluster, type PrivateClusterOptions } from '../src/lab/private-cluster.js';
 import { ChainMaker } from '../test/support/blocks.js';
-import { openStore } from '../test/support/open-store.js';
+import { openStore } from '../test/support/store/open-store.js';
 import { interleave, timed } from './harness/rounds.js';
 import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';
 import { itemsBody, submitClient } from './support/load.js';

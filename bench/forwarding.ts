@@ -4,7 +4,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Agents } from '../src/core/net/http-pool.js';
 import { sendToRoute } from '../src/core/sequencer-api/call-route.js';
-import { makeCertificates } from '../test/support/certificates.js';
+import { makeCertificates } from '../test/support/network/certificates.js';
 import { DATA, nextKey } from './client/product.js';
 import { quantile } from './harness/statistics.js';
 import { atMost, type Bench, type Measuring } from './harness/words.js';

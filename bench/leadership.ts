@@ -11,7 +11,7 @@ import { probe, votesOf } from '../src/core/nodes/probe.js';
 import { systemClock, systemRandom } from '../src/core/base/system-clock.js';
 import { TermDriver, type TermHooks } from '../src/core/lane/lead/term-driver.js';
 import type { Block } from '../src/core/protocol/types.js';
-import { MemoryStore } from '../test/support/memory-store.js';
+import { MemoryStore } from '../test/support/memory/memory-store.js';
 import { interleave } from './harness/rounds.js';
 import { atMost, type Bench } from './harness/words.js';
 import { accepted, CLUSTER, Lane, OWNER, Servers } from './support/lane.js';

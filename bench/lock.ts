@@ -2,7 +2,7 @@
 // killed? Real processes. The commands read the machine's clock themselves, and the nodes say when the lease ends.
 import { Redis } from 'ioredis';
 import { LockRun } from '../test/support/locks.js';
-import { startRedis } from '../test/support/redis-server.js';
+import { startRedis } from '../test/support/servers/redis-server.js';
 import { quantile } from './harness/statistics.js';
 import { atMost, type Bench } from './harness/words.js';
 import { runNode, SEQ } from './support/program.js';

@@ -1,7 +1,7 @@
 // How soon does a cluster with automatic recovery commit again after three servers and two sequencers were killed at
 // once? The bench fails if an item is lost or duplicated.
 import { withLab } from '../test/support/lab.js';
-import { powerCuts } from '../test/support/power-cuts.js';
+import { powerCuts } from '../test/support/store/power-cuts.js';
 import { SEQ_SETTINGS } from './client/seq.js';
 import { median } from './harness/statistics.js';
 import type { Bench } from './harness/words.js';

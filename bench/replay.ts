@@ -10,7 +10,7 @@ import { appliedOf, lineOf, parseChildLine } from '../src/core/child/child-messa
 import { encodeItems } from '../src/core/format/chain/items.js';
 import { hashResults } from '../src/core/format/chain/state-history.js';
 import { ChainMaker } from '../test/support/blocks.js';
-import { openStore } from '../test/support/open-store.js';
+import { openStore } from '../test/support/store/open-store.js';
 import { interleave } from './harness/rounds.js';
 import { atLeast, type Bench, type Measuring } from './harness/words.js';
 import { runSeq } from './support/program.js';

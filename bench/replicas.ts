@@ -1,5 +1,5 @@
 // How soon is a new sequencer with a child eligible, and how soon is a wrong replica named? Real processes, with the
-// default timing and test/support/state-child.mjs. `--only join` or `--only bugs` runs one part.
+// default timing and test/support/children/state-child.mjs. `--only join` or `--only bugs` runs one part.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { RedisNode } from '../src/adapters/redis/node.js';
@@ -20,7 +20,7 @@ const KEYS = 10_000;
 const KINDS = ['clock', 'random', 'order', 'bit'];
 /** A round is mostly waiting. */
 const BUGS_AT_ONCE = 3;
-const CHILD = ['--apply', '--', process.execPath, resolve('test/support/state-child.mjs')];
+const CHILD = ['--apply', '--', process.execPath, resolve('test/support/children/state-child.mjs')];
 const TIMING = { nodes: 3, persist: 'none', ttlMs: 3000, blockTimeMs: 1000, eager: true } as const;
 
 async function withCluster<T>(options: PrivateClusterOptions, work: (cluster: PrivateCluster) => Promise<T>) {

@@ -3,7 +3,7 @@
 // Then every acknowledged item must be in the chain exactly once (docs/PROTOCOL.md section 8).
 import { decodeBlockData } from '../src/core/format/chain/items.js';
 import { PrivateCluster } from '../src/lab/private-cluster.js';
-import { startRedis } from '../test/support/redis-server.js';
+import { startRedis } from '../test/support/servers/redis-server.js';
 import { quantile, spread } from './harness/statistics.js';
 import { atMost, type Bench } from './harness/words.js';
 import { itemsBody, submitClient } from './support/load.js';

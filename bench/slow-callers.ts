@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
 import { SequencerClient } from '../src/index.js';
 import { PrivateCluster } from '../src/lab/private-cluster.js';
-import { SlowLine, type LineShape } from '../test/support/slow-line.js';
+import { SlowLine, type LineShape } from '../test/support/network/slow-line.js';
 import { timed } from './harness/rounds.js';
 import { atMost, type Bench } from './harness/words.js';
 

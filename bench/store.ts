@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { hangDisk, mayHang } from '../src/lab/chaos/faults/hung-disk.js';
 import { PrivateCluster, type PrivateClusterOptions } from '../src/lab/private-cluster.js';
-import { inflateStore } from '../test/support/sparse-store.js';
+import { inflateStore } from '../test/support/store/sparse-store.js';
 import { timed } from './harness/rounds.js';
 import { median, ratioOfRounds, rowOf } from './harness/statistics.js';
 import { atMost, type Bench, type Measuring } from './harness/words.js';

@@ -48,7 +48,7 @@ function wholeSteps() {
     { name: 'lint', script: ESLINT, args: ['--cache', '--cache-location', join(cache, 'lint'), '.'] },
     { name: 'unused exports', script: KNIP, args: ['--no-progress'] },
     { name: 'manifest', script: 'scripts/build.mjs', args: ['--check'] },
-    { name: 'import rules', script: VITEST, args: ['run', 'test/unit/modules.test.ts'] },
+    { name: 'import rules', script: VITEST, args: ['run', 'test/unit/scripts/modules.test.ts'] },
     { name: 'tests', script: 'scripts/test.mjs', args: ['unit', 'property', 'model', 'sim', 'scenarios'] },
   ];
 }

@@ -9,7 +9,7 @@ import { LaneStores } from '../../src/adapters/store/lane-stores.js';
 import { waitUntil } from '../../src/lab/processes.js';
 import { configurationAt } from '../../test/support/backups.js';
 import { ChainMaker, keyed } from '../../test/support/blocks.js';
-import { BUCKET, bucketVariables } from '../../test/support/s3-server.js';
+import { BUCKET, bucketVariables } from '../../test/support/servers/s3-server.js';
 import { atMost, type Measuring } from '../harness/words.js';
 import { SEQ, runSeq } from '../support/program.js';
 import { laneNames } from './made.js';

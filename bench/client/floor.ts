@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { makeBlock } from '../../src/core/format/chain/block.js';
 import { encodeItems } from '../../src/core/format/chain/items.js';
-import { openStore } from '../../test/support/open-store.js';
+import { openStore } from '../../test/support/store/open-store.js';
 import { interleave } from '../harness/rounds.js';
 import { atMost, type Measuring } from '../harness/words.js';
 import { Servers } from '../support/lane.js';

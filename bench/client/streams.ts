@@ -1,6 +1,6 @@
 // Redis Streams as a peer: one primary and two replicas. It has no keys, so nothing is de-duplicated.
 import { Redis } from 'ioredis';
-import { startRedis } from '../../test/support/redis-server.js';
+import { startRedis } from '../../test/support/servers/redis-server.js';
 import type { Persistence } from '../support/lane.js';
 import { DATA, type Product } from './product.js';
 

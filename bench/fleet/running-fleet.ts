@@ -8,7 +8,7 @@ import { setTimeout } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { placementOrder } from '../../src/core/fleet/placement.js';
 import { sequencerOf } from '../../src/core/protocol/types.js';
-import { startRedis, type RedisServer } from '../../test/support/redis-server.js';
+import { startRedis, type RedisServer } from '../../test/support/servers/redis-server.js';
 import { runSeq, SEQ } from '../support/program.js';
 
 export interface LogLine {

@@ -6,7 +6,7 @@ import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
 import { quorumOf } from '../../src/core/timings/config.js';
 import type { Block, NodeCall } from '../../src/core/protocol/types.js';
 import { RedisNode, type RedisNodeOptions } from '../../src/adapters/redis/node.js';
-import { startRedis, type RedisServer } from '../../test/support/redis-server.js';
+import { startRedis, type RedisServer } from '../../test/support/servers/redis-server.js';
 import { nowAndThen } from '../harness/progress.js';
 
 export const CLUSTER = 'bench';

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { allCodes } from '../../src/cli/codes/codes.js';
 import { PAGING } from '../../src/cli/deploy/alert-table.js';
 import { alertRules } from '../../src/cli/deploy/alerts.js';
-import { panelQueries } from '../support/prometheus.js';
+import { panelQueries } from '../support/servers/prometheus.js';
 import { newHome } from '../support/spawn-seq.js';
 
 /** By series. A number is constant, and a text is promtool's notation for nine scrapes. */

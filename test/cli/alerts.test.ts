@@ -14,9 +14,9 @@ import { dashboard } from '../../src/cli/deploy/dashboard.js';
 import type { ClusterReading } from '../../src/adapters/http-server/metrics/cluster-metrics.js';
 import { FleetMetrics } from '../../src/adapters/http-server/metrics/fleet-metrics.js';
 import type { SeqEvent } from '../../src/core/ports/events.js';
-import { directoryOf, startHttpServer } from '../support/http-server.js';
-import { lineProblem } from '../support/command-lines.js';
-import { FakeSequencer } from '../support/fake-sequencer.js';
+import { directoryOf, startHttpServer } from '../support/network/http-server.js';
+import { lineProblem } from '../support/manual/command-lines.js';
+import { FakeSequencer } from '../support/memory/fake-sequencer.js';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { parse as parseYaml, parseAllDocuments } from 'yaml';
 import { runBatch, type Answer, type Case } from '../support/batch-seq.js';
-import { commands, lineProblem, type ManifestCommand } from '../support/command-lines.js';
+import { commands, lineProblem, type ManifestCommand } from '../support/manual/command-lines.js';
 import { SAMPLES, type Sample } from '../support/command-samples.js';
 import { schemaProblems } from '../support/schemas.js';
 import { bin, environment, newHome } from '../support/spawn-seq.js';

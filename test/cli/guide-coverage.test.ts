@@ -2,10 +2,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { mentionProblems } from '../support/command-lines.js';
-import { blocksIn, GUIDES, runsSeq, type Block } from '../support/guide-blocks.js';
-import { commandsOf, SESSIONS } from '../support/guide-sessions.js';
-import { diskPages, fleetPage, pages } from '../support/runbooks.js';
+import { mentionProblems } from '../support/manual/command-lines.js';
+import { blocksIn, GUIDES, runsSeq, type Block } from '../support/manual/guide-blocks.js';
+import { commandsOf, SESSIONS } from '../support/manual/guide-sessions.js';
+import { diskPages, fleetPage, pages } from '../support/manual/runbooks.js';
 import { root } from '../support/spawn-seq.js';
 
 const script =
@@ -29,9 +29,9 @@ const DISK_RUNBOOKS = [
 /** The tests that read whole blocks from a page and run them. */
 const RUN_BY: [test: string, runs: (block: Block) => boolean][] = [
   ['cli/runbooks', runbook(pages)],
-  ['integration/disk-runbooks', runbook(diskPages.filter(({ title }) => DISK_RUNBOOKS.includes(title)))],
-  ['integration/purge-runbook', script('docs/PURGE.md', 'Erase the remaining bytes')],
-  ['integration/scale-out', script('docs/SCALE-OUT.md')],
+  ['integration/docs/disk-runbooks', runbook(diskPages.filter(({ title }) => DISK_RUNBOOKS.includes(title)))],
+  ['integration/docs/purge-runbook', script('docs/PURGE.md', 'Erase the remaining bytes')],
+  ['integration/docs/scale-out', script('docs/SCALE-OUT.md')],
   ['long/fleet-pages', runbook([fleetPage])],
   ['cli/production-checklist', script('docs/OPERATING.md', 'Test the cluster')],
   ['terminal/transcripts', transcript('README.md')],
@@ -79,7 +79,7 @@ const blocks = GUIDES.flatMap((page) => blocksIn(page));
 const isExcused = ({ page, text }: { page: string; text: string }, excuse: (typeof NOT_RUN)[number]) =>
   excuse.page === page && excuse.command.test(text);
 
-test('guides: every seq command is run by a test (add new blocks to test/support/guide-sessions.ts)', () => {
+test('guides: every seq command is run by a test (add new blocks to test/support/manual/guide-sessions.ts)', () => {
   expect(withoutTest(blocks).filter((one) => !NOT_RUN.some((excuse) => isExcused(one, excuse)))).toEqual([]);
 });
 

@@ -4,11 +4,11 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { commandsOf, FILES, SESSIONS, type BlockStep, type Session } from '../support/guide-sessions.js';
-import { startRedis } from '../support/redis-server.js';
+import { commandsOf, FILES, SESSIONS, type BlockStep, type Session } from '../support/manual/guide-sessions.js';
+import { startRedis } from '../support/servers/redis-server.js';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';
-import { Terminal } from '../support/tmux.js';
-import { missingLines, shellEnvironment } from '../support/transcript.js';
+import { Terminal } from '../support/terminal/tmux.js';
+import { missingLines, shellEnvironment } from '../support/terminal/transcript.js';
 
 /** A test must never use the pages' example hosts, buckets or system directories. */
 const EXAMPLE_PLACE = /\b10\.0\.0\.|s3:\/\/|\s\/(etc|var|mnt|usr)\//;

@@ -1,6 +1,6 @@
 // The check that every run of the program in a test goes through: each `next` runs as it stands, on the same cluster.
 import { describe, expect, test } from 'vitest';
-import { checkNext, harmless, nextProblem } from '../support/next-lines.js';
+import { checkNext, harmless, nextProblem } from '../support/manual/next-lines.js';
 
 describe('next: the check', () => {
   test.each([

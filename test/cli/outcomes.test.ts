@@ -4,8 +4,8 @@
 import { connect, createServer, type AddressInfo, type Server } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RedisNode } from '../../src/adapters/redis/node.js';
-import { ChainWriter } from '../support/chain-writer.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { ChainWriter } from '../support/store/chain-writer.js';
+import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 

@@ -13,7 +13,7 @@ import { newHome, root } from '../support/spawn-seq.js';
 async function draw(plugins: Plugin[]): Promise<{ code: string; frames: string[]; widths: string }> {
   const outdir = newHome();
   await build({
-    entryPoints: [join(root, 'test/support/watch-frames.mjs')],
+    entryPoints: [join(root, 'test/support/terminal/watch-frames.mjs')],
     outdir,
     outExtension: { '.js': '.mjs' },
     bundle: true,

@@ -1,7 +1,7 @@
 // @module-tag slow
 // The commands under "Test the cluster" in docs/OPERATING.md, run in their order against a healthy lab.
 import { afterAll, expect, test } from 'vitest';
-import { blockWith } from '../support/guide-blocks.js';
+import { blockWith } from '../support/manual/guide-blocks.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();

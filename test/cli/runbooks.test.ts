@@ -1,8 +1,8 @@
 // @module-tag slow
 // Every command line of docs/RUNBOOKS.md, run against a lab in the state that its page is about. Page and test cannot
-// part: test/support/runbooks.ts reads the lines from the Markdown.
+// part: test/support/manual/runbooks.ts reads the lines from the Markdown.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { follow, healthy, labDown, labUp, pages, STATES } from '../support/runbooks.js';
+import { follow, healthy, labDown, labUp, pages, STATES } from '../support/manual/runbooks.js';
 
 beforeAll(labUp, 300_000);
 afterAll(labDown, 300_000);

@@ -4,7 +4,7 @@
 // difference is cut down to few acts and printed. SEQ_SEED=… repeats one sequence, SEQ_SEQUENCES=… sets how many.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { NodePort } from '../../src/core/ports/ports.js';
-import type { Mutant } from '../support/memory-node.js';
+import type { Mutant } from '../support/memory/memory-node.js';
 import { line, LIMIT_MS, picture } from './plain.js';
 import { randomActs, type Act } from './random-calls.js';
 import { memorySubject, redisSubject, type Subject } from './subject.js';

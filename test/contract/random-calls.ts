@@ -3,7 +3,7 @@
 // memory tells: a sequence depends on its seed alone, never on what the two nodes under test answered.
 import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
 import type { Block, NodeCall } from '../../src/core/protocol/types.js';
-import { applyCall, emptyNodeState, memoryIdentity } from '../support/memory-node.js';
+import { applyCall, emptyNodeState, memoryIdentity } from '../support/memory/memory-node.js';
 import { afflict, IDENTITY, NODE_ID, type Mishap } from './subject.js';
 
 export type Act = { call: NodeCall } | { mishap: Mishap };

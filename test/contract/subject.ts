@@ -4,8 +4,8 @@ import { Redis } from 'ioredis';
 import { keysOf } from '../../src/adapters/redis/keys.js';
 import { RedisNode } from '../../src/adapters/redis/node.js';
 import type { ClusterIdentity, NodePort } from '../../src/core/ports/ports.js';
-import { MemoryNode, MemoryServer, wipe, type MemoryNodeState, type Mutant } from '../support/memory-node.js';
-import { startRedis } from '../support/redis-server.js';
+import { MemoryNode, MemoryServer, wipe, type MemoryNodeState, type Mutant } from '../support/memory/memory-node.js';
+import { startRedis } from '../support/servers/redis-server.js';
 
 export const IDENTITY: ClusterIdentity = { cluster: 'c1.1', lane: '' };
 export const NODE_ID = 'r1';

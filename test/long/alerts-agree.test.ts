@@ -4,8 +4,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { withLab, type Lab, type LabOptions } from '../support/lab.js';
 import { eventually } from '../support/patience.js';
-import { panelQueries, startPrometheus, type Prometheus } from '../support/prometheus.js';
-import { startRedis } from '../support/redis-server.js';
+import { panelQueries, startPrometheus, type Prometheus } from '../support/servers/prometheus.js';
+import { startRedis } from '../support/servers/redis-server.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 /** Longer than any rule waits. */

@@ -11,8 +11,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { freePort } from '../../src/lab/free-port.js';
 import { eventually } from '../support/patience.js';
-import { startPrometheus, type Prometheus } from '../support/prometheus.js';
-import { done, follow, healthy, labDown, labUp, pages, rows, seq, STATES } from '../support/runbooks.js';
+import { startPrometheus, type Prometheus } from '../support/servers/prometheus.js';
+import { done, follow, healthy, labDown, labUp, pages, rows, seq, STATES } from '../support/manual/runbooks.js';
 import { scaled } from '../support/scale.js';
 import { newHome } from '../support/spawn-seq.js';
 

@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { AgedCluster } from '../support/aged-cluster.js';
 import { digestOfStore, reuseKey, statusAt } from '../support/backfill.js';
-import { LoopDisk, NO_LOOP_DISK } from '../support/loop-disk.js';
+import { LoopDisk, NO_LOOP_DISK } from '../support/store/loop-disk.js';
 import { eventually, until } from '../support/patience.js';
 import { scaled } from '../support/scale.js';
 

@@ -12,7 +12,7 @@ import { withLab, type Lab, type LabOptions } from '../support/lab.js';
 import { loadStatus, startOpenLoad, starve } from '../support/slowness.js';
 import { eventually, until } from '../support/patience.js';
 
-const CHILD = ['--', process.execPath, fileURLToPath(new URL('../support/apply-child.mjs', import.meta.url))];
+const CHILD = ['--', process.execPath, fileURLToPath(new URL('../support/children/apply-child.mjs', import.meta.url))];
 const STATUS_EVERY_MS = 2000;
 
 interface Cluster {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SequencerClient } from '../../src/index.js';
 import { outOfOrder, type Operation } from '../../src/lab/chaos/checkers/linearizable.js';
-import { kitProgram, PYTHON } from '../support/kit.js';
+import { kitProgram, PYTHON } from '../support/children/kit.js';
 import { withLab, type Lab, type LabOptions } from '../support/lab.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';

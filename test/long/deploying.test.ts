@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { httpCall } from '../../src/core/net/http-call.js';
 import { Agents } from '../../src/core/net/http-pool.js';
-import { DebianHosts, mayDeploy, output } from '../support/debian-hosts.js';
+import { DebianHosts, mayDeploy, output } from '../support/network/debian-hosts.js';
 import { eventually } from '../support/patience.js';
 import { bin, environment, newHome, root } from '../support/spawn-seq.js';
 

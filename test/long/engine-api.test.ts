@@ -7,7 +7,7 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SequencerClient } from '../../src/index.js';
-import { ALICE, BOB, ExecutionClient, installClient, PACKAGE, transfer } from '../support/ethereum.js';
+import { ALICE, BOB, ExecutionClient, installClient, PACKAGE, transfer } from '../support/servers/ethereum.js';
 import { withLab, type Lab } from '../support/lab.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { scaled, scaledTimeout } from '../support/scale.js';

@@ -7,8 +7,8 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { SequencerClient } from '../../src/index.js';
 import { laneNames } from '../../src/lab/plan.js';
-import { startPrometheus } from '../support/prometheus.js';
-import { done, fleetPage, follow, labDown, rows } from '../support/runbooks.js';
+import { startPrometheus } from '../support/servers/prometheus.js';
+import { done, fleetPage, follow, labDown, rows } from '../support/manual/runbooks.js';
 import { environment, newHome, root } from '../support/spawn-seq.js';
 
 const LIMIT_MS = 600_000;

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { dirname, join, posix, relative } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { startRedis } from '../support/redis-server.js';
+import { startRedis } from '../support/servers/redis-server.js';
 import { root } from '../support/spawn-seq.js';
 
 const linesOf = (file: string): string[] =>

@@ -5,12 +5,12 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { builtRelease, FIFTH, releasedBin } from '../../scripts/releases.mjs';
-import { output, PATH } from '../support/debian-hosts.js';
-import { blocksIn } from '../support/guide-blocks.js';
+import { output, PATH } from '../support/network/debian-hosts.js';
+import { blocksIn } from '../support/manual/guide-blocks.js';
 import { startKubernetes, type KubernetesCluster } from '../support/kubernetes/cluster.js';
 import { findPrograms } from '../support/kubernetes/control-plane.js';
 import { ServiceLoad } from '../support/kubernetes/service-load.js';
-import { inOwnNetwork } from '../support/own-network.js';
+import { inOwnNetwork } from '../support/network/own-network.js';
 import { eventually, STANDSTILL_MS } from '../support/patience.js';
 import { bin, newHome, root } from '../support/spawn-seq.js';
 

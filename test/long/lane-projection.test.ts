@@ -1,7 +1,7 @@
 // A pattern of 1,000 lanes in PostgreSQL.
 import { test } from 'vitest';
 import { checkProjection } from '../support/lane-projection.js';
-import { hasPostgres } from '../support/postgres.js';
+import { hasPostgres } from '../support/servers/postgres.js';
 import { scaled } from '../support/scale.js';
 
 const LANES = Math.min(1000, scaled(1000, 24));

@@ -12,7 +12,7 @@ import {
   type Nodes,
 } from '../support/live-sequencers.js';
 import { until } from '../support/patience.js';
-import type { RedisServer } from '../support/redis-server.js';
+import type { RedisServer } from '../support/servers/redis-server.js';
 import { schemaProblems } from '../support/schemas.js';
 import { startSequencer } from '../support/sequencer-process.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';

@@ -8,7 +8,7 @@ import { childDataOf, SequencerClient } from '../../src/index.js';
 import { eventually } from '../support/patience.js';
 import { schemaProblems } from '../support/schemas.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
-import { Terminal } from '../support/tmux.js';
+import { Terminal } from '../support/terminal/tmux.js';
 
 vi.setConfig({ testTimeout: 400_000, hookTimeout: 400_000 });
 const home = newHome();

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { afterTest, endAllAfterEach, flagsOf, initialise, Link, redis } from '../support/live-sequencers.js';
 import { LockRun } from '../support/locks.js';
 import { until } from '../support/patience.js';
-import { hasPostgres, startPostgres } from '../support/postgres.js';
+import { hasPostgres, startPostgres } from '../support/servers/postgres.js';
 import { scaled } from '../support/scale.js';
 
 endAllAfterEach();

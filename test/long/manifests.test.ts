@@ -7,10 +7,10 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { freePorts } from '../../src/lab/free-port.js';
-import { makeCertificate, makeCertificates } from '../support/certificates.js';
+import { makeCertificate, makeCertificates } from '../support/network/certificates.js';
 import { condaTool } from '../../scripts/conda-tools.mjs';
 import { FIFTH, releasedBin } from '../../scripts/releases.mjs';
-import { DebianHosts, mayDeploy, output, PACKAGE } from '../support/debian-hosts.js';
+import { DebianHosts, mayDeploy, output, PACKAGE } from '../support/network/debian-hosts.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { runSeq } from '../support/spawn-seq.js';
 

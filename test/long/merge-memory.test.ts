@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RedisNode } from '../../src/adapters/redis/node.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { scaled } from '../support/scale.js';
 import { bin, environment, newHome } from '../support/spawn-seq.js';
 import { loadStreams } from '../support/stream-loader.js';

@@ -1,9 +1,9 @@
 // The README's "On your own servers", as printed, on two hosts with a real systemd. They share a private network
 // namespace, whose loopback interface has the page's addresses, the Redis servers and an S3 server.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { blockWith } from '../support/guide-blocks.js';
-import { bucketVariables, weed } from '../support/s3-server.js';
-import { mayBoot, SystemdHost } from '../support/systemd-host.js';
+import { blockWith } from '../support/manual/guide-blocks.js';
+import { bucketVariables, weed } from '../support/servers/s3-server.js';
+import { mayBoot, SystemdHost } from '../support/network/systemd-host.js';
 
 const PASSWORD = 'a-password-of-the-test';
 const S3_PORT = 8333;

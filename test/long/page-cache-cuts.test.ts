@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { journalPath } from '../../src/adapters/store/journal/checkpoint.js';
 import { mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
 import type { Lab } from '../support/lab.js';
-import { losePageCache } from '../support/page-cache-cuts.js';
+import { losePageCache } from '../support/store/page-cache-cuts.js';
 import { scaled, scaledTimeout } from '../support/scale.js';
 
 const CUTS = scaled(100);

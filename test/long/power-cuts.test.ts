@@ -2,7 +2,7 @@
 // The times are printed, and not asserted.
 import { test } from 'vitest';
 import { withLab } from '../support/lab.js';
-import { powerCuts } from '../support/power-cuts.js';
+import { powerCuts } from '../support/store/power-cuts.js';
 import { scaled } from '../support/scale.js';
 
 const ROUNDS = scaled(5);

@@ -1,7 +1,7 @@
 // A repair by the leader whose answer is long in coming while the nodes fall silent for the one who asked: silence is
 // not "the request is gone".
 import { describe, expect, test } from 'vitest';
-import { startTcpProxy, type TcpProxy } from '../support/tcp-proxy.js';
+import { startTcpProxy, type TcpProxy } from '../support/network/tcp-proxy.js';
 import { withLab } from '../support/lab.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 import { damageThirdBlock, meddle } from '../support/node-hands.js';

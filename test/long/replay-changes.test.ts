@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
 import { SequencerClient } from '../../src/index.js';
-import { kitProgram } from '../support/kit.js';
+import { kitProgram } from '../support/children/kit.js';
 import { withLab } from '../support/lab.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { scaled } from '../support/scale.js';

@@ -1,7 +1,7 @@
 // examples/rolling-patch.sh under keyed load and the shipped alert rules, with a kill of the script at each step.
 import { expect, onTestFinished, test } from 'vitest';
 import { laneNames } from '../../src/lab/plan.js';
-import { startPrometheus } from '../support/prometheus.js';
+import { startPrometheus } from '../support/servers/prometheus.js';
 import { rollingPatch, underKeyedLoad } from '../support/rolling-patch.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 

@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { endAllAfterEach } from '../support/live-sequencers.js';
 import { until } from '../support/patience.js';
-import { Replicas } from '../support/replicas.js';
+import { Replicas } from '../support/children/replicas.js';
 import { scaled } from '../support/scale.js';
 
 endAllAfterEach();

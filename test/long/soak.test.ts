@@ -5,7 +5,7 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
-import { inOwnNetwork } from '../support/own-network.js';
+import { inOwnNetwork } from '../support/network/own-network.js';
 import { CHANGES, rejoinTimesMs } from '../support/rotating/changes.js';
 import { Site } from '../support/rotating/site.js';
 import { eventually } from '../support/patience.js';

@@ -12,8 +12,8 @@ import { headOf } from '../../src/core/backup/catalog/holdings.js';
 import { folderTarget } from '../../src/adapters/backup/folder-target.js';
 import { verifyBackup } from '../../src/core/backup/verify/verify.js';
 import { compileProgram } from '../support/compile.js';
-import { CHURN, blocksFrom } from '../support/churn-chain.js';
-import { openStore } from '../support/open-store.js';
+import { CHURN, blocksFrom } from '../support/store/churn-chain.js';
+import { openStore } from '../support/store/open-store.js';
 import { scaled } from '../support/scale.js';
 
 const KILLS = scaled(20, 2);
@@ -65,7 +65,7 @@ async function expectWhole(dir: string): Promise<{ first: number; head: number }
 }
 
 beforeAll(async () => {
-  program = compileProgram('test/support/churn-program.ts');
+  program = compileProgram('test/support/store/churn-program.ts');
   const store = await openStore({ dir: at('store'), ...CHURN });
   await Promise.all(blocksFrom(store.head(), BLOCKS).map((block) => store.append(block)));
   await store.close();

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { root } from '../support/spawn-seq.js';
-import { mayBoot, SystemdHost } from '../support/systemd-host.js';
+import { mayBoot, SystemdHost } from '../support/network/systemd-host.js';
 
 const INSTALL = /## systemd\n[\s\S]*?```sh\n([\s\S]*?)```/.exec(
   readFileSync(join(root, 'docs/DEPLOYING.md'), 'utf8'),

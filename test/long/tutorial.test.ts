@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../src/lab/free-port.js';
 import { newHome, root } from '../support/spawn-seq.js';
-import { shellEnvironment } from '../support/transcript.js';
+import { shellEnvironment } from '../support/terminal/transcript.js';
 
 const page = readFileSync(join(root, 'docs', 'TUTORIAL.md'), 'utf8');
 const WRITTEN_PORTS = ['7001', '7002', '7003', '7101', '7102'];

@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { RedisNode } from '../../src/adapters/redis/node.js';
 import type { Block, NodeCall } from '../../src/core/protocol/types.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import {
   A,
   B,

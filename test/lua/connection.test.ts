@@ -10,8 +10,8 @@ import type { RedisNode } from '../../src/adapters/redis/node.js';
 import { scriptText } from '../../src/adapters/redis/script-texts.js';
 import type { NodeReply, Step } from '../../src/core/protocol/types.js';
 import { freePort } from '../../src/lab/free-port.js';
-import { makeCertificates } from '../support/certificates.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { makeCertificates } from '../support/network/certificates.js';
+import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { A, chain, lead, LIMIT, must, nodeOf, openNode, picture, plainClient, write } from './fixture.js';
 import { askInfo } from '../support/node-info.js';
 

@@ -7,7 +7,7 @@ import type { Redis } from 'ioredis';
 import type { NodeCall, NodeView } from '../../src/core/protocol/types.js';
 import { RedisNode } from '../../src/adapters/redis/node.js';
 import { LinePool } from '../../src/adapters/redis/shared/lines.js';
-import { redisMajor, startRedis, type RedisServer } from '../support/redis-server.js';
+import { redisMajor, startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { A, bootstrap, chain, IDENTITY, lead, LIMIT, must, openNode, plainClient, TTL, write } from './fixture.js';
 import { askInfo } from '../support/node-info.js';
 

@@ -7,7 +7,7 @@ import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RedisNode } from '../../src/adapters/redis/node.js';
 import type { Block, NodeCall, NodeReply } from '../../src/core/protocol/types.js';
-import { redisMajor, startRedis, type RedisServer } from '../support/redis-server.js';
+import { redisMajor, startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { A, B, chain, IDENTITY, lead, LIMIT, must, openNode, picture, plainClient, TTL, write } from './fixture.js';
 
 const LOCK = 'seq:leader:lock';

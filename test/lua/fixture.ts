@@ -5,8 +5,8 @@ import { afterAll, beforeAll, beforeEach } from 'vitest';
 import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
 import type { Block, NodeCall, NodeReply, ReplyTo } from '../../src/core/protocol/types.js';
 import { RedisNode, type RedisNodeOptions } from '../../src/adapters/redis/node.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
-import { adminLogin } from '../support/acl-rule.js';
+import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
+import { adminLogin } from '../support/servers/acl-rule.js';
 
 export const IDENTITY = { cluster: 'test.1', lane: '' };
 export const GENESIS = genesisHash('test', '');

@@ -10,7 +10,7 @@ import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
 import { RosterPosts } from '../../src/core/nodes/records/roster-posts.js';
 import { systemClock } from '../../src/core/base/system-clock.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { A, IDENTITY, LIMIT, must, nodeOf, plainClient } from './fixture.js';
 
 const PAYLOAD = 'the payload';

@@ -4,7 +4,7 @@ import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { RedisNode } from '../../src/adapters/redis/node.js';
 import { MAX_NUMBER, type Block, type NodeCall } from '../../src/core/protocol/types.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { A, chain, GENESIS, lead, LIMIT, must, openNode, picture, plainClient, TTL, write } from './fixture.js';
 
 let server: RedisServer;

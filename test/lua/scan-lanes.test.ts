@@ -1,6 +1,6 @@
 // The scan for lanes on a server that has many removed ones.
 import { expect, onTestFinished, test } from 'vitest';
-import { startRedis } from '../support/redis-server.js';
+import { startRedis } from '../support/servers/redis-server.js';
 import { bootstrap, LIMIT, must, openNode, plainClient } from './fixture.js';
 
 const REMOVED = 5000;

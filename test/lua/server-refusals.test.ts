@@ -4,7 +4,7 @@ import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
 import type { RedisNode } from '../../src/adapters/redis/node.js';
 import type { Block, NodeCall } from '../../src/core/protocol/types.js';
-import { redisMajor, startRedis, type RedisServer } from '../support/redis-server.js';
+import { redisMajor, startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import {
   A,
   B,

@@ -8,7 +8,7 @@ import type { RedisNode } from '../../src/adapters/redis/node.js';
 import { LinePool } from '../../src/adapters/redis/shared/lines.js';
 import { leaseState, type Block } from '../../src/core/protocol/types.js';
 import { until } from '../support/patience.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { A, IDENTITY, LIMIT, must, nodeOf, plainClient, TTL } from './fixture.js';
 
 let server: RedisServer;

@@ -7,7 +7,7 @@
 // - A bootstrap never changes a node again that a leader has begun to use.
 import { bootstrap } from '../../src/core/change/init/bootstrap.js';
 import type { NodeCall } from '../../src/core/protocol/types.js';
-import { applyCall, emptyNodeState, type MemoryNodeState } from '../support/memory-node.js';
+import { applyCall, emptyNodeState, type MemoryNodeState } from '../support/memory/memory-node.js';
 import { NODE_IDS, type ProcessConfig, type World } from './processes.js';
 
 const CLUSTER = 'model.1';

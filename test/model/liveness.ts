@@ -15,7 +15,7 @@ import {
   type State,
 } from './state.js';
 import { FingerprintSet, Hasher } from './fingerprints.js';
-import type { MemoryNodeState } from '../support/memory-node.js';
+import type { MemoryNodeState } from '../support/memory/memory-node.js';
 import type { TermState } from '../../src/core/protocol/term-state.js';
 import { memberOf, type Configuration } from '../../src/core/protocol/configuration.js';
 import {

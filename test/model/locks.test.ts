@@ -2,7 +2,7 @@
 // The search of test/model/locks.ts, and the proof that it can find something: each rule is switched off in turn.
 // SEQ_SEEDS=… sets the number of seeds.
 import { expect, test } from 'vitest';
-import type { LockMutant } from '../support/memory-locks.js';
+import type { LockMutant } from '../support/memory/memory-locks.js';
 import { exploreLocks, pauseMachine, removeNodesOfLease } from './locks.js';
 
 const SEEDS = Number(process.env['SEQ_SEEDS'] ?? 8);

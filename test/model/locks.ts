@@ -9,10 +9,10 @@ import { pause } from '../../src/core/base/pause.js';
 import { newest, type Configuration } from '../../src/core/protocol/configuration.js';
 import { LONGEST_LOCK_MS } from '../../src/core/protocol/lock.js';
 import type { NodeCall } from '../../src/core/protocol/types.js';
-import { WALL_START } from '../support/manual-clock.js';
-import type { LockMutant } from '../support/memory-locks.js';
-import { memoryIdentity, MemoryNode, MemoryServer } from '../support/memory-node.js';
-import { IDENTITY, seededRandom, VirtualCluster } from '../support/virtual-cluster.js';
+import { WALL_START } from '../support/memory/manual-clock.js';
+import type { LockMutant } from '../support/memory/memory-locks.js';
+import { memoryIdentity, MemoryNode, MemoryServer } from '../support/memory/memory-node.js';
+import { IDENTITY, seededRandom, VirtualCluster } from '../support/memory/virtual-cluster.js';
 
 export interface LockSearch {
   /**

@@ -15,7 +15,7 @@ import {
 } from '../../src/core/protocol/configuration.js';
 import { quorumOf } from '../../src/core/protocol/quorum.js';
 import type { Epoch } from '../../src/core/protocol/types.js';
-import { sameServerRun, type MemoryNodeState, type Mutant } from '../support/memory-node.js';
+import { sameServerRun, type MemoryNodeState, type Mutant } from '../support/memory/memory-node.js';
 import type { ModelConfig } from './state.js';
 
 /** The nodes that one process was started with. Index = track of the term. */

@@ -1,7 +1,13 @@
 // What can happen next in a state of the model, and do the invariants hold afterwards? Each move is one atomic step.
 // The production reducer alone decides what a term does (`step`). The in-memory twin alone decides what a node does
 // (`applyCall`).
-import { applyCall, applyRead, cloneNodeState, emptyNodeState, type MemoryNodeState } from '../support/memory-node.js';
+import {
+  applyCall,
+  applyRead,
+  cloneNodeState,
+  emptyNodeState,
+  type MemoryNodeState,
+} from '../support/memory/memory-node.js';
 import type { Epoch, Header, NodeCall, NodeReply } from '../../src/core/protocol/types.js';
 import { cloneTerm, step } from '../../src/core/protocol/term.js';
 import { newTerm, type Effect, type TermEvent, type TermState } from '../../src/core/protocol/term-state.js';

@@ -1,7 +1,13 @@
 // How does the model avoid the same work twice? Every distinct node, network, term, call and reply is stored once and
 // has a number. The effect of one piece on another is also computed once. So a state is a row of numbers, and a move
 // looks up two or three of them. The meaning of a move is in moves.ts.
-import { applyCall, applyRead, cloneNodeState, emptyNodeState, type MemoryNodeState } from '../support/memory-node.js';
+import {
+  applyCall,
+  applyRead,
+  cloneNodeState,
+  emptyNodeState,
+  type MemoryNodeState,
+} from '../support/memory/memory-node.js';
 import { configurationText } from '../../src/core/protocol/configuration.js';
 import type { NodeReply } from '../../src/core/protocol/types.js';
 import { brokenIn, gateEnds, mayMatter, mayPromote, Next, resizing, storeUpTo } from './moves.js';

@@ -8,7 +8,13 @@
 // A process that dies is one that gets no more moves.
 import type { BackfillBatch, Clock, NodePort, Random } from '../../src/core/ports/ports.js';
 import type { NodeCall, NodeReply } from '../../src/core/protocol/types.js';
-import { applyCall, applyRead, cloneNodeState, emptyNodeState, type MemoryNodeState } from '../support/memory-node.js';
+import {
+  applyCall,
+  applyRead,
+  cloneNodeState,
+  emptyNodeState,
+  type MemoryNodeState,
+} from '../support/memory/memory-node.js';
 import { FingerprintSet, Hasher } from './fingerprints.js';
 
 export const NODE_IDS: readonly string[] = ['a', 'b', 'c'];

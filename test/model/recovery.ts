@@ -12,7 +12,7 @@ import { carryOut } from '../../src/core/change/recovery/recover.js';
 import { makeBlock } from '../../src/core/format/chain/block.js';
 import { recoveryExpectation, type NodeCall } from '../../src/core/protocol/types.js';
 import { quorumOf } from '../../src/core/protocol/quorum.js';
-import { newNodeState, type MemoryNodeState } from '../support/memory-node.js';
+import { newNodeState, type MemoryNodeState } from '../support/memory/memory-node.js';
 import { NODE_IDS, type Open, type ProcessConfig, type Request, type World } from './processes.js';
 
 const CLUSTER = 'model.1';

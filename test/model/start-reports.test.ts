@@ -6,7 +6,7 @@ import { bootstrap } from '../../src/core/change/init/bootstrap.js';
 import { UnusedCluster } from '../../src/core/change/recovery/unused-cluster.js';
 import { findFirstTermBlockers, readViews } from '../../src/core/nodes/discovery/mistaken-init.js';
 import type { NodeCall } from '../../src/core/protocol/types.js';
-import { applyCall, emptyNodeState, newNodeState, type MemoryNodeState } from '../support/memory-node.js';
+import { applyCall, emptyNodeState, newNodeState, type MemoryNodeState } from '../support/memory/memory-node.js';
 import { reportCall } from '../support/start-reports.js';
 import { exploreProcesses, NODE_IDS, type Open, type ProcessConfig } from './processes.js';
 

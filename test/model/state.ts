@@ -42,7 +42,7 @@ import {
   newNodeState,
   type MemoryNodeState,
   type Mutant,
-} from '../support/memory-node.js';
+} from '../support/memory/memory-node.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 import { MAX_EPOCH_LEAP, type Block, type NodeCall, type NodeReply } from '../../src/core/protocol/types.js';
 import type { LocalChain, TermSettings, TermState } from '../../src/core/protocol/term-state.js';

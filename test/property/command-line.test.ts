@@ -14,7 +14,7 @@ import { GLOBAL_FLAGS } from '../../src/cli/support/flags/flags.js';
 import { unknownCommand } from '../../src/cli/start/unknown-command.js';
 import { renderError } from '../../src/cli/present/error-text.js';
 import { EXIT } from '../../src/core/errors/errors.js';
-import { commands, type ManifestCommand } from '../support/command-lines.js';
+import { commands, type ManifestCommand } from '../support/manual/command-lines.js';
 
 const SECRET = 'sesame42';
 const HOSTILE = [

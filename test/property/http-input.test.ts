@@ -21,11 +21,11 @@ import { BodyReader } from '../../src/adapters/http-server/limits/body.js';
 import { HttpError } from '../../src/core/routing/envelope.js';
 import { blockLine } from '../../src/adapters/http-server/feed/feed.js';
 import { httpLimits } from '../../src/adapters/http-server/limits/limits.js';
-import { startHttpServer, type HttpServer } from '../support/http-server.js';
+import { startHttpServer, type HttpServer } from '../support/network/http-server.js';
 import { atOnce } from '../../src/core/ports/interruptible.js';
 import { parseLines, parseSingle } from '../../src/adapters/http-server/submit/submission.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
-import { FakeSequencer } from '../support/fake-sequencer.js';
+import { FakeSequencer } from '../support/memory/fake-sequencer.js';
 
 const limits = httpLimits(4096);
 function refusedOr<T>(read: () => T): T | undefined {

@@ -9,8 +9,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { saveCursor } from '../../src/client/lane-feed.js';
 import { lanePattern } from '../../src/core/fleet/pattern.js';
 import { itemsOf, SequencerClient, type ChainItem, type LaneProblem } from '../../src/index.js';
-import { startFleet, tokensFor } from '../support/fake-fleet.js';
-import { pushItems } from '../support/http-callers.js';
+import { startFleet, tokensFor } from '../support/memory/fake-fleet.js';
+import { pushItems } from '../support/network/http-callers.js';
 
 const HISTORIES = Number(process.env['SEQ_TEST_SEEDS'] ?? 40);
 const SCOPES = ['a-*', 'b-*', '*-1'];

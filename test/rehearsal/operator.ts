@@ -103,7 +103,7 @@ export class Operator {
 
   /**
    * The nodes have the end of a chain, and every store that had its beginning is lost, or is trimmed above its end. An
-   * abandoned store gives its blocks only through a backup (test/integration/recover-lanes.test.ts).
+   * abandoned store gives its blocks only through a backup (test/integration/core/change/recovery/recover-lanes.test.ts).
    */
   private async needsBackup(abandoned: string | undefined): Promise<boolean> {
     const { site } = this;

@@ -12,7 +12,7 @@ import { openStoreFolder } from '../../src/adapters/store/lmdb-reader.js';
 import { SeqError } from '../../src/core/errors/errors.js';
 import type { NodePort, Receipt } from '../../src/core/ports/ports.js';
 import { freePort } from '../../src/lab/free-port.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { bin, environment } from '../support/spawn-seq.js';
 import type { CopyKind, Ended, Published, Running, Stage } from './stage.js';
 import type { Story } from './story.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { releasedBin, RELEASES } from '../../scripts/releases.mjs';
 import { plainClient } from '../lua/fixture.js';
-import { startRedis } from '../support/redis-server.js';
+import { startRedis } from '../support/servers/redis-server.js';
 import { startSequencer } from '../support/sequencer-process.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 import { answerOf, PATIENT, routesOf } from './stage.js';

@@ -2,7 +2,7 @@
 // release, and backfilling-store.test.ts opens them with today's program.
 import { expect } from 'vitest';
 import { statusAt } from '../support/backfill.js';
-import { startGate } from '../support/feed-gate.js';
+import { startGate } from '../support/network/feed-gate.js';
 import { eventually } from '../support/patience.js';
 import { blocksOf, receiptsOf, type BackfillingStoreData, type Submission } from './data.js';
 import { dumpNode } from './node-dump.js';

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { builtRelease } from '../../scripts/releases.mjs';
 import { freePort } from '../../src/lab/free-port.js';
-import { kitProgram, PYTHON } from '../support/kit.js';
+import { kitProgram, PYTHON } from '../support/children/kit.js';
 import { afterTest, endAllAfterEach, flagsOf, redis } from '../support/live-sequencers.js';
 import { eventually, until } from '../support/patience.js';
-import { ask } from '../support/replicas.js';
+import { ask } from '../support/children/replicas.js';
 import { startSequencer } from '../support/sequencer-process.js';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';
 

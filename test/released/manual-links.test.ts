@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { builtRelease, FIRST, RELEASES } from '../../scripts/releases.mjs';
-import { headingAnchor, linkExists } from '../support/manual-links.js';
+import { headingAnchor, linkExists } from '../support/manual/manual-links.js';
 import { environment, newHome, root } from '../support/spawn-seq.js';
 
 /** `docs/PAGE.md`, alone or as `"Section" in docs/PAGE.md`, `docs/PAGE.md#anchor` or `docs/PAGE.md, "Section"`. */

@@ -1,7 +1,7 @@
 // The keys of Redis servers as JSON, and back onto other servers. Redis's own formats would tie a recording to one
 // version of Redis. Every byte is one character (latin1). Keys that expire are left out, as time would remove them.
 import { Redis } from 'ioredis';
-import type { RedisServer } from '../support/redis-server.js';
+import type { RedisServer } from '../support/servers/redis-server.js';
 
 export interface NodeDump {
   /** What names this very server inside the values: its address, its run id and its replication id. */

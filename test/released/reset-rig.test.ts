@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { builtRelease } from '../../scripts/releases.mjs';
 import { plainClient } from '../lua/fixture.js';
-import { startRedis } from '../support/redis-server.js';
+import { startRedis } from '../support/servers/redis-server.js';
 import { startSequencer } from '../support/sequencer-process.js';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';
 import { answerOf } from './stage.js';

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { eventually } from '../support/patience.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
 import { newHome, runSeq, type Ran } from '../support/spawn-seq.js';
 

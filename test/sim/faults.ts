@@ -3,7 +3,7 @@
 import { parseConfiguration, type Configuration } from '../../src/core/protocol/configuration.js';
 import { quorumOf } from '../../src/core/protocol/quorum.js';
 import { sequencerOf, type NodeCall } from '../../src/core/protocol/types.js';
-import { cloneNodeState, emptyNodeState, MemoryServer } from '../support/memory-node.js';
+import { cloneNodeState, emptyNodeState, MemoryServer } from '../support/memory/memory-node.js';
 import { Play } from './acts.js';
 import type { NodeOp } from './history.js';
 import { areLocksStuck, Operator } from './operator.js';

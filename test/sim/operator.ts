@@ -20,7 +20,7 @@ import { replaceNode } from '../../src/core/change/membership/replace-node.js';
 import { EXIT, SeqError } from '../../src/core/errors/errors.js';
 import type { Clock, NodePort } from '../../src/core/ports/ports.js';
 import type { NodeReply, NodeView } from '../../src/core/protocol/types.js';
-import { IDENTITY } from '../support/virtual-cluster.js';
+import { IDENTITY } from '../support/memory/virtual-cluster.js';
 import type { Faulty } from './faults.js';
 import { OneLife } from './process.js';
 import type { Prng } from './random.js';

@@ -1,6 +1,6 @@
 // Which scenario belongs to a seed? This file draws a cluster with mixed settings, and a few faults of every kind,
 // alone and together.
-import type { Mutant } from '../support/memory-node.js';
+import type { Mutant } from '../support/memory/memory-node.js';
 import type { Act } from './acts.js';
 import { drawWriteErrors } from './failing-disk.js';
 import { Prng } from './random.js';

@@ -12,7 +12,7 @@ import { PLAYS } from './acts.js';
 import { NO_LOCK_STUCK } from './operator.js';
 import { drawScenario, FAULT_NAMES, kindsNamed, playScenario, slowDiskScenario } from './plan.js';
 import { run } from './world.js';
-import type { Mutant } from '../support/memory-node.js';
+import type { Mutant } from '../support/memory/memory-node.js';
 
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 const args = new Map<string, string>();

@@ -3,7 +3,7 @@
 // same seed.
 import type { Act } from './acts.js';
 import type { WriteError } from './failing-disk.js';
-import type { Mutant } from '../support/memory-node.js';
+import type { Mutant } from '../support/memory/memory-node.js';
 
 export interface ProcessPlan {
   id: string;

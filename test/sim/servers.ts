@@ -10,7 +10,7 @@ import {
   quorumFor,
   type Configuration,
 } from '../../src/core/protocol/configuration.js';
-import { cloneNodeState, emptyNodeState, MemoryServer } from '../support/memory-node.js';
+import { cloneNodeState, emptyNodeState, MemoryServer } from '../support/memory/memory-node.js';
 import { quorumOf } from '../../src/core/protocol/quorum.js';
 import type { OtherServer } from './scenario.js';
 import { WALL_START, type SimClock } from './sim-clock.js';

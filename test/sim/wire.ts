@@ -3,7 +3,7 @@
 // one moment, and the call goes into the history.
 import type { BackfillBatch, NodeHint, NodePort } from '../../src/core/ports/ports.js';
 import type { EntriesRead, NodeCall, NodeReply, ReplyTo, Unknown } from '../../src/core/protocol/types.js';
-import { applyRead, entriesAfter, type MemoryIdentity, type MemoryServer } from '../support/memory-node.js';
+import { applyRead, entriesAfter, type MemoryIdentity, type MemoryServer } from '../support/memory/memory-node.js';
 import type { Play } from './acts.js';
 import type { History, NodeOp } from './history.js';
 import type { Prng } from './random.js';

@@ -10,8 +10,14 @@ import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 import { commonCluster } from '../../src/core/nodes/discovery/cluster-name.js';
 import type { CatchUpOptions } from '../../src/core/lane/follow/catch-up.js';
 import type { NodeCall } from '../../src/core/protocol/types.js';
-import { emptyNodeState, firstConfig, memoryIdentity, MemoryServer, newNodeState } from '../support/memory-node.js';
-import { CLUSTER, IDENTITY } from '../support/virtual-cluster.js';
+import {
+  emptyNodeState,
+  firstConfig,
+  memoryIdentity,
+  MemoryServer,
+  newNodeState,
+} from '../support/memory/memory-node.js';
+import { CLUSTER, IDENTITY } from '../support/memory/virtual-cluster.js';
 import { Client, Reader, Tail } from './clients.js';
 import { startFault, type Faulty } from './faults.js';
 import type { History } from './history.js';

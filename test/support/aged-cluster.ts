@@ -9,8 +9,8 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { freePort } from '../../src/lab/free-port.js';
 import { waitUntil } from '../../src/lab/processes.js';
-import { generateAgedStore, type AgedOptions, type AgedShape } from './aged-store.js';
-import { startRedis, type RedisServer } from './redis-server.js';
+import { generateAgedStore, type AgedOptions, type AgedShape } from './store/aged-store.js';
+import { startRedis, type RedisServer } from './servers/redis-server.js';
 
 const CURRENT_BIN = resolve('bin/run.js');
 const TIMEOUT_MS = 3_600_000;

@@ -7,11 +7,11 @@ import { childFindings } from '../../src/core/inspect/view/findings/children.js'
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { mergePresence } from '../../src/core/inspect/view/sequencers/presence.js';
 import type { NodeView } from '../../src/core/protocol/types.js';
-import { MemoryNode } from './memory-node.js';
-import { MemorySnapshots } from './memory-snapshots.js';
-import { MemoryStore } from './memory-store.js';
-import { virtualChild, type Build } from './virtual-child.js';
-import { CLUSTER, IDENTITY, VirtualCluster, type VirtualSequencer } from './virtual-cluster.js';
+import { MemoryNode } from './memory/memory-node.js';
+import { MemorySnapshots } from './memory/memory-snapshots.js';
+import { MemoryStore } from './memory/memory-store.js';
+import { virtualChild, type Build } from './memory/virtual-child.js';
+import { CLUSTER, IDENTITY, VirtualCluster, type VirtualSequencer } from './memory/virtual-cluster.js';
 import { reasonText } from '../../src/core/inspect/view/text/statements.js';
 
 export class Deployment {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { afterTest, flagsOf, initialise, redis } from './live-sequencers.js';
 import { until } from './patience.js';
-import type { RedisServer } from './redis-server.js';
+import type { RedisServer } from './servers/redis-server.js';
 import { schemaProblems } from './schemas.js';
 import { startSequencer } from './sequencer-process.js';
 import { newHome, runSeq } from './spawn-seq.js';

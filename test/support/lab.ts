@@ -6,7 +6,7 @@ import { RedisNode } from '../../src/adapters/redis/node.js';
 import { isPortTaken } from '../../src/lab/answering.js';
 import { PrivateCluster, type PrivateClusterOptions } from '../../src/lab/private-cluster.js';
 import { runSelf, type RunCommand } from '../../src/lab/self.js';
-import { aclLines, readAclLog, watchAclLog } from './acl-rule.js';
+import { aclLines, readAclLog, watchAclLog } from './servers/acl-rule.js';
 import { canReuseProcess, runInReusedProcess } from './command-pool.js';
 import { StagingError } from './staging.js';
 

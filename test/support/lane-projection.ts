@@ -9,7 +9,7 @@ import { SequencerClient } from '../../src/index.js';
 import { laneNames } from '../../src/lab/plan.js';
 import { withLab, type Lab } from './lab.js';
 import { eventually, until } from './patience.js';
-import { startPostgres, type Postgres } from './postgres.js';
+import { startPostgres, type Postgres } from './servers/postgres.js';
 import { newHome, root } from './spawn-seq.js';
 
 export const CONSUMER = join(root, 'examples/lanes-to-postgres.mjs');

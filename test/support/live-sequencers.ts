@@ -9,10 +9,10 @@ import { RedisNode } from '../../src/adapters/redis/node.js';
 import { freePort } from '../../src/lab/free-port.js';
 import { LIMIT, plainClient } from '../lua/fixture.js';
 import { until } from './patience.js';
-import { startRedis, type RedisServer } from './redis-server.js';
+import { startRedis, type RedisServer } from './servers/redis-server.js';
 import { startSequencer } from './sequencer-process.js';
 import { newHome, runSeq } from './spawn-seq.js';
-import { startTcpProxy, type TcpProxy } from './tcp-proxy.js';
+import { startTcpProxy, type TcpProxy } from './network/tcp-proxy.js';
 
 const closers: (() => unknown)[] = [];
 const running: LiveSequencer[] = [];

@@ -4,7 +4,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import type { NodeView } from '../../src/core/protocol/types.js';
 import { RedisNode } from '../../src/adapters/redis/node.js';
-import { adminLogin } from './acl-rule.js';
+import { adminLogin } from './servers/acl-rule.js';
 import { differences, readStreams, type Lab } from './lab.js';
 
 /** `<id>.<generation>` as the nodes name it. */

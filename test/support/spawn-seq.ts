@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { canReuseProcess, runInReusedProcess } from './command-pool.js';
-import { checkNext } from './next-lines.js';
+import { checkNext } from './manual/next-lines.js';
 import { STANDSTILL_MS } from './patience.js';
 
 export const root = resolve(import.meta.dirname, '../..');

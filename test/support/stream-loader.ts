@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { RedisNode } from '../../src/adapters/redis/node.js';
 import { makeBlock } from '../../src/core/format/chain/block.js';
-import { ChainWriter } from './chain-writer.js';
+import { ChainWriter } from './store/chain-writer.js';
 
 const PIECE = 256 * 1024;
 

@@ -10,9 +10,9 @@ import { entryText } from '../../src/core/fleet/entries.js';
 import { PROCESS_LANE } from '../../src/core/format/heartbeat/process-lane.js';
 import { laneNames } from '../../src/lab/plan.js';
 import { eventually } from '../support/patience.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
-import { Terminal } from '../support/tmux.js';
+import { Terminal } from '../support/terminal/tmux.js';
 
 const HOSTILE = `x$(touch ran)\`touch ran\` 'a"\\b:*!;(touch ran)`;
 const home = newHome();

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RedisNode } from '../../src/adapters/redis/node.js';
-import { ChainWriter } from '../support/chain-writer.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { ChainWriter } from '../support/store/chain-writer.js';
+import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
-import { Terminal } from '../support/tmux.js';
+import { Terminal } from '../support/terminal/tmux.js';
 
 const CLUSTER = 'c0ffee00c0ffee00.1';
 const home = newHome();

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';
-import { missingLines, onTerminal } from '../support/transcript.js';
+import { missingLines, onTerminal } from '../support/terminal/transcript.js';
 
 test.each([
   { page: 'README.md', before: ['seq lab up'] },

@@ -6,9 +6,9 @@ import { afterEach, expect, test } from 'vitest';
 import { untilHeartbeatsArrive } from '../support/heartbeats.js';
 import type { Lab } from '../support/lab.js';
 import { withLab } from '../support/lab.js';
-import { startRedis } from '../support/redis-server.js';
+import { startRedis } from '../support/servers/redis-server.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
-import { Terminal } from '../support/tmux.js';
+import { Terminal } from '../support/terminal/tmux.js';
 
 const home = newHome();
 const TIMING = ['--interval', '500ms', '--node-timeout', '1s'];

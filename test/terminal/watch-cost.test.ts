@@ -5,7 +5,7 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startLab, type Lab } from '../support/lab.js';
 import { bin, environment, newHome } from '../support/spawn-seq.js';
-import { Terminal } from '../support/tmux.js';
+import { Terminal } from '../support/terminal/tmux.js';
 
 let lab: Lab;
 let redis: Redis[] = [];

@@ -3,10 +3,10 @@
 // characters wherever people write freely, two lanes. What was written cell by cell must be what a whole frame is.
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { RedisNode } from '../../src/adapters/redis/node.js';
-import { ChainWriter } from '../support/chain-writer.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { ChainWriter } from '../support/store/chain-writer.js';
+import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
-import { Terminal } from '../support/tmux.js';
+import { Terminal } from '../support/terminal/tmux.js';
 
 const CLUSTER = 'c0ffee00c0ffee00.1';
 const home = newHome();

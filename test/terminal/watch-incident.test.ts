@@ -5,7 +5,7 @@ import { afterEach, expect, test } from 'vitest';
 import { withLab, type Lab } from '../support/lab.js';
 import { until } from '../support/patience.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
-import { Terminal } from '../support/tmux.js';
+import { Terminal } from '../support/terminal/tmux.js';
 
 const home = newHome();
 const LAB = { sequencers: 1, ttlMs: 3000 };

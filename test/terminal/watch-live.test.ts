@@ -6,10 +6,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Redis } from 'ioredis';
 import type { CommittedBlock } from '../../src/core/ports/ports.js';
 import { RedisNode } from '../../src/adapters/redis/node.js';
-import { ChainWriter } from '../support/chain-writer.js';
-import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { ChainWriter } from '../support/store/chain-writer.js';
+import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
-import { Terminal } from '../support/tmux.js';
+import { Terminal } from '../support/terminal/tmux.js';
 
 const CLUSTER = 'c0ffee00c0ffee00.1';
 const home = newHome();

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startLab, type Lab } from '../support/lab.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
-import { Terminal } from '../support/tmux.js';
+import { Terminal } from '../support/terminal/tmux.js';
 
 let lab: Lab;
 const home = newHome();

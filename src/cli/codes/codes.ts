@@ -34,7 +34,7 @@ export type CodeKind = 'refusal' | 'verdict' | 'term' | 'command line' | 'data' 
 export const GLOSSARY: Record<string, Term[]> = { ...CONCEPTS, ...WORDS };
 const GLOSSARY_TERMS: Term[] = Object.values(GLOSSARY).flat();
 
-/** A shared code has its entry in another group, which test/unit/finding-registry.test.ts checks. */
+/** A shared code has its entry in another group, which test/unit/core/inspect/view/finding-registry.test.ts checks. */
 const OF_FINDINGS = Object.fromEntries(
   Object.entries(ALL_FINDINGS).flatMap(([code, { explanation }]) =>
     explanation === 'shared' ? [] : [[code, explanation]],

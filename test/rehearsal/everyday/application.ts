@@ -1,5 +1,5 @@
 // The application of a story with `--applications`: a child that counts items, its snapshots, `--keep` and a backup.
-import type { Build } from '../../support/virtual-child.js';
+import type { Build } from '../../support/memory/virtual-child.js';
 import type { MemoryStage } from '../memory/stage.js';
 import type { Service } from '../site.js';
 

@@ -7,7 +7,7 @@ import { folderIn } from '../../../src/adapters/store/lmdb-reader.js';
 import { readNodeList, readRosterRecord } from '../../../src/adapters/store/records/roster-record.js';
 import { absent, locked } from '../../../src/adapters/store/store-errors.js';
 import type { StoreFolder } from '../../../src/core/ports/store-folder.js';
-import { MemorySnapshots } from '../../support/memory-snapshots.js';
+import { MemorySnapshots } from '../../support/memory/memory-snapshots.js';
 import type { CopyKind } from '../stage.js';
 import type { Life } from './time.js';
 

@@ -11,7 +11,7 @@ import {
   MemoryServer,
   type MemoryIdentity,
   type MemoryNodeState,
-} from '../../support/memory-node.js';
+} from '../../support/memory/memory-node.js';
 import type { Deployment } from '../story.js';
 import type { Life } from './time.js';
 

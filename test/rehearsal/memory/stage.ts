@@ -12,7 +12,7 @@ import type { Item, NodePort, Receipt, SequencerApi } from '../../../src/core/po
 import { familyOf } from '../../../src/core/format/chain/generation.js';
 import { Prng } from '../../sim/random.js';
 import { SimClock } from '../../sim/sim-clock.js';
-import { virtualChild, type Build } from '../../support/virtual-child.js';
+import { virtualChild, type Build } from '../../support/memory/virtual-child.js';
 import type { CopyKind, Running, Stage } from '../stage.js';
 import type { Story } from '../story.js';
 import { Backups } from './backups.js';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import type { Commands } from '../../rehearsal/memory/commands.js';
 import type { MemoryStage } from '../../rehearsal/memory/stage.js';
 import { playStories, type ScriptedStory } from '../../rehearsal/scripted.js';
-import type { MemoryNodeState } from '../../support/memory-node.js';
+import type { MemoryNodeState } from '../../support/memory/memory-node.js';
 import { PurgeSite } from './site.js';
 
 type PurgeStory = ScriptedStory<PurgeSite>;

@@ -48,7 +48,7 @@ export const ROWS: Record<SettingName, Row[]> = {
     [null, 'ADDRESS_LOST'],
   ],
   admin: [[null, 'SETTING_DROPPED']],
-  // An address that nothing answers at needs real sockets: test/integration/host-settings.test.ts.
+  // An address that nothing answers at needs real sockets: test/integration/core/inspect/host-settings.test.ts.
   advertise: [[PEER_URL, 'SAME_ADDRESS']],
   peer: [['http://127.0.0.1:7998', 'harmless']],
   'http-token-file': [[null, 'SETTING_DROPPED']],

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { MemoryStage } from '../../rehearsal/memory/stage.js';
 import { ScriptedSite } from '../../rehearsal/scripted.js';
 import type { Service } from '../../rehearsal/site.js';
-import { makeCertificates } from '../../support/certificates.js';
+import { makeCertificates } from '../../support/network/certificates.js';
 
 /** By name. `true` is a switch, and null drops the flag. */
 export type Flags = Record<string, string | true | null>;

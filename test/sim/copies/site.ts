@@ -6,8 +6,14 @@ import { factOf, type FactName } from '../../../src/core/format/heartbeat/presen
 import type { HostSettings } from '../../../src/core/host/ports.js';
 import type { CatchUpOptions } from '../../../src/core/lane/follow/catch-up.js';
 import type { NodeView } from '../../../src/core/protocol/types.js';
-import { firstConfig, memoryIdentity, MemoryNode, MemoryServer, newNodeState } from '../../support/memory-node.js';
-import { CLUSTER, IDENTITY } from '../../support/virtual-cluster.js';
+import {
+  firstConfig,
+  memoryIdentity,
+  MemoryNode,
+  MemoryServer,
+  newNodeState,
+} from '../../support/memory/memory-node.js';
+import { CLUSTER, IDENTITY } from '../../support/memory/virtual-cluster.js';
 import type { History } from '../history.js';
 import { SimProcess } from '../process.js';
 import { Prng } from '../random.js';

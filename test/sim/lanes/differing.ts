@@ -13,7 +13,7 @@ import { pause } from '../../../src/core/base/pause.js';
 import { applyProducer } from '../../../src/core/child/apply.js';
 import { batchProducer } from '../../../src/core/child/batch.js';
 import { ChildHost } from '../../../src/core/child/child-host.js';
-import { virtualChild } from '../../support/virtual-child.js';
+import { virtualChild } from '../../support/memory/virtual-child.js';
 import type { SeenProcess } from '../process.js';
 import { entryOnNodes } from './groups.js';
 import { balancedTo } from './moves.js';

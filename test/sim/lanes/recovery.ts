@@ -9,7 +9,7 @@ import type { NodeView } from '../../../src/core/protocol/types.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from '../../../src/core/change/recovery/recovery.js';
 import { postsForRecovery, rosterForRecovery } from '../../../src/core/change/roster/edit-roster.js';
 import type { FolderAtHand } from '../../../src/core/change/recovery/read-store.js';
-import { memoryIdentity } from '../../support/memory-node.js';
+import { memoryIdentity } from '../../support/memory/memory-node.js';
 import { OneLife } from '../process.js';
 import { Prng } from '../random.js';
 import { Link, SimPort } from '../wire.js';

@@ -3,7 +3,7 @@ import type { RegistryCopy } from '../../../src/core/ports/ports.js';
 import type { StoreAtHand } from '../../../src/core/change/recovery/read-store.js';
 import { genesisHash } from '../../../src/core/format/chain/block.js';
 import type { HostPorts } from '../../../src/core/host/ports.js';
-import { CLUSTER } from '../../support/virtual-cluster.js';
+import { CLUSTER } from '../../support/memory/virtual-cluster.js';
 import type { OneLife } from '../process.js';
 import type { FleetHost, SimFleet } from './process.js';
 

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { httpCall } from '../../../src/core/net/http-call.js';
 import { SequencerClient } from '../../../src/index.js';
-import { startNameServers, type NameServers } from '../own-network.js';
+import { startNameServers, type NameServers } from '../network/own-network.js';
 import { eventually, STANDSTILL_MS } from '../patience.js';
-import { launchServer } from '../redis-server.js';
+import { launchServer } from '../servers/redis-server.js';
 import { startSequencer, type SequencerProcess } from '../sequencer-process.js';
 import { bin, environment, newHome, root, runSeq } from '../spawn-seq.js';
 import { Bucket } from './bucket.js';
@@ -270,7 +270,7 @@ export class Site {
       'backup-every': '2s',
       'backup-keep': '10m',
     }).map(([name, value]) => `--${name}=${value}`);
-    const child = [process.execPath, join(root, 'test/support/state-child.mjs')];
+    const child = [process.execPath, join(root, 'test/support/children/state-child.mjs')];
     return startSequencer(this.home, [...flags, '--eager', '--apply', '--', ...child], {
       env: { ...this.env, ...env },
     });

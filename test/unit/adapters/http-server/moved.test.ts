@@ -1,0 +1,28 @@
+// What does a process that is being drained say of a lane (docs/HTTP.md)?
+import type { FastifyRequest } from 'fastify';
+import { expect, test } from 'vitest';
+import type { SequencerApi } from '../../../../src/core/ports/ports.js';
+import type { HttpError } from '../../../../src/core/routing/envelope.js';
+import { refuseMoved } from '../../../../src/adapters/http-server/moved.js';
+
+const B = { id: 'b', url: 'http://b:7070/lanes/x' };
+
+test.each([
+  ['another one leads', B, '/submit', [307, 'http://b:7070/lanes/x/v1/submit']],
+  ['its leader has no address', { id: 'b', url: '' }, '/submit', [421, undefined]],
+  ['nobody leads', null, '/submit', 'served'],
+  ['the answer needs no leader', B, '/blocks/7', 'served'],
+])('moved: %s', (_, leader, path, expected) => {
+  const api = { status: () => ({ id: 'a', lane: 'x', role: 'follower', leader }) } as SequencerApi;
+  const routeOptions = { url: `/v1/lanes/:lane${path.replace('7', ':height')}` };
+  const method = path === '/submit' ? 'POST' : 'GET';
+  const request = { method, url: `/v1/lanes/x${path}`, routeOptions, query: {}, headers: {} };
+  let answer: unknown = 'served';
+  try {
+    refuseMoved(request as FastifyRequest, api);
+  } catch (error) {
+    const { status, location } = (error as HttpError).failure;
+    answer = [status, location];
+  }
+  expect(answer).toEqual(expected);
+});

@@ -1,0 +1,98 @@
+// Every form in which `seq` prints a time, through every place that reads one.
+import { describe, expect, test } from 'vitest';
+import { isoTime, renderParts } from '../../../../src/cli/present/text.js';
+import { parseTime, parseTimeWindow } from '../../../../src/cli/support/flags/time-window.js';
+import { parseDuration } from '../../../../src/cli/support/flags/units.js';
+import { duration } from '../../../../src/core/text/duration.js';
+import { formatSince, tryParseSince } from '../../../../src/core/text/time-text.js';
+import { formatDuration } from '../../../../src/core/text/units.js';
+import { formatFreezeEnd } from '../../../../src/core/format/node-records/describe-freeze.js';
+import { clockOf } from '../../../../src/tui/text.js';
+
+const AT = Date.UTC(2026, 11, 31, 23, 50, 2);
+/** On the next day, in the next year. */
+const NOW = AT + 3_600_000;
+
+/** The time as a table shows it when the terminal is too narrow for it. */
+function inNarrowTable(ms: number): string {
+  const tables = [{ columns: [{ key: 'at' }], rows: [{ at: isoTime(ms) }] }];
+  const style = { format: 'table', width: 20, colour: false, quiet: true, fields: [] };
+  return /[\d-]+ [\d:.]+Z/.exec(renderParts({ data: null, tables }, style as never, []).body)![0];
+}
+
+const READERS: Record<string, (text: string, note: (text: string) => void) => number | undefined> = {
+  '--since': (since, note) => parseTimeWindow({ since }, note)!(NOW).since,
+  '--until': (until, note) => parseTimeWindow({ until }, note)!(NOW).until,
+  '--to-time': (text, note) => parseTime(text, '--to-time', NOW, note),
+  'since of HTTP and the client'(text, note) {
+    const moment = tryParseSince(text, NOW);
+    if (moment?.notice) note(moment.notice);
+    return moment?.ms;
+  },
+};
+
+describe.each(Object.entries(READERS))('%s', (_name, read) => {
+  test.each([
+    ['JSON', new Date(AT + 316).toISOString(), 316, false],
+    ['a table', isoTime(AT + 316), 316, false],
+    ['a bound in the history', `≤ ${isoTime(AT)}`, 0, false],
+    ['the end of a freeze', formatFreezeEnd({ untilMs: AT }), 0, false],
+    ["a block's timestamp", String(AT + 316), 316, false],
+    ["a bundle's name", '2026-12-31T23-50-02-316Z', 316, false],
+    ['the Date header', new Date(AT).toUTCString(), 0, false],
+    ['Unix seconds', String(AT / 1000), 0, true],
+    ['a metric', String((AT + 316) / 1000), 316, true],
+    ['a narrow table', inNarrowTable(AT + 316), 0, true],
+    ['the live screen', clockOf(AT), 0, true],
+    ['the log on a terminal', '[23:50:02.316Z]', 316, true],
+    ['a host whose clock is ahead', clockOf(NOW + 2000), NOW + 2000 - AT, true],
+    ['a leap day', '02-29 00:00:00Z', Date.UTC(2024, 1, 29) - AT, true],
+  ])('%s: %s → that time', (_form, text, offsetMs, isNoted) => {
+    const notes: string[] = [];
+    expect(read(text, (note) => notes.push(note))).toBe(AT + offsetMs);
+    expect(notes).toEqual(isNoted ? [expect.stringContaining(new Date(AT + offsetMs).toISOString())] : []);
+  });
+});
+
+test.each([5000, 300_000, 3 * 3_600_000, 3 * 86_400_000])('a printed age of %d ms → that long ago', (ageMs) => {
+  for (const since of [`${duration(ageMs)} ago`, duration(ageMs), formatDuration(ageMs), `${ageMs} ms`]) {
+    expect(parseTimeWindow({ since })!(NOW).since).toBe(NOW - ageMs);
+    expect(tryParseSince(since, NOW)).toEqual({ ms: NOW - ageMs });
+  }
+});
+
+test.each([
+  ['90', '--since 90s'],
+  ['2026-12-31', '--since 2026-12-31T00:00:00Z'],
+  ['20261231', undefined],
+  ['179876100', undefined],
+  ['17987610020', undefined],
+  ['1798761002000000', undefined],
+  ['23:50:02', undefined],
+  ['25:00:00Z', undefined],
+  ['02-30 00:00:00Z', undefined],
+])('--since %s → refused, and the advice is %s', (since, advised) =>
+  expect(() => parseTimeWindow({ since })).toThrow(
+    expect.objectContaining({ code: 'BAD_VALUE', next: [advised ?? expect.stringMatching(/^give --since as /)] }),
+  ),
+);
+
+test('Unix seconds as a duration → no advice to add an s, and a notice where the s was added', () => {
+  expect(() => parseDuration('1798761002', '--for')).toThrow(/no unit\)$/);
+  expect(tryParseSince('1798761002s', NOW)).toEqual({ ms: NOW - AT, notice: expect.stringContaining('is an age') });
+});
+
+test.each([
+  ['0', undefined],
+  ['20270102', 'a time in 1970'],
+  ['179876100', 'a time in 1970'],
+  ['20270102120000', 'a time in the future'],
+])('since=%s → ms as in every release, with the notice: %s', (text, notice) =>
+  expect(tryParseSince(text, NOW)).toEqual({ ms: Number(text), notice: notice && expect.stringContaining(notice) }),
+);
+
+test.each([0, 999_999_999, 1_000_000_000, 9_999_999_999, 10_000_000_000, AT])('%d ms, passed on → unchanged', (ms) => {
+  expect(tryParseSince(formatSince(ms), NOW)?.ms).toBe(ms);
+  // Release 0.6.0 reads it like this.
+  expect(Number(/^\d{1,15}$/.exec(formatSince(ms)))).toBe(ms);
+});
