@@ -3,7 +3,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { inTurns } from '../src/core/base/in-turns.js';
+import { mapConcurrently } from '../src/core/base/in-turns.js';
 import type { SequencerClient } from '../src/index.js';
 import { BACKUP_EVERY_MS, MatchFleet, TIMEOUT_MS } from './churn/match-fleet.js';
 import { removedNames } from './churn/removed-names.js';
@@ -49,7 +49,7 @@ async function playMatches(on: Measuring, fleet: MatchFleet, count: number): Pro
       .catch((error: unknown) => on.say(`failure ${++failures}, in ${lane}: ${String(error)}`));
   const end = (lane: string): Promise<unknown> =>
     attempt(lane, (client) => submitNth(client, 2).then(() => client.removeLane(lane, { purge: true })));
-  await inTurns([...Array(count).keys()], CONCURRENT_CHANGES, async (at) => {
+  await mapConcurrently([...Array(count).keys()], CONCURRENT_CHANGES, async (at) => {
     if (at >= OPEN_LANES) await end(open.shift()!);
     const lane = fleet.nextLane();
     await attempt(lane, async (client) => {
@@ -60,7 +60,7 @@ async function playMatches(on: Measuring, fleet: MatchFleet, count: number): Pro
     open.push(lane);
     say(`${at + 1} of ${count} lanes`);
   });
-  await inTurns(open, CONCURRENT_CHANGES, end);
+  await mapConcurrently(open, CONCURRENT_CHANGES, end);
   return failures;
 }
 

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { openStoreReader } from '../src/adapters/store/lmdb-reader.js';
 import { keysOf } from '../src/core/format/chain/items.js';
-import { inTurns } from '../src/core/base/in-turns.js';
+import { mapConcurrently } from '../src/core/base/in-turns.js';
 import { SequencerClient } from '../src/index.js';
 import { laneNames } from '../src/lab/plan.js';
 import { PrivateCluster } from '../src/lab/private-cluster.js';
@@ -155,7 +155,7 @@ function fillToCap(on: Measuring, pair: Pair, lanes: string[], ordinaryBlocks = 
 
 async function appendToEach(on: Measuring, { cluster, leader }: Pair, lanes: string[], blocks: number): Promise<void> {
   const say = nowAndThen(on.say);
-  await inTurns(lanes, LANES_AT_ONCE, async (lane) => {
+  await mapConcurrently(lanes, LANES_AT_ONCE, async (lane) => {
     const client = submitClient(cluster.port(leader), ITEM, 1, lane);
     for (let sent = 0; sent < blocks; sent += await client.send())
       say(`${lane || 'default'}: ${sent} of ${blocks} blocks`);

@@ -2,7 +2,7 @@
 // one-item requests over TLS, in alternating rounds at the leader and at the follower.
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { Agents } from '../src/core/net/http-pool.js';
+import { ConnectionPool } from '../src/core/net/http-pool.js';
 import { sendToRoute } from '../src/core/sequencer-api/call-route.js';
 import { makeCertificates } from '../test/support/network/certificates.js';
 import { DATA, nextKey } from './client/product.js';
@@ -17,7 +17,12 @@ const CALLERS = 8;
 const ROUND_REQUESTS = { keyed: 1500, keyless: 250 };
 const WARM_UP_ROUNDS = 3;
 
-async function compare(on: Measuring, { urls, pids }: Build, agents: Agents, kind: 'keyed' | 'keyless'): Promise<void> {
+async function compare(
+  on: Measuring,
+  { urls, pids }: Build,
+  agents: ConnectionPool,
+  kind: 'keyed' | 'keyless',
+): Promise<void> {
   const cpuMs = (): number => pids.reduce((sum, pid) => sum + exactCpuMs(pid), 0);
   const measureRequestMs = async (url: string): Promise<number> => {
     const beforeMs = cpuMs();
@@ -60,7 +65,7 @@ export const bench: Bench = {
     const directory = makeCertificates(['seq']);
     process.once('exit', () => rmSync(directory, { recursive: true }));
     const tls = { ca: join(directory, 'ca.crt'), cert: join(directory, 'seq.crt'), key: join(directory, 'seq.key') };
-    const agents = new Agents({ ca: readFileSync(tls.ca) }, CALLERS);
+    const agents = new ConnectionPool({ ca: readFileSync(tls.ca) }, CALLERS);
     const build = await startBuild({ name: 'this build', bin: SEQ, tls });
     try {
       for (const kind of ['keyed', 'keyless'] as const) if (on.wants(kind)) await compare(on, build, agents, kind);

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { Agents } from '../src/core/net/http-pool.js';
+import { ConnectionPool } from '../src/core/net/http-pool.js';
 import { sendToRoute } from '../src/core/sequencer-api/call-route.js';
 import { laneNames } from '../src/lab/plan.js';
 import { PrivateCluster } from '../src/lab/private-cluster.js';
@@ -56,7 +56,7 @@ function measureShares({ nodes }: Profiler.Profile): Map<string, number> {
 }
 
 async function submitUntil(over: AbortSignal, addresses: readonly string[]): Promise<void> {
-  const agents = new Agents({}, CALLERS);
+  const agents = new ConnectionPool({}, CALLERS);
   const call = async (url: string): Promise<void> => {
     while (!over.aborted) {
       const headers = { 'idempotency-key': nextKey() };

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { RedisNode } from '../src/adapters/redis/node.js';
 import { snapshotFolder } from '../src/adapters/snapshot/folder.js';
 import { LaneStores } from '../src/adapters/store/lane-stores.js';
-import { inTurns } from '../src/core/base/in-turns.js';
+import { mapConcurrently } from '../src/core/base/in-turns.js';
 import { familyOf } from '../src/core/format/chain/generation.js';
 import { mergePresence } from '../src/core/inspect/view/sequencers/presence.js';
 import { laneNames } from '../src/lab/plan.js';
@@ -150,8 +150,10 @@ async function bugs(on: Measuring): Promise<void> {
   const lanes = on.pick(100, 10);
   const many = await withCluster({ sequencers: 3, lanes, runArgs: CHILD }, async (cluster) => {
     // The start of the fleet is not what is measured.
-    await inTurns(laneNames(lanes), BUGS_AT_ONCE, (lane) => answering(cluster, lane));
-    return inTurns([...laneNames(lanes).entries()], BUGS_AT_ONCE, ([round, lane]) => namedMs(cluster, lane, round));
+    await mapConcurrently(laneNames(lanes), BUGS_AT_ONCE, (lane) => answering(cluster, lane));
+    return mapConcurrently([...laneNames(lanes).entries()], BUGS_AT_ONCE, ([round, lane]) =>
+      namedMs(cluster, lane, round),
+    );
   });
   tell(`in ${lanes} lanes`, many);
 }

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
 import { SNAPSHOTS_FOLDER } from '../src/core/format/chain/snapshot.js';
-import { inTurns } from '../src/core/base/in-turns.js';
+import { mapConcurrently } from '../src/core/base/in-turns.js';
 import { SequencerClient } from '../src/index.js';
 import { laneNames } from '../src/lab/plan.js';
 import { PrivateCluster } from '../src/lab/private-cluster.js';
@@ -75,10 +75,10 @@ class Fleet {
   }
 
   async fill(bytes: number): Promise<void> {
-    await inTurns(this.lanes, 4, (lane) => this.add(lane, bytes / BYTES_PER_LOT));
+    await mapConcurrently(this.lanes, 4, (lane) => this.add(lane, bytes / BYTES_PER_LOT));
     for (const name of this.names) {
       await this.ready(name);
-      await inTurns(this.lanes, 8, (lane) => this.snapshot(name, lane));
+      await mapConcurrently(this.lanes, 8, (lane) => this.snapshot(name, lane));
     }
   }
 

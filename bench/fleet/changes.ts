@@ -1,6 +1,6 @@
 // What it costs the lanes of a fleet when a process is killed, stops or joins, and when a server comes back empty.
 import { setTimeout } from 'node:timers/promises';
-import { inTurns } from '../../src/core/base/in-turns.js';
+import { mapConcurrently } from '../../src/core/base/in-turns.js';
 import { median, quantile } from '../harness/statistics.js';
 import { atMost, type Measuring } from '../harness/words.js';
 import { itemsBody, submitClient } from '../support/load.js';
@@ -136,7 +136,7 @@ export async function joined(on: Measuring, fleet: RunningFleet, id: string): Pr
 }
 
 export async function emptied(on: Measuring, fleet: RunningFleet): Promise<void> {
-  await inTurns(fleet.lanes, 64, async (lane) => {
+  await mapConcurrently(fleet.lanes, 64, async (lane) => {
     const client = submitClient(fleet.port(fleet.order(lane)[0]!), itemsBody(1, 1024), 1, lane);
     for (let blocks = 0; blocks < 10;) blocks += await client.send();
     client.close();

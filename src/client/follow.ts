@@ -98,7 +98,7 @@ async function* readFeeds(
       let hasOpened = false;
       const onOpen = (): void => {
         hasOpened = true;
-        sequencers.turns.gotThrough();
+        sequencers.turns.recordDelivered();
       };
       const { token, tls, gateway } = sequencers.access;
       const to = range.to === Infinity ? undefined : range.to;
@@ -126,7 +126,7 @@ async function* readFeeds(
         continue;
       } catch (error) {
         if (signal.aborted || !(error instanceof SeqError)) throw error;
-        if (!hasOpened && refusal === undefined && !gateway?.findRefusal(hostOf(url))) sequencers.turns.lost(url);
+        if (!hasOpened && refusal === undefined && !gateway?.findRefusal(hostOf(url))) sequencers.turns.recordLost(url);
         if (refusal?.code === 'TOKEN_SCOPE') throw notForReading(url, refusal);
         // The token was removed here. The next question for a status shows whether the others still take it.
         const isTokenGone = refusal?.code === 'TOKEN_NEEDED';

@@ -7,7 +7,7 @@ import { hostOf } from '../core/sequencer-api/probes.js';
 import type { Fault } from '../core/submit/faults.js';
 import { onAbort } from '../core/submit/on-abort.js';
 import { whyNobody, type Sequencers, type Target } from '../core/submit/sequencers.js';
-import { MOST_TURNS } from '../core/submit/turns.js';
+import { MAX_BALANCED_SEQUENCERS } from '../core/submit/turns.js';
 import { Patience, noSequencer } from './retry.js';
 import type { ConfirmedHead } from './types.js';
 
@@ -148,11 +148,11 @@ async function askInTurns({ url, status }: Target, sequencers: Sequencers, signa
   for (let turn = 1; ; turn += 1) {
     // A balancer of connections has tied each kept one to its sequencer.
     const answer = await askHead(url, sequencers, signal, turn === 1 ? 'kept' : 'new');
-    if (answer.head) sequencers.turns.gotThrough();
-    else if (answer.by === undefined && !sequencers.gateway.findRefusal(hostOf(url))) sequencers.turns.lost(url);
+    if (answer.head) sequencers.turns.recordDelivered();
+    else if (answer.by === undefined && !sequencers.gateway.findRefusal(hostOf(url))) sequencers.turns.recordLost(url);
     if (answer.head || answer.by === undefined || answer.by === leader) return answer;
     met.add(answer.by);
-    if (turn >= (met.size > 1 ? MOST_TURNS : TURNS_AT_ONE_SEQUENCER)) return answer;
+    if (turn >= (met.size > 1 ? MAX_BALANCED_SEQUENCERS : TURNS_AT_ONE_SEQUENCER)) return answer;
   }
 }
 
@@ -166,7 +166,7 @@ async function askHead(
     url,
     ...access,
     agents: connection === 'kept' ? access.agents : undefined,
-    timeoutMs: probes.limitOf(url, HEAD_MS),
+    timeoutMs: probes.timeoutMsFor(url, HEAD_MS),
     sliding: true,
     signal,
   });

@@ -5,7 +5,7 @@ import { SeqCommand } from '../cli/command/base-command.js';
 import { stepLine } from '../core/errors/step-lines.js';
 import { BUNDLE_FLAG, LANES_FLAG } from '../cli/support/flags/flags.js';
 import { PER_HOST_SETTINGS } from '../cli/support/flags/settings-table.js';
-import { onlyDefaultLane, type Scope } from '../core/inspect/survey/scope.js';
+import { uncheckedLaneWarnings, type Scope } from '../core/inspect/survey/scope.js';
 import { checkNode, rulesWithoutNodes, type Cluster } from '../cli/compose/open-cluster.js';
 import { nodeFreeBytes } from '../cli/support/process/disk-room.js';
 import { aclResult, doctorResult, type DoctorData } from '../cli/present/cluster/doctor.js';
@@ -123,7 +123,7 @@ export default class Doctor extends SeqCommand<'doctor'> {
       warnings:
         isPattern || (verdict !== 'OK' && report.counted.length === report.findings.length)
           ? []
-          : onlyDefaultLane(others, report),
+          : uncheckedLaneWarnings(others, report),
       next: nextOf(
         causes.flatMap(({ next }) => next),
         found,

@@ -11,7 +11,7 @@ import { continueSteps } from '../cli/submit/continue-steps.js';
 import { submitJob } from '../cli/submit/plan.js';
 import { SubmitMeter } from '../cli/submit/progress.js';
 import { ItemOutcomes } from '../cli/submit/results.js';
-import { aimTraceSteps, readFrom } from '../cli/submit/http-steps.js';
+import { addCallerFlagsToTraceSteps, readChainStep } from '../cli/submit/http-steps.js';
 import { submitItems } from '../core/submit/submit.js';
 import { requireLane } from '../cli/compose/require-lane.js';
 import { CALLER_FLAGS, HTTP_FLAG, readCallerFiles } from '../cli/compose/caller.js';
@@ -130,13 +130,15 @@ export default class Submit extends SeqCommand<'submit'> {
         readProofs: access.renew,
       }).catch(async (error: unknown) => {
         if (!(error instanceof SeqError)) throw error;
-        const trace = aimTraceSteps(error.steps, flags).find((step) => isSeq(step, 'trace'));
+        const trace = addCallerFlagsToTraceSteps(error.steps, flags).find((step) => isSeq(step, 'trace'));
         if (trace === undefined) throw job.withKeyAdvice(error);
         throw amended(error, { next: [trace, ...continueSteps(job, flags, await this.aim())] });
       });
       const http = cluster || summary.url === undefined ? [] : [summary.url];
       warnings.push(...outcomes.warnings());
-      const told = submitResult(summary, job.keyPrefix, warnings, (from, to) => readFrom(from, to, { ...flags, http }));
+      const told = submitResult(summary, job.keyPrefix, warnings, (from, to) =>
+        readChainStep(from, to, { ...flags, http }),
+      );
       const result = { ...told, ...sequencers.meta() };
       if (flags.results) result.data = { ...told.data, results: outcomes.gathered };
       const refusal = outcomes.refusal(sequencedNow(summary));

@@ -7,7 +7,7 @@ import { askOptions } from '../cli/compose/target.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { traceResult } from '../cli/present/trace.js';
 import { announcedAddresses, checkAddresses } from '../cli/submit/addresses.js';
-import { aimTraceSteps, readFrom } from '../cli/submit/http-steps.js';
+import { addCallerFlagsToTraceSteps, readChainStep } from '../cli/submit/http-steps.js';
 import { wantedItem } from '../cli/submit/wanted-item.js';
 import { laneAddresses } from '../core/sequencer-api/sequencer-client.js';
 import { traceItem } from '../core/inspect/trace/trace.js';
@@ -81,8 +81,8 @@ export default class Trace extends SeqCommand<'trace'> {
       ...result,
       next:
         item && !cluster
-          ? [readFrom(item.height, item.height, { ...flags, http })]
-          : aimTraceSteps(result.next ?? [], flags),
+          ? [readChainStep(item.height, item.height, { ...flags, http })]
+          : addCallerFlagsToTraceSteps(result.next ?? [], flags),
       ...(announced && cluster
         ? { meta: { nodesAsked: cluster.nodes.length, nodesAnswered: announced.nodesAnswered } }
         : {}),

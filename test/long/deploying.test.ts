@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { httpCall } from '../../src/core/net/http-call.js';
-import { Agents } from '../../src/core/net/http-pool.js';
+import { ConnectionPool } from '../../src/core/net/http-pool.js';
 import { DebianHosts, mayDeploy, output } from '../support/network/debian-hosts.js';
 import { eventually } from '../support/patience.js';
 import { bin, environment, newHome, root } from '../support/spawn-seq.js';
@@ -48,7 +48,7 @@ describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and SECURITY.md', () => {
 
   /** What callers know: it is replaced while they run. */
   const client = { token: '' };
-  let agents: Agents;
+  let agents: ConnectionPool;
   let targets: string[] = [];
   let sent = 0;
   const failures: string[] = [];
@@ -156,7 +156,7 @@ describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and SECURITY.md', () => {
       await eventually(async () => expect(await hosts.run(name, 'cat /var/log/seq/*')).toContain('listening on'));
     targets = [urlOf(11), urlOf(12)];
     client.token = secret('token');
-    agents = new Agents({ ca: readFileSync(nodeCa) });
+    agents = new ConnectionPool({ ca: readFileSync(nodeCa) });
     expect((await statusData())['reasonCode']).toBe('OK');
     load.push(...[0, 1].map(submitAll));
     await more();
@@ -186,7 +186,7 @@ describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and SECURITY.md', () => {
         cp ca.pem $ip
       done`);
     copyFolders();
-    agents = new Agents({ ca: readFileSync(join(files, 'ca.pem')) });
+    agents = new ConnectionPool({ ca: readFileSync(join(files, 'ca.pem')) });
     await on(SEQUENCERS, trust);
     await on(NODES, redis);
     await on(SEQUENCERS, sequencer);

@@ -7,7 +7,7 @@ import { keysOf } from '../../src/adapters/redis/keys.js';
 import type { RedisNode } from '../../src/adapters/redis/node.js';
 import { LinePool } from '../../src/adapters/redis/shared/lines.js';
 import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
-import { RosterPosts } from '../../src/core/nodes/records/roster-posts.js';
+import { RosterHeartbeats } from '../../src/core/nodes/records/roster-posts.js';
 import { systemClock } from '../../src/core/base/system-clock.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
@@ -100,8 +100,8 @@ test.each([
   const direct = nodeOf({ url: server.url });
   const flipping = nodeOf({ url });
   onTestFinished(async () => void (await Promise.all([direct.close(), flipping.close()])));
-  await new RosterPosts('c', asking).exchange([direct], HEARTBEAT);
-  const reader = new RosterPosts('c', asking);
+  await new RosterHeartbeats('c', asking).exchange([direct], HEARTBEAT);
+  const reader = new RosterHeartbeats('c', asking);
   for (const result of results) {
     const { roster, trouble } = await reader.exchange([flipping]);
     expect({ stores: [...roster.stores], isRead: trouble === '' }).toEqual(result);

@@ -4,7 +4,7 @@
 import type { Clock, NodePort, Random } from '../../src/core/ports/ports.js';
 import { acquire, Lease } from '../../src/core/lock/lease.js';
 import { LockNodes } from '../../src/core/lock/lock-nodes.js';
-import { keepLocks } from '../../src/core/nodes/records/keep-locks.js';
+import { vouchForLocks } from '../../src/core/nodes/records/keep-locks.js';
 import { pause } from '../../src/core/base/pause.js';
 import { newest, type Configuration } from '../../src/core/protocol/configuration.js';
 import { LONGEST_LOCK_MS } from '../../src/core/protocol/lock.js';
@@ -216,7 +216,7 @@ class LockWorld extends VirtualCluster {
     this.outcome.changes += 1;
     if (!(this.search.leaderVouches ?? (this.search.withoutClocks || this.random.unit() < 0.5))) return;
     const ports = this.members.map((one) => new MemoryNode(one, IDENTITY, this.clock));
-    await keepLocks(ports, { limitMs: LIMIT_MS, clock: this.clock });
+    await vouchForLocks(ports, { limitMs: LIMIT_MS, clock: this.clock });
   }
 
   /** A holder's work, its lease and a doubt may follow one another. */

@@ -22,7 +22,7 @@ import { HttpError } from '../../src/core/routing/envelope.js';
 import { blockLine } from '../../src/adapters/http-server/feed/feed.js';
 import { httpLimits } from '../../src/adapters/http-server/limits/limits.js';
 import { startHttpServer, type HttpServer } from '../support/network/http-server.js';
-import { atOnce } from '../../src/core/ports/interruptible.js';
+import { runToCompletion } from '../../src/core/ports/interruptible.js';
 import { parseLines, parseSingle } from '../../src/adapters/http-server/submit/submission.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { FakeSequencer } from '../support/memory/fake-sequencer.js';
@@ -75,7 +75,7 @@ describe('fuzz: submissions', () => {
     );
     fc.assert(
       fc.property(body, (bytes) => {
-        const items = refusedOr(() => atOnce(parseLines(bytes, limits)));
+        const items = refusedOr(() => runToCompletion(parseLines(bytes, limits)));
         if (!items) return;
         for (const one of items) {
           expect(one.key === undefined || keyProblem(one.key) === null).toBe(true);

@@ -2,8 +2,8 @@
 import '../support/fuzz-seed.js';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { CutAnswer, parseLine } from '../../src/core/child/child-line.js';
-import { atOnce } from '../../src/core/ports/interruptible.js';
+import { UnparsedAnswer, parseLine } from '../../src/core/child/child-line.js';
+import { runToCompletion } from '../../src/core/ports/interruptible.js';
 import { syntaxFaultOf } from '../../src/core/format/json/json-syntax.js';
 
 function parses(text: string): boolean {
@@ -64,7 +64,11 @@ test('child: an answer of 200,000 objects → it is checked without being parsed
   const parse = vi.spyOn(JSON, 'parse');
   onTestFinished(() => parse.mockRestore());
   const lineEndingIn = (last: string) => `{"type":"answer","id":1,"answer":[${'{},'.repeat(200_000)}${last}]}`;
-  expect(atOnce(parseLine(lineEndingIn('0')))).toEqual({ type: 'answer', id: 1, answer: expect.any(CutAnswer) });
-  expect(() => atOnce(parseLine(lineEndingIn('NaN')))).toThrow(SyntaxError);
+  expect(runToCompletion(parseLine(lineEndingIn('0')))).toEqual({
+    type: 'answer',
+    id: 1,
+    answer: expect.any(UnparsedAnswer),
+  });
+  expect(() => runToCompletion(parseLine(lineEndingIn('NaN')))).toThrow(SyntaxError);
   expect(parse.mock.calls.filter(([text]) => text.length > 100)).toEqual([]);
 });

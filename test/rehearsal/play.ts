@@ -1,5 +1,5 @@
 // Plays a story: sets its deployment up, lets its events happen, and calls the operator. Conditions 3 and 5.
-import { LATE_MS } from '../../src/core/inspect/view/sequencers/power-cut.js';
+import { LATE_HEARTBEAT_MS } from '../../src/core/inspect/view/sequencers/power-cut.js';
 import { answerOf, wordsOf, type Answer } from './answer.js';
 import { Changes } from './changes.js';
 import { changeOf, provisioningOf } from './commands.js';
@@ -293,7 +293,7 @@ export class Play {
     this.lastSync();
     for (const lane of site.servedLanes()) await this.items(lane, site.deployment.unsyncedItems ?? 0);
     // Nobody can know of a killed process before its next post is missed.
-    const isKnowable = stage.now() - site.killedAt > LATE_MS;
+    const isKnowable = stage.now() - site.killedAt > LATE_HEARTBEAT_MS;
     const { data } = await site.ask(['status', '-o', 'json']);
     const isPromised = isKnowable && (data?.['powerCut'] as { recovers: unknown } | undefined)?.recovers === true;
     const isHeld = await this.isHeld();

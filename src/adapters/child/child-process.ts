@@ -5,7 +5,7 @@
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import type { ChildEvents, ChildProcess, SpawnChild, SpawnOptions } from '../../core/ports/child-process.js';
 import type { Clock } from '../../core/ports/ports.js';
-import { LastWords } from './last-words.js';
+import { StderrTail } from './last-words.js';
 import { LineReader } from './lines.js';
 import { readInTurns } from './output-turns.js';
 import { ProcessFamily } from './process-family.js';
@@ -44,7 +44,7 @@ class Child implements ChildProcess {
   private terminating = false;
   private spawnError: Error | null = null;
   private readonly family = new ProcessFamily();
-  private readonly words = new LastWords();
+  private readonly words = new StderrTail();
 
   constructor(
     private readonly options: ChildCommand & { killAfterMs: number } & SpawnOptions,

@@ -5,7 +5,7 @@ const MOST_LINE_LENGTH = 200;
 /** A frame of a stack, a lone bracket or mark, or the line with which Node ends every crash. */
 const SAYS_NOTHING = /^(?:\s|\W*$|Node\.js v\d)/;
 
-export class LastWords {
+export class StderrTail {
   private lines: string[] = [];
   private last: string | undefined;
 

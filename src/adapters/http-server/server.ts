@@ -25,7 +25,7 @@ import { FeedSlots } from './feed/feed-slots.js';
 import { FollowerConnections } from './listener/follower-connections.js';
 import { LargeBlocks } from './feed/large-blocks.js';
 import { paceCostlyRoutes, paceUnreadBodies } from './limits/load.js';
-import { Pace, Rest } from './limits/pace.js';
+import { TimeSlicer, EventLoopCooldown } from './limits/pace.js';
 import { readIndexes } from '../../core/routing/read-index.js';
 import { routeAt } from './route-lookup.js';
 import { TokenAccess } from './auth/token-access.js';
@@ -47,7 +47,7 @@ import { snapshotRoutes } from './routes/snapshot-routes.js';
 import { submitRoute } from './submit/submit-route.js';
 import { termsRoute } from './routes/terms-route.js';
 import { traceRoute } from './routes/trace-route.js';
-import { DEFAULT_BOUNDS, type Bounds } from './limits/bounds.js';
+import { DEFAULT_SERVER_BOUNDS, type ServerBounds } from './limits/bounds.js';
 import { closeApp, createApp, listenOn, replaceTls, type ServerTls } from './listener/listener.js';
 
 export interface HttpServerOptions {
@@ -69,7 +69,7 @@ export interface HttpServerOptions {
   facts?: CallerFacts;
   log?: Pick<HostLog, 'line'>;
   /** For tests and rare needs. */
-  bounds?: Partial<Bounds>;
+  bounds?: Partial<ServerBounds>;
   limits?: Partial<HttpLimits>;
 }
 
@@ -113,7 +113,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const protection = { token: tokens !== undefined, tls: options.tls !== undefined };
   checkListen(options.listen, protection);
   if (options.admin) checkListen(options.admin, protection, '--admin');
-  const bounds: Bounds = { ...DEFAULT_BOUNDS, ...options.bounds };
+  const bounds: ServerBounds = { ...DEFAULT_SERVER_BOUNDS, ...options.bounds };
   const { lanes: directory } = options;
   const callers = new CallerMeter(options.facts, options.log);
   const shown = { ...options.metrics, callers: callers.facts };
@@ -136,13 +136,13 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const app = createApp(appOptions, access, bounds, true);
   const followers = new FollowerConnections(app.server);
   closing.signal.addEventListener('abort', () => followers.closeAll());
-  const rest = new Rest();
-  const pace = new Pace(READING_SLICE_MS, rest);
+  const rest = new EventLoopCooldown();
+  const pace = new TimeSlicer(READING_SLICE_MS, rest);
   paceCostlyRoutes(app, pace);
   paceUnreadBodies(app, pace);
   countDeniedSubmissions(app, directory);
   const feeds = new FeedSlots((kind) => metrics.feedRefused(kind));
-  const consumers = { largeBlocks: new LargeBlocks(), consumerPace: new Pace(READING_SLICE_MS, rest) };
+  const consumers = { largeBlocks: new LargeBlocks(), consumerPace: new TimeSlicer(READING_SLICE_MS, rest) };
   // A lane that is alone has nobody to leave connections to.
   const mostOfLane = only ? Infinity : Math.floor((requestConnections * WAITING_GREED) / (WAITING_GREED + 1));
   const submissions = {
@@ -151,10 +151,10 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     mostOfLane,
     answeredAt: -Infinity,
   };
-  const bodyPace = new Pace(SUBMISSION_SLICE_MS, rest);
+  const bodyPace = new TimeSlicer(SUBMISSION_SLICE_MS, rest);
   const bodies = new BodyReader(bodyPace);
-  const queryBodies = new BodyReader(new Pace(QUERY_SLICE_MS, rest), 'queries');
-  const resultPace = new Pace(RESULT_SLICE_MS, rest);
+  const queryBodies = new BodyReader(new TimeSlicer(QUERY_SLICE_MS, rest), 'queries');
+  const resultPace = new TimeSlicer(RESULT_SLICE_MS, rest);
   const recent = new RecentSubmissions();
   const leaders = new HttpLeaders(
     () => ({ token: tokens?.()[0].token, tls: options.outgoingTls?.() }),

@@ -3,7 +3,7 @@
 import type { FastifyInstance } from 'fastify';
 import { unavailable } from '../../core/routing/envelope.js';
 import { health, sendLive, sendNotLeader } from './routes/health-routes.js';
-import { DEFAULT_BOUNDS } from './limits/bounds.js';
+import { DEFAULT_SERVER_BOUNDS } from './limits/bounds.js';
 import { closeApp, createApp, listenOn } from './listener/listener.js';
 import type { HttpServerOptions } from './server.js';
 import { TokenAccess } from './auth/token-access.js';
@@ -20,11 +20,11 @@ export async function startWaitingServer(options: WaitingServerOptions): Promise
   const access = new TokenAccess(options.tokens, () => options.lane);
   const apps: FastifyInstance[] = [];
   const close = async (): Promise<void> => {
-    await Promise.all(apps.map((app) => closeApp(app, new AbortController(), DEFAULT_BOUNDS.closeMs)));
+    await Promise.all(apps.map((app) => closeApp(app, new AbortController(), DEFAULT_SERVER_BOUNDS.closeMs)));
   };
   try {
     for (const listen of options.admin ? [options.listen, options.admin] : [options.listen]) {
-      const app = createApp(options, access, DEFAULT_BOUNDS, listen === options.listen);
+      const app = createApp(options, access, DEFAULT_SERVER_BOUNDS, listen === options.listen);
       apps.push(app);
       addRoutes(app, options);
       await listenOn(app, listen, options.tls !== undefined);
@@ -44,7 +44,7 @@ function addRoutes(app: FastifyInstance, options: WaitingServerOptions): void {
     if (!request.is404) return done();
     done(unavailable('NO_LEADER', `${id} is waiting to start; /readyz has the reason`, 'ask another sequencer'));
   });
-  app.get('/livez', async (_request, reply) => sendLive(reply, 0, DEFAULT_BOUNDS.loopAgeLimitMs));
+  app.get('/livez', async (_request, reply) => sendLive(reply, 0, DEFAULT_SERVER_BOUNDS.loopAgeLimitMs));
   app.get('/readyz', async (_request, reply) =>
     health(reply, false, { ready: false, why: options.why(), lanes: undefined, replay: undefined }),
   );

@@ -1,10 +1,10 @@
 // Implements LeaderPort over HTTP, and carries relayed requests. Those that are safe to repeat share keep-alive
 // connections. Any other submission has its own connection, so that "not sent" is certain.
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { limitsByOrigin } from '../../core/net/growing-limit.js';
+import { timeoutsByOrigin } from '../../core/net/growing-limit.js';
 import { parseObject, sequencerErrorOf, type Answered, type HttpAnswer } from '../../core/net/http-answer.js';
 import { HttpExchange, transferMs, type HttpCall } from '../../core/net/http-call.js';
-import { Agents } from '../../core/net/http-pool.js';
+import { ConnectionPool } from '../../core/net/http-pool.js';
 import { isSameTls } from '../../core/net/tls-connect.js';
 import { formatTarget, ROUTES } from '../../core/format/http/routes.js';
 import { sendToRoute } from '../../core/sequencer-api/call-route.js';
@@ -28,10 +28,10 @@ type Sending = Omit<ForwardRequest, 'chain' | 'headers' | 'body'> & Pick<HttpCal
 type Message = Pick<HttpCall, 'method' | 'path' | 'headers' | 'maxReplyBytes'>;
 
 export class HttpLeaders implements LeaderPort {
-  private readonly headPool = new Agents({}, HEAD_CONNECTIONS);
+  private readonly headPool = new ConnectionPool({}, HEAD_CONNECTIONS);
   /** The callers' own connections bound it. A limit here would make one lane wait for the blocks of another. */
-  private readonly submitPool = new Agents({}, Infinity);
-  private readonly keepAliveTimeoutOf = limitsByOrigin(MIN_KEEP_ALIVE_TIMEOUT_MS);
+  private readonly submitPool = new ConnectionPool({}, Infinity);
+  private readonly keepAliveTimeoutOf = timeoutsByOrigin(MIN_KEEP_ALIVE_TIMEOUT_MS);
   private readonly connectTimeoutOf;
   private endOfTurn: Promise<undefined> | undefined;
 
@@ -40,7 +40,7 @@ export class HttpLeaders implements LeaderPort {
     readonly access: () => Pick<SequencerAccess, 'token' | 'tls'>,
     minConnectMs: number,
   ) {
-    this.connectTimeoutOf = limitsByOrigin(minConnectMs);
+    this.connectTimeoutOf = timeoutsByOrigin(minConnectMs);
   }
 
   forward(request: ForwardRequest): Promise<HttpAnswer> {

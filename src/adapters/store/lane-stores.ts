@@ -32,7 +32,7 @@ import {
   type Opening,
 } from './lmdb/environment.js';
 import { markFleet } from './migration/fleet-mark.js';
-import { setAsideStray, settleJournal, type JournalWatcher } from './journal/settle.js';
+import { setAsideStray, replayJournal, type JournalWatcher } from './journal/settle.js';
 import { LaneEraser, type EraseWatcher } from './lane-eraser.js';
 import { LmdbStore, keyLimitsOf, type StoreOptions } from './lmdb-store.js';
 import { folderIn } from './lmdb-reader.js';
@@ -114,7 +114,7 @@ export class LaneStores {
     try {
       if (exists(lanesPath(dir))) {
         await rewriteCorrected(opened(), dir);
-        await settleJournal(opened(), dir, watcher);
+        await replayJournal(opened(), dir, watcher);
       } else setAsideStray(dir, watcher);
       await migrate(dir, opened, { ...watcher, afterCrash });
       await settleRecords(opened(), dir);

@@ -15,7 +15,7 @@ import { Interrupted } from '../support/process/interrupt.js';
 import { writeOut } from '../support/terminal/output.js';
 import { checkResult, nagiosFailure, type CheckDisplay } from '../present/cluster/check.js';
 import type { ResultOf } from '../present/result.js';
-import { onlyDefaultLane, type Scope } from '../../core/inspect/survey/scope.js';
+import { uncheckedLaneWarnings, type Scope } from '../../core/inspect/survey/scope.js';
 
 export const CHECK_DESCRIPTION = [
   'Exits with 0 for OK, 1 for WARNING, 2 for CRITICAL and 3 for UNKNOWN. -o nagios prints a plugin line with ' +
@@ -102,7 +102,7 @@ export abstract class CheckCommand extends SeqCommand<'check'> {
     const { reasonCode, next } = report.headline;
     const ranked = this.what === 'all' && { reasonCode, report, lane: cluster.identity.lane };
     if (only !== null) {
-      const warnings = [...unreported, ...onlyDefaultLane(outside, report)];
+      const warnings = [...unreported, ...uncheckedLaneWarnings(outside, report)];
       return { ...checkResult(this.what, { ...only.view, next, ...ranked }, answers, shown), warnings };
     }
     const { nodes, quorum, identity } = cluster;

@@ -9,7 +9,7 @@ import { advice, type GivenStep } from '../../core/errors/steps.js';
 import type { EvidenceOptions } from '../../core/change/repair/evidence.js';
 import type { RepairWish } from '../../core/change/repair/plan.js';
 import { applyRepair, type Repaired, type RepairOptions } from '../../core/change/repair/repair.js';
-import { keepLocks } from '../../core/nodes/records/keep-locks.js';
+import { vouchForLocks } from '../../core/nodes/records/keep-locks.js';
 import { systemClock, systemRandom } from '../../core/base/system-clock.js';
 import { openArchives } from '../compose/archives.js';
 import { SeqCommand } from './base-command.js';
@@ -196,7 +196,7 @@ export abstract class RepairCommand<K extends Kind> extends SeqCommand<K> {
     const repaired: Repaired = await applyRepair(options);
     endProgress();
     // Without a sequencer, nobody else tells a node that was admitted again of the locks and their highest fence.
-    if (!options.dryRun && cluster.identity.lane === DEFAULT_LANE) await keepLocks(cluster.nodes, options);
+    if (!options.dryRun && cluster.identity.lane === DEFAULT_LANE) await vouchForLocks(cluster.nodes, options);
     return {
       ...repairedResult(repaired, options.dryRun, command),
       meta: { nodesAnswered: cluster.nodes.length },

@@ -6,9 +6,9 @@ import { countText } from '../../core/text/names-text.js';
 import { SeqError } from '../../core/errors/errors.js';
 import type { StoreFolder } from '../../adapters/store/lmdb-reader.js';
 import { knownStores, type ReadHere } from '../../core/change/recovery/known-stores.js';
-import { postsForRecovery, rosterForRecovery } from '../../core/change/roster/edit-roster.js';
+import { heartbeatsForRecovery, rosterForRecovery } from '../../core/change/roster/edit-roster.js';
 import type { Recovery, RecoveryRequest } from '../../core/change/recovery/recovery.js';
-import type { FolderAtHand } from '../../core/change/recovery/read-store.js';
+import type { LocalStoreFolder } from '../../core/change/recovery/read-store.js';
 import { recoveryLines } from '../present/cluster/recover.js';
 import { confirmChange, type Asking } from '../support/terminal/confirm.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
@@ -36,7 +36,7 @@ export async function recoveryOf(
   >
 > {
   const { lane } = cluster.identity;
-  const stores: FolderAtHand[] = [];
+  const stores: LocalStoreFolder[] = [];
   for (const { id, dir } of dirs) {
     const folder = (await cluster.machine.storeReader())(dir);
     onClose(() => folder.close());
@@ -47,7 +47,7 @@ export async function recoveryOf(
   const access = await laneAccess(cluster);
   // A lane of `cluster init --lane` is a cluster of its own, so the roster on its servers is another cluster's.
   const named = cluster.identity.cluster || (lane === DEFAULT_LANE ? '' : (stores[0]?.chainOf(lane)?.cluster ?? ''));
-  const seen = await postsForRecovery(access, named, stores);
+  const seen = await heartbeatsForRecovery(access, named, stores);
   const roster = rosterForRecovery(seen, named, stores);
   const given = new Map(dirs.map(({ dir }, at) => [resolve(dir), stores[at]]));
   const readHere = storesOf({ host, warn, onClose }, await cluster.machine.storeReader(), given);
@@ -70,9 +70,9 @@ export async function recoveryOf(
 function storesOf(
   { host, warn, onClose }: Reader,
   open: (dir: string) => StoreFolder,
-  opened: Map<string, FolderAtHand | undefined>,
+  opened: Map<string, LocalStoreFolder | undefined>,
 ): ReadHere {
-  const read = (dir: string): FolderAtHand | undefined => {
+  const read = (dir: string): LocalStoreFolder | undefined => {
     try {
       const folder = open(dir);
       onClose(() => folder.close());
@@ -93,9 +93,9 @@ function storesOf(
 export function atHand(
   folder: Omit<StoreFolder, 'close' | 'roster'> & Partial<Pick<StoreFolder, 'roster'>>,
   { id, dir }: { id: string; dir: string },
-): FolderAtHand {
+): LocalStoreFolder {
   const { lanes, registry, tombstones, roster, isCopy, owner, restoredAtMs } = folder;
-  const chainOf: FolderAtHand['chainOf'] = (name) => {
+  const chainOf: LocalStoreFolder['chainOf'] = (name) => {
     const chain = folder.chainOf(name);
     return chain && { ...chain, id, owner, url: dir, cluster: `${chain.cluster}.${chain.generation}` };
   };

@@ -12,7 +12,7 @@ import { waitForCluster } from '../../core/host/start/preflight.js';
 import type { SeqLog } from '../../adapters/log/log.js';
 import type { AgreedSettings } from '../../core/protocol/configuration.js';
 import { httpPeers } from '../../adapters/peer-client/http-peers.js';
-import { DEFAULT_BOUNDS } from '../../adapters/http-server/limits/bounds.js';
+import { DEFAULT_SERVER_BOUNDS } from '../../adapters/http-server/limits/bounds.js';
 import type { HttpServer } from '../../adapters/http-server/server.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { watchDescriptors } from '../run/watch-descriptors.js';
@@ -193,7 +193,7 @@ async function runOnce(
           keepNodeListOnceJoined(joining, closing.signal).catch(() => undefined);
           const members = (): NodePort[] => currentMembers().filter(({ url }) => scope.allows(url));
           rotation = startRotation({ machine, settings, cluster, facts, log, http, members });
-          manager?.ready(() => loopAgeMs() <= DEFAULT_BOUNDS.loopAgeLimitMs);
+          manager?.ready(() => loopAgeMs() <= DEFAULT_SERVER_BOUNDS.loopAgeLimitMs);
         },
         stopping: () => manager?.stopping(),
       },

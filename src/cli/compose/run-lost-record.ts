@@ -9,7 +9,7 @@ import { MOST_KEYS_JUDGED } from '../../core/fleet/lanes-held.js';
 import { summariesIn, type SettingsSummary } from '../../core/format/node-records/settings-summary.js';
 import { askAll } from '../../core/nodes/ask-all.js';
 import { laneOf, withLanePorts, type LaneNodes } from '../../core/nodes/discovery/mistaken-init.js';
-import { retypedStart } from '../../core/nodes/records/retyped-start.js';
+import { reconstructStart } from '../../core/nodes/records/retyped-start.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { setting } from '../config/settings.js';
 import { listedTimeoutMs, openListedNodes } from './listed-nodes.js';
@@ -42,7 +42,7 @@ export async function explainLostRecord(error: unknown, around: Surroundings): P
     sources: { ...around.sources, flags: { id: summary.id, store, lanes } },
     clusterSettings: () => ({ ...around.clusterSettings(), lane }),
   });
-  return amended(error, { next: [retypedStart(summary, store)] });
+  return amended(error, { next: [reconstructStart(summary, store)] });
 }
 
 /** A record that this user may not read or execute still works for its owner. */

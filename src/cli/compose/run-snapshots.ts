@@ -6,7 +6,7 @@ import { snapshotFolder } from '../../adapters/snapshot/folder.js';
 import { peerSnapshots } from '../../adapters/snapshot/peer.js';
 import { familyOf } from '../../core/format/chain/generation.js';
 import type { HostPorts } from '../../core/host/ports.js';
-import { turnsOf } from '../../core/base/in-turns.js';
+import { createConcurrencyLimiter } from '../../core/base/in-turns.js';
 import { REPLICATION_HEADER } from '../../core/sequencer-api/peer-feed.js';
 import { openTarget } from './backups.js';
 import type { RunSettings } from '../run/settings.js';
@@ -18,7 +18,7 @@ export function snapshotsOf(
   { backup, files, snapshotEvery }: RunSettings,
   host: { dir: string; signal: AbortSignal; onClose(close: () => Promise<void> | void): void },
 ): NonNullable<HostPorts['snapshots']> {
-  const turns = { disk: turnsOf(AT_ONCE) };
+  const turns = { disk: createConcurrencyLimiter(AT_ONCE) };
   let target: Promise<BackupTarget> | undefined;
   return ({ cluster, lane }) => {
     const chain = { cluster: familyOf(cluster), lane };

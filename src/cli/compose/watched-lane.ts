@@ -7,7 +7,7 @@ import type { Surroundings } from '../cluster/settings.js';
 import { aimAt } from '../cluster/aim.js';
 import { openCluster, type Cluster } from './open-cluster.js';
 import { startCommands } from './target.js';
-import { everyNamed, mayReplace } from '../../core/nodes/discovery/found-cluster.js';
+import { membersAndListedNodes, mayReplace } from '../../core/nodes/discovery/found-cluster.js';
 
 export interface WatchedLane {
   name: string;
@@ -33,7 +33,7 @@ export function watchedLane(cluster: Cluster, reopening?: Reopening): WatchedLan
   const { settings, identity } = cluster;
   return {
     name: settings.lane,
-    nodes: everyNamed(cluster),
+    nodes: membersAndListedNodes(cluster),
     ...(reopening
       ? rediscovery(cluster, reopening)
       : { rediscover: undefined, disconnect: () => cluster.close(), current: () => cluster }),
@@ -63,7 +63,7 @@ function rediscovery(
     const former = present;
     present = cluster;
     await former.close();
-    return everyNamed(cluster);
+    return membersAndListedNodes(cluster);
   };
   return { rediscover, disconnect, current: () => present };
 }

@@ -2,7 +2,7 @@
 // values, no printing.
 import type { NextStep } from '../../core/errors/steps.js';
 import type { ExitCode } from '../../core/errors/errors.js';
-import type { Judgement, Verdict } from '../../core/errors/verdicts.js';
+import type { Assessment, Verdict } from '../../core/errors/verdicts.js';
 import type { Meta } from '../output/envelope.js';
 import type { Data, Kind, Line } from '../output/outputs.js';
 
@@ -65,7 +65,7 @@ export type Fact = [name: string, value: Cell, forPeople?: [name: string, value:
 /** What a result has besides its data. */
 export interface Display {
   /** The first line. The envelope copies its three fields, and `next` with them, to the start of `data`. */
-  verdict?: Omit<Judgement, 'next'>;
+  verdict?: Omit<Assessment, 'next'>;
   /** What a terminal shows as the reason. If they need several lines, the first clause stands alone. */
   reasonClauses?: readonly string[];
   /** `plain` prints the verdict below the facts, because a release printed the facts first. */

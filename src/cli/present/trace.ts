@@ -7,7 +7,7 @@ import type { ItemTrace, TraceStep, TraceSource } from '../../core/inspect/trace
 import type { Display, ResultOf } from './result.js';
 import { isoTime } from './text.js';
 import type { WantedItem } from '../../core/format/http/trace.js';
-import { count } from '../../core/inspect/view/text/words.js';
+import { formatCount } from '../../core/inspect/view/text/words.js';
 
 /** A difference of clocks that is worth a warning: the order of the steps may be wrong by that much. */
 const CLOCK_WARNING_MS = 50;
@@ -31,7 +31,7 @@ export function traceResult(trace: ItemTrace, wanted: WantedItem): ResultOf<'tra
     facts: item
       ? [
           ['block', item.height],
-          ['item', `${item.index}${item.items === null ? '' : ` (the block has ${count(item.items, 'item')})`}`],
+          ['item', `${item.index}${item.items === null ? '' : ` (the block has ${formatCount(item.items, 'item')})`}`],
           ['key', key ?? 'none'],
           ['hash', item.hash],
           ['block time', isoTime(item.timestamp)],

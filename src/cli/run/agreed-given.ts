@@ -30,7 +30,7 @@ export function laneSettingFlags(options: {
 }
 
 /** An error points to the help of `command`. `producer` applies when the sources name none. */
-export function agreedGiven(command: string, sources: Sources, producer?: 'batch' | 'exec'): AgreedGiven {
+export function readGivenAgreedSettings(command: string, sources: Sources, producer?: 'batch' | 'exec'): AgreedGiven {
   const named = setting(sources, 'producer');
   const chosen = named.value ?? producer;
   const given = {

@@ -14,7 +14,7 @@ export function callerFlags(flags: HttpFlags): StepFlags {
   return { http, ...files };
 }
 
-export function aimTraceSteps(steps: readonly NextStep[], flags: HttpFlags): NextStep[] {
+export function addCallerFlagsToTraceSteps(steps: readonly NextStep[], flags: HttpFlags): NextStep[] {
   const caller = callerFlags(flags);
   return steps.map((step) => (isSeq(step, 'trace') ? { ...step, flags: { ...step.flags, ...caller } } : step));
 }
@@ -23,7 +23,7 @@ export function aimTraceSteps(steps: readonly NextStep[], flags: HttpFlags): Nex
 const FIRST_TOKEN = `awk '$1 ~ /^[^#]/ {print $1; exit}'`;
 
 /** A sequencer that was named by its address need not belong to any cluster that this machine knows. */
-export function readFrom(from: number, to: number, flags: HttpFlags): NextStep {
+export function readChainStep(from: number, to: number, flags: HttpFlags): NextStep {
   const url = flags.http?.[0];
   if (url === undefined) return seq('stream tail', { items: true, from });
   const token = flags['http-token-file'];

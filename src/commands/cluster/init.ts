@@ -5,7 +5,7 @@ import { SeqCommand } from '../../cli/command/base-command.js';
 import { isStoreDeleted } from '../../cli/compose/deleted-store.js';
 import { marginText } from '../../core/inspect/view/nodes/restart-safety.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { agreedGiven, firstSettings, laneSettingFlags } from '../../cli/run/agreed-given.js';
+import { readGivenAgreedSettings, firstSettings, laneSettingFlags } from '../../cli/run/agreed-given.js';
 import { givenCommand } from '../../cli/support/terminal/confirm.js';
 import { usageError } from '../../cli/support/terminal/failure.js';
 import { bootstrap } from '../../core/change/init/bootstrap.js';
@@ -49,7 +49,7 @@ export default class ClusterInit extends SeqCommand<'cluster.init'> {
   protected async perform(): Promise<ResultOf<'cluster.init'>> {
     const { flags } = await this.parse(ClusterInit);
     const around = await this.surroundings();
-    const agreed = agreedGiven('cluster init', around.sources);
+    const agreed = readGivenAgreedSettings('cluster init', around.sources);
     const found = await this.cluster({ members: 'as-listed' });
     if (flags['auto-recover'] && found.identity.lane !== DEFAULT_LANE)
       throw usageError('--auto-recover applies to the whole cluster, so it cannot be combined with --lane', [

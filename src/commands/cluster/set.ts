@@ -3,7 +3,7 @@ import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { namesText } from '../../core/text/names-text.js';
 import { seq } from '../../core/errors/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { agreedGiven, laneSettingFlags } from '../../cli/run/agreed-given.js';
+import { readGivenAgreedSettings, laneSettingFlags } from '../../cli/run/agreed-given.js';
 import { changeInLanes } from '../../cli/command/change-lanes.js';
 import { switchAutoRecover } from '../../core/change/roster/auto-recover.js';
 import { changeText, membersChange } from '../../cli/present/cluster/members.js';
@@ -58,7 +58,7 @@ export default class ClusterSet extends ChangeCommand<'cluster.set'> {
   protected async perform(): Promise<ResultOf<'cluster.set'> | KindedResult> {
     const { flags } = await this.parse(ClusterSet);
     const around = await this.surroundings();
-    const given = agreedGiven('cluster set', around.sources);
+    const given = readGivenAgreedSettings('cluster set', around.sources);
     const on = flags['auto-recover'] === undefined ? undefined : flags['auto-recover'] === 'on';
     const named = NUMERIC_SETTINGS.filter(({ flag }) => flags[flag] !== undefined);
     const settings = {

@@ -1,7 +1,7 @@
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { READ_FLAGS } from '../../cli/support/flags/flags.js';
 import { nodeListResult } from '../../cli/present/cluster/cluster-view.js';
-import { everyNamed } from '../../core/nodes/discovery/found-cluster.js';
+import { membersAndListedNodes } from '../../core/nodes/discovery/found-cluster.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
 import { refuseNoAnswer } from '../../core/inspect/view/nodes/no-answer.js';
@@ -17,7 +17,7 @@ export default class NodeList extends SeqCommand<'node.list'> {
     const cluster = await this.cluster();
     this.step('querying the nodes');
     const view = await inspectCluster({
-      nodes: everyNamed(cluster),
+      nodes: membersAndListedNodes(cluster),
       limitMs: cluster.nodeTimeoutMs,
       clock: cluster.clock,
       known: cluster.views,

@@ -21,7 +21,7 @@ import { Fleet } from '../../core/inspect/survey/fleet.js';
 import { auditChange } from '../../core/nodes/records/audit-record.js';
 import type { LaneAccess } from '../../core/nodes/discovery/find-lane.js';
 import type { OpenCluster } from '../../core/nodes/discovery/found-cluster.js';
-import { seatText } from '../../core/nodes/records/roster-posts.js';
+import { describeRosterStore } from '../../core/nodes/records/roster-posts.js';
 import { openForks } from '../../core/protocol/roster.js';
 
 export default class StoreForget extends ChangeCommand<'store.forget'> {
@@ -59,11 +59,11 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
     const gone = requireAbsent(seen, argv as string[]);
     const refusal = gone.length > 0 ? await refusalWithoutQuorum(at) : undefined;
     if (refusal !== undefined && !dryRun) throw refusal;
-    const name = namesText(gone.map(seatText));
+    const name = namesText(gone.map(describeRosterStore));
     const warnings =
       gone.length > 0 ? [...(await this.lossWarnings(name, cluster, at)), ...forkWarnings(gone, seen)] : [];
     if (!dryRun && gone.length > 0) {
-      const what = `forget ${gone.map(seatText).join(', ')}`;
+      const what = `forget ${gone.map(describeRosterStore).join(', ')}`;
       const effect = ['automatic recovery will no longer wait for this store', ...warnings].map((line) => `  ${line}`);
       await this.confirmed({ level: 'disruptive', what, effect }, flags);
       this.changing();

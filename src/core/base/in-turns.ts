@@ -1,8 +1,12 @@
 // Bounds how much work is under way at once.
-import type { InTurn } from '../ports/snapshots.js';
+import type { ConcurrencyLimiter } from '../ports/snapshots.js';
 
 /** Runs `work` for each, `atOnce` at a time: a pipeline of a thousand scripts would be everybody's time. */
-export async function inTurns<T, R>(all: readonly T[], atOnce: number, work: (one: T) => Promise<R>): Promise<R[]> {
+export async function mapConcurrently<T, R>(
+  all: readonly T[],
+  atOnce: number,
+  work: (one: T) => Promise<R>,
+): Promise<R[]> {
   const results = new Array<R>(all.length);
   let next = 0;
   const worker = async (): Promise<void> => {
@@ -16,7 +20,7 @@ export async function inTurns<T, R>(all: readonly T[], atOnce: number, work: (on
 }
 
 /** For work that comes over time: `most` run at once, and the others wait in their order. */
-export function turnsOf(most: number): InTurn {
+export function createConcurrencyLimiter(most: number): ConcurrencyLimiter {
   const waiting: (() => void)[] = [];
   let running = 0;
   return async (work) => {

@@ -7,7 +7,7 @@ import { distinct, inLane, type NextStep } from '../errors/steps.js';
 import { SeqError } from '../errors/errors.js';
 import { namesText } from '../text/names-text.js';
 import { ProgressCounter, type BeginPhase } from '../text/progress.js';
-import { inTurns } from '../base/in-turns.js';
+import { mapConcurrently } from '../base/in-turns.js';
 import { findLane, type FoundLane, type LaneAccess } from '../nodes/discovery/find-lane.js';
 import { LANES_AT_ONCE } from '../fleet/lanes-held.js';
 
@@ -111,7 +111,7 @@ async function changeLateLanes<Result>(
   const names = ((await options.relist?.()) ?? []).filter((lane) => !known.has(lane));
   if (names.length === 0) return { lanes: [], warnings: [] };
   options.step(`also changing lanes that were added in the meantime: ${namesText(names)}`);
-  const late = await inTurns(names, LANES_AT_ONCE, (lane) => planLane(options, lane, []));
+  const late = await mapConcurrently(names, LANES_AT_ONCE, (lane) => planLane(options, lane, []));
   const plan = [...late, done.at(-1)!];
   const warnings = (await options.review?.(plan)) ?? [];
   const applied = await applyLanes(plan, options);
@@ -123,7 +123,7 @@ export async function planLanes<Result>(options: EveryLaneOptions<Result>): Prom
   const { names, home, step } = options;
   if (names.length > 0) step(`planning ${names.length} lanes and the default lane`);
   const counter = countLanes(options, 'planned', names.length);
-  const others = await inTurns(names, LANES_AT_ONCE, (lane) =>
+  const others = await mapConcurrently(names, LANES_AT_ONCE, (lane) =>
     planLane(options, lane, []).finally(() => counter.advance(1)),
   );
   return [...others, heldBack(await planLane(options, home, others), others, options)];
@@ -169,7 +169,8 @@ export async function applyLanes<Result>(
     }
   };
   const first = change.isHomeFirst ? await make(plan.at(-1)!) : undefined;
-  const others = first?.state === 'refused' ? plan.slice(0, -1) : await inTurns(plan.slice(0, -1), LANES_AT_ONCE, make);
+  const others =
+    first?.state === 'refused' ? plan.slice(0, -1) : await mapConcurrently(plan.slice(0, -1), LANES_AT_ONCE, make);
   const last = first ?? (await make(heldBack(plan.at(-1)!, others, options)));
   return { lanes: [...others, last], warnings: [...warnings] };
 }

@@ -70,13 +70,13 @@ export class ChildFeed {
   }
 
   /** The oldest block that is not acknowledged. */
-  get owed(): SentBlock | undefined {
+  get oldestUnacked(): SentBlock | undefined {
     return this.unacked[0];
   }
 
   /** The child's state includes everything below the oldest block that is not acknowledged. */
   get applied(): Height {
-    return (this.owed?.height ?? this.told + 1) - 1;
+    return (this.oldestUnacked?.height ?? this.told + 1) - 1;
   }
 
   /** For a new child. */
@@ -87,8 +87,8 @@ export class ChildFeed {
 
   /** The child has run out of time for the block that it owes. */
   extendTimeouts(): void {
-    if (this.owed === undefined) return;
-    this.timedOut = { count: this.countTimeouts(this.owed.height) + 1, upTo: this.target };
+    if (this.oldestUnacked === undefined) return;
+    this.timedOut = { count: this.countTimeouts(this.oldestUnacked.height) + 1, upTo: this.target };
   }
 
   stop(): void {
@@ -105,7 +105,7 @@ export class ChildFeed {
   }
 
   /** Sends committed blocks that were not sent yet, as far ahead of the acknowledgements as is allowed. */
-  tell(): void {
+  sendCommitted(): void {
     const { options } = this;
     let skipped = 0;
     while (options.isOpen() && this.told < this.target && this.hasRoom && options.isAdmitted()) {
@@ -114,13 +114,13 @@ export class ChildFeed {
       if (block === undefined) return options.fail(`block ${this.told + 1} is needed next, but is not in the store`);
       this.told++;
       if (options.produces || block.data.length > 0 || options.wantsEmptyBlocks()) {
-        this.tellBlock(block);
+        this.sendBlock(block);
         continue;
       }
       options.skipped?.();
       if (++skipped === SKIPPED_AT_ONCE) {
         this.cancelSkipping();
-        this.cancelSkipping = options.clock.after(0, () => this.tell());
+        this.cancelSkipping = options.clock.after(0, () => this.sendCommitted());
         break;
       }
     }
@@ -144,11 +144,11 @@ export class ChildFeed {
       if (options.isOpen() && this.told + 1 === height)
         options.fail(`the child process needs block ${height}: ${error.message}`);
     };
-    void fetching?.then(() => this.tell(), failed);
+    void fetching?.then(() => this.sendCommitted(), failed);
     return fetching !== undefined;
   }
 
-  private tellBlock(block: CommittedBlock): void {
+  private sendBlock(block: CommittedBlock): void {
     const { options } = this;
     const { height } = block;
     const content = decodeBlockData(block.data);

@@ -15,12 +15,12 @@ const READ_WHOLE = ['state', 'data', 'refused', 'reason'];
 const MOST_RESULTS = 100_000;
 
 /** The `results` of a heavy line, each as its text. Every further pass over 16 MiB would cost a tenth of a second. */
-export class CutResults {
+export class UnparsedResults {
   constructor(readonly texts: string[]) {}
 }
 
 /** The `answer` of a heavy line. */
-export class CutAnswer {
+export class UnparsedAnswer {
   constructor(readonly text: string) {}
 }
 
@@ -44,19 +44,19 @@ export function* parseLine(line: string): Interruptible<unknown> {
   return Object.fromEntries(entries);
 }
 
-function* resultsOf(list: string): Interruptible<CutResults> {
+function* resultsOf(list: string): Interruptible<UnparsedResults> {
   const texts = yield* cutIntoParts(list, MOST_RESULTS);
   for (const text of texts) {
     yield;
     check(text, MAX_RESULT_BYTES);
   }
-  return new CutResults(texts);
+  return new UnparsedResults(texts);
 }
 
 function valueOf(name: string, json: string): unknown {
   if (name === 'answer') {
     check(json, MAX_ANSWER_BYTES);
-    return new CutAnswer(json);
+    return new UnparsedAnswer(json);
   }
   if (!READ_WHOLE.includes(name) && json.length > MAX_RESULT_BYTES) return json;
   // A heavy value counts as its text. That serves for a digest, and is wrong for every other known field.

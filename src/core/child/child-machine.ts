@@ -18,7 +18,7 @@ import { ChildReads } from './child-reads.js';
 import { ChildReplica } from './child-replica.js';
 import { ChildRestarts, type RestartTimes } from './child-restarts.js';
 import { ChildResults } from './child-results.js';
-import { attributeFailure, workOf, type Work } from './child-work.js';
+import { attributeFailure, childActivityOf, type ChildActivity } from './child-work.js';
 import { LanePace } from './lane-pace.js';
 import type { DigestLane } from './late-digests.js';
 import { ReplayProgress } from './load-progress.js';
@@ -73,7 +73,7 @@ export class ChildMachine implements StateMachine {
   private readonly queries: Queries;
   private readonly lag: ChildLag;
   private readonly digestLane: DigestLane = {
-    isIdle: () => this.feed.owed === undefined,
+    isIdle: () => this.feed.oldestUnacked === undefined,
     ask: () => this.send({ type: 'digest' }),
   };
   /** The last block that the child has acknowledged, if its digest may follow. */
@@ -159,7 +159,7 @@ export class ChildMachine implements StateMachine {
       hear: (message, workMs) => this.hear(message, workMs),
       availabilityChanged: () => this.replica.changed('readiness'),
       broken: (why, kind) => this.fail(why, kind),
-      resume: () => this.feed.tell(),
+      resume: () => this.feed.sendCommitted(),
       ended: () => this.restartLater(),
     };
   }
@@ -215,7 +215,7 @@ export class ChildMachine implements StateMachine {
    */
   committed(block: CommittedBlock): Promise<void> {
     this.feed.target = Math.max(this.feed.target, block.height);
-    this.feed.tell();
+    this.feed.sendCommitted();
     const height = block.height - (this.maker ? 0 : APPLY_LAG_BLOCKS);
     if (this.state.phase !== 'up' || this.acked >= height) return Promise.resolve();
     return this.waiters.forThisChild(height);
@@ -276,7 +276,7 @@ export class ChildMachine implements StateMachine {
    */
   delayed(why: string): void {
     if (this.state.phase !== 'up') return;
-    const slow = this.isApplying ? this.feed.owed : undefined;
+    const slow = this.isApplying ? this.feed.oldestUnacked : undefined;
     const delay = (this.delay = slow ? `the child process is still applying block ${slow.height}` : BUSY);
     this.state = { phase: 'catching-up' };
     this.lag.stop();
@@ -341,12 +341,12 @@ export class ChildMachine implements StateMachine {
     return failure;
   }
 
-  private work(): Work {
+  private work(): ChildActivity {
     const isOpening = this.state.phase === 'starting' && this.state.step === 'loading';
-    return workOf({
+    return childActivityOf({
       open: isOpening ? { snapshot: this.replica.offered?.height } : undefined,
       query: this.queries.isInWork,
-      block: this.feed.owed?.height,
+      block: this.feed.oldestUnacked?.height,
       applied: this.acked,
       produce: this.maker?.asked()?.height,
       snapshot: this.replica.writes,
@@ -391,7 +391,7 @@ export class ChildMachine implements StateMachine {
 
   private answered(id: number, json: string | null): void {
     // Readers must not be able to end a term, so a block's wait counts from the last answer that was ahead of it.
-    if (this.queries.isAheadOf(id, this.feed.owed?.height ?? 0)) this.watchDelay();
+    if (this.queries.isAheadOf(id, this.feed.oldestUnacked?.height ?? 0)) this.watchDelay();
     if (!this.queries.answered(id, json)) this.fail(`the child process answered query ${id}, which it was not sent`);
   }
 
@@ -413,9 +413,9 @@ export class ChildMachine implements StateMachine {
     this.reads.onOpened(height);
     this.replaying = new ReplayProgress(this.options.clock, this.options.onReplaying);
     this.state = { phase: 'catching-up' };
-    this.replica.wished(wakeAt, false);
+    this.replica.recordWakeAt(wakeAt, false);
     this.replica.opened(height, state);
-    this.feed.tell();
+    this.feed.sendCommitted();
   }
 
   private ack(message: Ack, workMs: number): void {
@@ -432,10 +432,10 @@ export class ChildMachine implements StateMachine {
     // The verdict may be that the child begins again from another snapshot.
     if (this.isEnded) return;
     this.reads.keepResults(height, items, results, rewritten);
-    this.replica.wished(wakeAt, items > 0);
+    this.replica.recordWakeAt(wakeAt, items > 0);
     this.watchDelay();
     this.advance(applied.digest === undefined ? undefined : { height, state: applied.digest });
-    this.feed.tell();
+    this.feed.sendCommitted();
     this.maker?.applied();
   }
 
@@ -475,7 +475,7 @@ export class ChildMachine implements StateMachine {
 
   private watchDelay(): void {
     const { clock, ackMs = DEFAULT_TIMEOUTS.ackMs } = this.options;
-    const { owed } = this.feed;
+    const { oldestUnacked: owed } = this.feed;
     this.cancelDelayCheck();
     if (owed === undefined || this.state.phase !== 'up') return;
     const why = `block ${owed.height} has waited for more than ${ackMs} ms to be acknowledged by the child process`;

@@ -2,14 +2,14 @@
 // well-formed answer is. Any other answer is garbage: it ends the term, never the chain. Unknown fields are ignored.
 // The rest of this folder uses version 2. A child of version 1 gets only the parts that version 1 defines.
 import { createHash } from 'node:crypto';
-import { atOnce, type Interruptible } from '../ports/interruptible.js';
+import { runToCompletion, type Interruptible } from '../ports/interruptible.js';
 import type { CommittedBlock, Item, ProduceRequest } from '../ports/ports.js';
 import type { Epoch, Height } from '../protocol/types.js';
 import { asBuffer } from '../format/chain/items.js';
 import { fieldOf, partsOf } from '../format/json/json-text.js';
 import { hashResults } from '../format/chain/state-history.js';
 import type { Applied } from '../ports/state-history.js';
-import { CutAnswer, CutResults, parseLine } from './child-line.js';
+import { UnparsedAnswer, UnparsedResults, parseLine } from './child-line.js';
 
 export const NEWEST_PROTOCOL = 2;
 /** The optional messages that a child may send. An earlier release would treat them as garbage. */
@@ -156,7 +156,7 @@ function itemFields({ key, data }: Item): object {
 }
 
 export function parseChildLine(text: string): ChildMessage {
-  return atOnce(readChildLine(text));
+  return runToCompletion(readChildLine(text));
 }
 
 export function* readChildLine(text: string): Interruptible<ChildMessage> {
@@ -212,7 +212,8 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
       return parseAck(message, line);
     case 'answer':
       if (!isCount(message.id)) return garbage('an "answer" message without the id of its query');
-      if (message.answer instanceof CutAnswer) return { type: 'answer', id: message.id, json: message.answer.text };
+      if (message.answer instanceof UnparsedAnswer)
+        return { type: 'answer', id: message.id, json: message.answer.text };
       return { type: 'answer', id: message.id, json: fieldOf(line, 'answer') ?? 'null' };
     case 'snapshotted':
       return { type: 'snapshotted', ...digestOf(message.state), ...(message.declined === true && { declined: true }) };
@@ -292,7 +293,7 @@ function parseAck({ results = null, state, wakeAt }: Record<string, unknown>, li
 }
 
 function givenResults(results: unknown, line: string): GivenResults | string {
-  if (results instanceof CutResults) return { count: results.texts.length, texts: results.texts, line };
+  if (results instanceof UnparsedResults) return { count: results.texts.length, texts: results.texts, line };
   if (!Array.isArray(results)) return 'no list';
   return { count: results.length, texts: partsOf(fieldOf(line, 'results') ?? '[]'), values: results, line };
 }

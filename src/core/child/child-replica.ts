@@ -201,10 +201,10 @@ export class ChildReplica implements ChildState {
   }
 
   /** The `wakeAt` of an `opened` or an `ack`. `hadItems`: an item may have set a timer. */
-  wished(wakeAt: number | null | undefined, hadItems: boolean): void {
+  recordWakeAt(wakeAt: number | null | undefined, hadItems: boolean): void {
     const { host, rests } = this.options;
     this.wish = host.has('empty-blocks') ? (wakeAt ?? undefined) : undefined;
-    host.warnings.wished(wakeAt, rests && hadItems);
+    host.warnings.checkWakeAt(wakeAt, rests && hadItems);
   }
 
   finishSnapshot(reply: Extract<LaneMessage, { type: 'snapshotted' | 'snapshot-failed' }>): void {

@@ -38,7 +38,7 @@ export class ChildWarnings {
   }
 
   /** `isNeeded`: an item may have set a timer, in a lane that rests. */
-  wished(wakeAt: number | null | undefined, isNeeded: boolean): void {
+  checkWakeAt(wakeAt: number | null | undefined, isNeeded: boolean): void {
     this.knowsWakeAt ||= wakeAt !== undefined;
     if (this.knowsWakeAt) this.standing.delete(NO_TIMERS);
     else if (isNeeded && this.wantsEmptyBlocks) this.add(NO_TIMERS);

@@ -3,13 +3,13 @@ import type { ChildFailure, ReplayPlan } from '../ports/child-report.js';
 import type { Height } from '../protocol/types.js';
 import type { Cause } from './child-host.js';
 
-export type Work =
+export type ChildActivity =
   | { at: 'load' | 'apply' | 'produce' | 'snapshot'; height: Height }
   | { at: 'other lane'; lane: string }
   | { at: 'open' | 'query' | 'digest' | 'nothing' };
 
 /** What the child owed one lane. */
-export interface Debts {
+export interface OutstandingRequests {
   /** It was sent `open`, with the height of the snapshot if there was one. */
   open: { snapshot: Height | undefined } | undefined;
   /** Nothing else was ahead of a query. */
@@ -23,7 +23,15 @@ export interface Debts {
 }
 
 /** A child takes the messages of a lane in order. Only a snapshot may go on beside later ones. */
-export function workOf({ open, query, block, applied, produce, snapshot, digest }: Debts): Work {
+export function childActivityOf({
+  open,
+  query,
+  block,
+  applied,
+  produce,
+  snapshot,
+  digest,
+}: OutstandingRequests): ChildActivity {
   if (open !== undefined) return open.snapshot === undefined ? { at: 'open' } : { at: 'load', height: open.snapshot };
   if (snapshot !== undefined && snapshot === applied) return { at: 'snapshot', height: snapshot };
   if (digest) return { at: 'digest' };
@@ -38,7 +46,7 @@ interface FailureContext {
   cause: Cause;
   stderrTail: string | undefined;
   /** What the child owed this lane. */
-  ownWork: Work;
+  ownWork: ChildActivity;
   replay: Omit<ReplayPlan, 'fromSnapshot'> | undefined;
   fromSnapshot: boolean;
   /** The lane is open at height 0. */
@@ -53,7 +61,7 @@ export function attributeFailure(
   { cause, stderrTail, ownWork, replay, fromSnapshot, hasAppliedNothing, wasApplied }: FailureContext,
 ): { failure: ChildFailure; isStartUnusable: boolean } {
   const otherLane = typeof cause === 'object' ? cause.otherLane : undefined;
-  const otherWork: Work = otherLane === undefined ? { at: 'nothing' } : { at: 'other lane', lane: otherLane };
+  const otherWork: ChildActivity = otherLane === undefined ? { at: 'nothing' } : { at: 'other lane', lane: otherLane };
   const work = cause === 'own' ? ownWork : otherWork;
   const canReplay = replay !== undefined && (work.at === 'apply' || work.at === 'load');
   return {
@@ -71,12 +79,12 @@ export function attributeFailure(
   };
 }
 
-function describeFailure(why: string, work: Work): string {
+function describeFailure(why: string, work: ChildActivity): string {
   const doing = doingOf(work);
   return doing === undefined ? why : `${why}; it was ${doing}`;
 }
 
-function doingOf(work: Work): string | undefined {
+function doingOf(work: ChildActivity): string | undefined {
   switch (work.at) {
     case 'open':
       return 'opening the lane';

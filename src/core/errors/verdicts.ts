@@ -28,23 +28,23 @@ export interface Subject {
 export type Impact = 'callers' | 'margin';
 
 /** The answer to a question: its worst finding, or OK. */
-export interface Judgement<Code extends string = string> {
+export interface Assessment<Code extends string = string> {
   verdict: Verdict;
   reason: string;
   reasonCode: Code | 'OK';
   next: readonly NextStep[];
 }
 
-export function ok(reason: string): Judgement<never> {
+export function ok(reason: string): Assessment<never> {
   return { verdict: 'OK', reason, reasonCode: 'OK', next: [] };
 }
 
-export function judgementOf<Code extends string>({ verdict, reason, code, next }: Finding<Code>): Judgement<Code> {
+export function assessmentOf<Code extends string>({ verdict, reason, code, next }: Finding<Code>): Assessment<Code> {
   return { verdict, reason, reasonCode: code, next };
 }
 
 /** The finding behind a judgement, or none for OK. */
-export function findingsOf(judged: Judgement | null): Finding[] {
+export function findingsOf(judged: Assessment | null): Finding[] {
   if (judged === null || judged.verdict === 'OK') return [];
   return [{ verdict: judged.verdict, code: judged.reasonCode, reason: judged.reason, nodes: [], next: judged.next }];
 }
@@ -54,11 +54,11 @@ export function isWorse(one: { verdict: Verdict }, other: { verdict: Verdict }):
 }
 
 /** Sorts the findings worst first; equally bad ones keep their order. `allIsWell` is the reason when there is none. */
-export function judgeFindings<Code extends string>(
+export function assessFindings<Code extends string>(
   found: readonly Finding<Code>[],
   allIsWell: string,
-): Judgement<Code> & { findings: Finding<Code>[] } {
+): Assessment<Code> & { findings: Finding<Code>[] } {
   const findings = [...found].sort((a, b) => VERDICT_RANK[b.verdict] - VERDICT_RANK[a.verdict]);
-  const { verdict, reason, reasonCode, next } = findings[0] === undefined ? ok(allIsWell) : judgementOf(findings[0]);
+  const { verdict, reason, reasonCode, next } = findings[0] === undefined ? ok(allIsWell) : assessmentOf(findings[0]);
   return { verdict, reason, reasonCode, next, findings };
 }

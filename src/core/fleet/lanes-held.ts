@@ -9,7 +9,7 @@ import { clusterIdOf, isOfRemovedLane, isRetired } from '../format/chain/generat
 import { describeReply } from '../protocol/describe.js';
 import { serverOf, type NodeReply, type NodeView } from '../protocol/types.js';
 import { entriesOf, judgeLanes, mergeLanes, type Lanes } from './entries.js';
-import { inTurns } from '../base/in-turns.js';
+import { mapConcurrently } from '../base/in-turns.js';
 import type { RegistryNodes } from './registry.js';
 import {
   findLane,
@@ -99,7 +99,7 @@ export async function unlistedLanes(
     return { names: [], lists: [], isPartial: false };
   });
   const others = namesIn(scan).filter((lane) => !isListed(lane));
-  const found = await inTurns(others, LANES_AT_ONCE, (lane) => findLane(at, lane));
+  const found = await mapConcurrently(others, LANES_AT_ONCE, (lane) => findLane(at, lane));
   // Nodes that have lost a lane know it only by the sequencers that came with its chain, which may have ended.
   const isThere = (view: NodeView): boolean =>
     view.sequencers.length > 0 || (view.cluster === '' ? (view.absent ?? []).length > 0 : !isRetired(view));

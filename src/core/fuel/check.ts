@@ -2,7 +2,7 @@
 // own protocol (inspect/report/check.ts), but follow the dialect's rules (docs/FUEL.md). Pure, except for the reading
 // at the top.
 import { seq } from '../errors/steps.js';
-import { ok, type Judgement } from '../errors/verdicts.js';
+import { ok, type Assessment } from '../errors/verdicts.js';
 import {
   type CheckAnswer,
   type CheckName,
@@ -43,7 +43,7 @@ export async function checkFuel(
 }
 
 /** Too few nodes answer, or none has these keys: then no question about the keys has an answer of its own. */
-function nothingToJudge(view: FuelView): Judgement | undefined {
+function nothingToJudge(view: FuelView): Assessment | undefined {
   return findingOf(view, 'NO_QUORUM', 'NO_SUCH_KEYS');
 }
 

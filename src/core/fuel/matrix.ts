@@ -1,7 +1,7 @@
 // Height × node for the fuel dialect, newest first (docs/FUEL.md). The same letter means the same bytes. A height is a
 // row only when some node has it, because holes are normal.
 import { seq } from '../errors/steps.js';
-import { isWorse, ok, type Judgement } from '../errors/verdicts.js';
+import { isWorse, ok, type Assessment } from '../errors/verdicts.js';
 import type { FuelClass, FuelVerdict } from './classify.js';
 import { concernsOf, type Concern } from './concern.js';
 import { describeFuel } from './describe.js';
@@ -134,7 +134,7 @@ export class FuelSummary {
     return concerns;
   }
 
-  verdict(): Judgement {
+  verdict(): Assessment {
     const { worst } = this;
     if (this.rows === 0)
       return { ...ok('none of the responding nodes has an entry in this range'), reasonCode: 'EMPTY' };

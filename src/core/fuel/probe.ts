@@ -4,7 +4,7 @@
 import { describeUnknown } from '../protocol/no-answer.js';
 import { advice, seq } from '../errors/steps.js';
 import { refuseSameServer } from '../errors/unfit-server.js';
-import { judgeFindings } from '../errors/verdicts.js';
+import { assessFindings } from '../errors/verdicts.js';
 import { bounded } from '../nodes/ask-all.js';
 import { SeqError } from '../errors/errors.js';
 import type { Clock } from '../ports/ports.js';
@@ -239,7 +239,7 @@ export function summarizeFuel(
   const allIsWell =
     `${leader?.owner ?? 'nobody'} holds the lease${epoch}, height ${committed?.height ?? 'none'} is committed, ` +
     `${answered} of ${configured} nodes respond`;
-  return { ...judgeFindings(findingsOf(facts, shadowed), allIsWell), ...facts };
+  return { ...assessFindings(findingsOf(facts, shadowed), allIsWell), ...facts };
 }
 
 function leaderOf(probes: readonly FuelProbe[], quorum: number): { leader: FuelView['leader']; known: boolean } {

@@ -1,6 +1,6 @@
 // What is known of the nodes of the fuel dialect after they were asked. Only types: probe.ts computes them, and
 // findings.ts judges them.
-import type { Finding, Judgement } from '../errors/verdicts.js';
+import type { Finding, Assessment } from '../errors/verdicts.js';
 import type { RefusalReason } from '../protocol/types.js';
 import type { FuelVerdict } from './classify.js';
 import type { ConcernCode } from './concern.js';
@@ -36,7 +36,7 @@ export type FindingCode =
 
 export type FuelFinding = Finding<FindingCode>;
 
-export interface FuelView extends FuelFacts, Judgement {
+export interface FuelView extends FuelFacts, Assessment {
   findings: FuelFinding[];
 }
 

@@ -1,10 +1,10 @@
 // Finds the chains of a returning store that `seq cluster recover --abandon-gap` has given up. Until the new chain has
 // reached the backup, such a chain continues the backup's, so only the nodes can tell that it must not be saved.
 import type { ClusterIdentity } from '../ports/ports.js';
-import type { FolderAtHand } from '../change/recovery/read-store.js';
+import type { LocalStoreFolder } from '../change/recovery/read-store.js';
 import { clusterIdOf } from '../format/chain/generation.js';
 import { findLane, type LaneAccess } from '../nodes/discovery/find-lane.js';
-import { inTurns } from '../base/in-turns.js';
+import { mapConcurrently } from '../base/in-turns.js';
 import { hasAbandonedBlocks } from '../protocol/provenance.js';
 import { idleHeads } from './auto-recovery/idle-heads.js';
 
@@ -15,18 +15,22 @@ const LANES_AT_ONCE = 8;
  * undefined if no node responds.
  */
 export async function findAbandonedChains(
-  folder: FolderAtHand,
+  folder: LocalStoreFolder,
   access: LaneAccess,
   isRunning: (lane: string) => boolean,
 ): Promise<ClusterIdentity[] | undefined> {
   const abandoned: ClusterIdentity[] = [];
   let isUnknown = false;
-  await inTurns([...idleHeads(folder, isRunning)], LANES_AT_ONCE, async ([lane, { cluster, height, provenance }]) => {
-    if (isUnknown || provenance === undefined) return;
-    const { cluster: current, configuration, members, listed = [] } = await findLane(access, lane);
-    if ([...listed, ...members].every(({ reply }) => reply.outcome === 'unknown')) isUnknown = true;
-    if (clusterIdOf(current) !== clusterIdOf(cluster)) return;
-    if (hasAbandonedBlocks(provenance, height, configuration?.settings.abandoned)) abandoned.push({ cluster, lane });
-  });
+  await mapConcurrently(
+    [...idleHeads(folder, isRunning)],
+    LANES_AT_ONCE,
+    async ([lane, { cluster, height, provenance }]) => {
+      if (isUnknown || provenance === undefined) return;
+      const { cluster: current, configuration, members, listed = [] } = await findLane(access, lane);
+      if ([...listed, ...members].every(({ reply }) => reply.outcome === 'unknown')) isUnknown = true;
+      if (clusterIdOf(current) !== clusterIdOf(cluster)) return;
+      if (hasAbandonedBlocks(provenance, height, configuration?.settings.abandoned)) abandoned.push({ cluster, lane });
+    },
+  );
   return isUnknown ? undefined : abandoned;
 }

@@ -20,7 +20,7 @@ interface CountedLane {
   views(): Promise<readonly Pick<NodeView, 'sequencers' | 'absent'>[] | undefined>;
 }
 
-export interface CensusOptions {
+export interface ChildDetectionOptions {
   clock: Clock;
   lanes(): CountedLane[];
   note(lane: string, hasChild: boolean): Promise<void>;
@@ -38,7 +38,7 @@ export function hasChildIn(views: readonly Pick<NodeView, 'sequencers' | 'absent
 }
 
 /** Returns the function that stops it. */
-export function watchChildren({ clock, lanes, note }: CensusOptions): () => void {
+export function watchChildren({ clock, lanes, note }: ChildDetectionOptions): () => void {
   let askedIn = new Map<string, number>();
   let isStopped = false;
   const count = async ({ name, views }: CountedLane): Promise<void> => {

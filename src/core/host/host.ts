@@ -21,7 +21,7 @@ import { EventSampler } from './events/event-sampler.js';
 import { fetchHead } from './fetch-head.js';
 import { FleetLanes } from './fleet-lanes.js';
 import { HostedLane } from './hosted-lane.js';
-import { Keeper } from './trim/keeper.js';
+import { StoreTrimmer } from './trim/keeper.js';
 import { LaneSet } from './lane-set.js';
 import type { HostParts, LaneSource } from './lane-source.js';
 import { OneLane } from './one-lane.js';
@@ -29,7 +29,7 @@ import type { HostPorts, HostServer, HostSettings } from './ports.js';
 import { publishStop, publishSummary } from './publish-summary.js';
 import { requireOnChain } from '../lane/require-on-chain.js';
 import { idleHeads } from './auto-recovery/idle-heads.js';
-import { RosterKeeper } from './auto-recovery/roster-keeper.js';
+import { RosterSync } from './auto-recovery/roster-keeper.js';
 import { RemovalFollower } from './registry/removal-follower.js';
 import { StoredRegistry } from './registry/stored-registry.js';
 import { RegistryTurns } from './registry-turns.js';
@@ -53,13 +53,13 @@ export class Host {
   private readonly asked = new AbortController();
   /** Aborted with the first SeqError that ends the host. */
   private readonly failed = new AbortController();
-  private readonly roster: RosterKeeper | undefined;
+  private readonly roster: RosterSync | undefined;
   /** Lanes that have agreed on the settings that the flags name. An operator may have changed those since. */
   private readonly confirmed = new Set<string>();
   /** The newest lane of a host without --lanes. It answers for that lane while the next one is opened. */
   private only: HostedLane | undefined;
   private server: HostServer | undefined;
-  private keeper: Keeper | undefined;
+  private keeper: StoreTrimmer | undefined;
   /** Lanes start once the host knows its address. */
   private url: string | null = null;
   private droppedLanes = 0;
@@ -113,7 +113,7 @@ export class Host {
       accepted: () => this.roster?.accept(),
       stopGivenUp: () => this.stopGivenUp(),
     };
-    this.roster = ports.roster && new RosterKeeper(parts, ports.roster);
+    this.roster = ports.roster && new RosterSync(parts, ports.roster);
     this.source = settings.lanes === '' ? new OneLane(parts) : new FleetLanes(parts);
     this.cordon = ports.cordon && {
       sync: new CordonSync(parts, ports.cordon),
@@ -239,7 +239,8 @@ export class Host {
     const stopMeasuring = watchGrowth({ ...parts, bound });
     const folder = this.ports.roster?.folder;
     this.keeper =
-      bound && new Keeper({ ...parts, bound, hasAllLanes, dormantLanes, folder, fail: (error) => this.fail(error) });
+      bound &&
+      new StoreTrimmer({ ...parts, bound, hasAllLanes, dormantLanes, folder, fail: (error) => this.fail(error) });
     this.keeper?.start();
     return () => {
       stopMeasuring();

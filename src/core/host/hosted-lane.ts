@@ -14,7 +14,7 @@ import type { Schedule } from '../ports/schedule.js';
 import { TIMES } from '../timings/times.js';
 import { generationOf } from '../format/chain/generation.js';
 import { Inbox } from '../lane/lead/inbox.js';
-import { QueueTime } from '../lane/lead/queue-time.js';
+import { QueueTimeLimit } from '../lane/lead/queue-time.js';
 import { Sequencer, type SequencerOptions } from '../lane/sequencer.js';
 import { EventRecorder } from './events/event-recorder.js';
 import type { RunningLane } from './lane-set.js';
@@ -231,7 +231,7 @@ function inboxOf(
     maxBytes: Math.max(INBOX_BYTES, 4 * maxBlockBytes),
     maxItemBytes: largestItem(maxBlockBytes),
     ...(producer.refusal && { refusal: (item) => producer.refusal!(item) }),
-    queueTime: new QueueTime(maxQueueMs, producer.machine?.pace),
+    queueTime: new QueueTimeLimit(maxQueueMs, producer.machine?.pace),
     retryAfterMs: timing.blockTimeMs,
     unknownAfterMs: UNKNOWN_AFTER_LEASES * timing.ttlMs,
   });

@@ -13,7 +13,7 @@ import type { CatchUpOptions } from '../lane/follow/catch-up.js';
 import type { ClientTls } from '../net/http-call.js';
 import type { FetchBlock, PeerPort } from '../ports/peer-port.js';
 import type { SnapshotPorts } from '../ports/snapshots.js';
-import type { FolderAtHand } from '../change/recovery/read-store.js';
+import type { LocalStoreFolder } from '../change/recovery/read-store.js';
 import type { BackedBlocks } from '../ports/trimmed.js';
 import type { Tombstone, TombstoneReader } from '../ports/tombstones.js';
 import type { LaneDirectory } from './directory.js';
@@ -153,7 +153,7 @@ export interface RosterStore {
   /** Resolves when it is synced, together with all that was put before. */
   write(text: string): Promise<void>;
   /** What is synced of every chain. */
-  folder(): FolderAtHand;
+  folder(): LocalStoreFolder;
 }
 
 /** The store's copy of the host's cordon mark (format/heartbeat/cordon.ts). */

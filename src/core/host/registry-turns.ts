@@ -4,7 +4,7 @@ import type { SeqError } from '../errors/errors.js';
 import type { Lanes } from '../fleet/entries.js';
 import { keepRegistry, remembersWhole } from '../fleet/keep-registry.js';
 import type { RegistryNodes } from '../fleet/registry.js';
-import { keepLocks } from '../nodes/records/keep-locks.js';
+import { vouchForLocks } from '../nodes/records/keep-locks.js';
 import { pause } from '../base/pause.js';
 import type { Clock } from '../ports/ports.js';
 import { HOST_TIMES } from '../timings/times.js';
@@ -49,7 +49,7 @@ export async function keepAndTell(
     const { registry, written } = await keepRegistry(at, own, stored.scope(known), { isUrgent: true });
     stored.noteReading(registry, at.cluster);
     // The locks of `seq lock` count by the same incarnations, and so need the same care at the same moments.
-    await keepLocks(
+    await vouchForLocks(
       [...registry.answers.values()].map(({ port }) => port),
       at,
     );

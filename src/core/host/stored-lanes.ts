@@ -5,7 +5,7 @@ import { SeqError } from '../errors/errors.js';
 import { isLaneName } from '../text/lane-name.js';
 import type { CommittedBlock, NodePort } from '../ports/ports.js';
 import { BlockTrimmed } from '../ports/trimmed.js';
-import type { FolderAtHand, StoreAtHand } from '../change/recovery/read-store.js';
+import type { LocalStoreFolder, LocalStoreChain } from '../change/recovery/read-store.js';
 import { readRegistry, type Registry } from '../fleet/registry.js';
 import { clusterIdOf } from '../format/chain/generation.js';
 import { findLane, openFound } from '../nodes/discovery/find-lane.js';
@@ -18,7 +18,7 @@ type Ports = Pick<HostPorts, 'clock' | 'cluster' | 'removals' | 'roster' | 'snap
 
 export class StoredLanes {
   /** Opening the folder reads every lane, and `chainOf` always sees the current state. */
-  private folder: FolderAtHand | undefined;
+  private folder: LocalStoreFolder | undefined;
 
   constructor(
     private readonly ports: Ports,
@@ -45,7 +45,7 @@ export class StoredLanes {
     };
   }
 
-  private chainOf(lane: string): StoreAtHand | undefined {
+  private chainOf(lane: string): LocalStoreChain | undefined {
     if (lane !== DEFAULT_LANE && !isLaneName(lane)) return undefined;
     const chain = (this.folder ??= this.ports.roster?.folder())?.chainOf(lane);
     return chain && clusterIdOf(chain.cluster) === clusterIdOf(this.ports.cluster.identity.cluster) ? chain : undefined;
@@ -61,7 +61,7 @@ export class StoredLanes {
     return read(nodes).finally(() => Promise.all(nodes.map((node) => node.close())));
   }
 
-  private *read(lane: string, chain: StoreAtHand, from: Height): Generator<CommittedBlock> {
+  private *read(lane: string, chain: LocalStoreChain, from: Height): Generator<CommittedBlock> {
     this.rejectIfPurged(lane);
     const first = chain.first?.() ?? 1;
     // Even with an unfinished backfill, no block is on its way into a lane that does not run.

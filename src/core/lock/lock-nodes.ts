@@ -2,7 +2,7 @@
 // nodes that have lost their data, because no sequencer need run (docs/PROTOCOL.md section 13).
 import type { Clock, NodePort } from '../ports/ports.js';
 import { bounded } from '../nodes/ask-all.js';
-import { keepLocks } from '../nodes/records/keep-locks.js';
+import { vouchForLocks } from '../nodes/records/keep-locks.js';
 import { newest, type Configuration } from '../protocol/configuration.js';
 import type { NodeAnswer } from '../protocol/lock.js';
 import type { CallResult, NodeCall, NodeReply } from '../protocol/types.js';
@@ -95,7 +95,7 @@ export class LockNodes {
     const readmits = (lost || split) && clock.now() >= this.readmitAt;
     if (readmits) await readmit(nodes).finally(() => (this.readmitAt = clock.now() + READMIT_EVERY_MS));
     if (readmits || facts.some(({ doubtMs }) => doubtMs > 0))
-      changed = (await keepLocks(nodes, this.options)) > 0 || changed;
+      changed = (await vouchForLocks(nodes, this.options)) > 0 || changed;
     if (changed) this.listener?.();
   }
 

@@ -4,7 +4,7 @@ import { endpointOf } from './http-request.js';
 
 const MOST_STRETCH = 4;
 
-export class GrowingLimit {
+export class AdaptiveTimeout {
   #ms: number;
 
   constructor(private readonly leastMs: number) {
@@ -26,12 +26,12 @@ export class GrowingLimit {
 }
 
 /** One limit for each origin: the lanes of one process are behind the same line. */
-export function limitsByOrigin(leastMs: number): (url: string) => GrowingLimit {
-  const limits = new Map<string, GrowingLimit>();
+export function timeoutsByOrigin(leastMs: number): (url: string) => AdaptiveTimeout {
+  const limits = new Map<string, AdaptiveTimeout>();
   return (url) => {
     const endpoint = endpointOf(url);
     const origin = typeof endpoint === 'string' ? url : endpoint.origin;
-    if (!limits.has(origin)) limits.set(origin, new GrowingLimit(leastMs));
+    if (!limits.has(origin)) limits.set(origin, new AdaptiveTimeout(leastMs));
     return limits.get(origin)!;
   };
 }

@@ -20,7 +20,7 @@ export interface Lender {
   dropIdle(): void;
 }
 
-export class Agents implements Lender {
+export class ConnectionPool implements Lender {
   readonly #pools = new Map<string, OriginPool>();
 
   /**

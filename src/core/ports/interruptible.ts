@@ -3,7 +3,7 @@
 /** Work that may be interrupted at each `yield`. */
 export type Interruptible<Result = void> = Generator<void, Result, void>;
 
-export function atOnce<Result>(work: Interruptible<Result>): Result {
+export function runToCompletion<Result>(work: Interruptible<Result>): Result {
   for (;;) {
     const step = work.next();
     if (step.done) return step.value;

@@ -80,11 +80,11 @@ export interface SnapshotPorts {
   peer(url: string, signal: AbortSignal): SnapshotSource;
   backup?: (() => Promise<SnapshotSource>) | undefined;
   /** The lanes of a process take turns with its disk. */
-  turns: { disk: InTurn };
+  turns: { disk: ConcurrencyLimiter };
 }
 
 /** Runs `work` when few others run. */
-export type InTurn = <T>(work: () => Promise<T>) => Promise<T>;
+export type ConcurrencyLimiter = <T>(work: () => Promise<T>) => Promise<T>;
 
 /** What the HTTP server may do with a lane's snapshots. */
 export interface SnapshotApi extends SnapshotSource {

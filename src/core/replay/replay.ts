@@ -109,7 +109,7 @@ class Replay {
       snapshot: () => this.offer(),
       hear: (message) => this.hear(message),
       broken: (why) => this.fail(why),
-      resume: () => this.feed.tell(),
+      resume: () => this.feed.sendCommitted(),
       ended: () => {},
     };
   }
@@ -210,11 +210,11 @@ class Replay {
         return this.finish({ end: 'different', height, recorded: saved, replayed: { digest: state } });
     }
     this.feed.told = height;
-    this.feed.tell();
+    this.feed.sendCommitted();
   }
 
   private compare(ack: Ack): void {
-    const owed = this.feed.owed;
+    const owed = this.feed.oldestUnacked;
     if (owed === undefined) return this.fail('the child process acknowledged a block that it was not sent');
     const { block, record } = this.sent.shift()!;
     this.digest = ack.state;
@@ -239,13 +239,13 @@ class Replay {
     }
     this.feed.acknowledged();
     this.watchSlowBlock();
-    this.feed.tell();
+    this.feed.sendCommitted();
   }
 
   /** A sequencer would restart the child at this point, and try again with a longer timeout. */
   private watchSlowBlock(): void {
     const { options } = this;
-    const { owed } = this.feed;
+    const { oldestUnacked: owed } = this.feed;
     this.cancelSlowWarning();
     if (owed === undefined) return;
     const firstMs = applyTimeoutMs(owed.items, 0, options);

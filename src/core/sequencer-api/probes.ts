@@ -6,12 +6,12 @@ import { endpointOf } from '../net/http-request.js';
 import { askStatus, type SequencerAccess, type StatusAnswer } from './sequencer-client.js';
 
 /** `askedAt`: when the request left that this answers, by `performance.now()`. */
-export type Probed = StatusAnswer & { askedAt: number };
+export type SequencerProbeResult = StatusAnswer & { askedAt: number };
 
 interface Address {
   /** The probes that have missed their limit and go on. */
   overdue: Set<AbortController>;
-  waiting: Set<(late: Probed) => void>;
+  waiting: Set<(late: SequencerProbeResult) => void>;
   /** Ends the overdue probes. */
   linger?: NodeJS.Timeout;
   answeredAt: number;
@@ -26,13 +26,13 @@ const LINGER_MS = 1200;
 /** A step may take this many times as long as the slowest step of the last answer. */
 const MARGIN = 2;
 
-export class Probes {
+export class SequencerProbes {
   readonly #addresses = new Map<string, Address>();
   /** By host: the lanes of one process are behind the same line. */
   readonly #stepMs = new Map<string, number>();
 
   /** The limit on each step of a call to this address: the lookup, the connection, TLS, the answer. */
-  limitOf(url: string, leastMs: number): number {
+  timeoutMsFor(url: string, leastMs: number): number {
     return Math.max(leastMs, Math.ceil(MARGIN * (this.#stepMs.get(hostOf(url)) ?? 0)));
   }
 
@@ -48,15 +48,15 @@ export class Probes {
   }
 
   /** As `askStatus`, but the limit is on each step, and is at least `leastMs`. */
-  ask(url: string, access: SequencerAccess, leastMs: number, signal?: AbortSignal): Promise<Probed> {
+  ask(url: string, access: SequencerAccess, leastMs: number, signal?: AbortSignal): Promise<SequencerProbeResult> {
     const address = this.#addressOf(url);
-    const limitMs = this.limitOf(url, leastMs);
+    const limitMs = this.timeoutMsFor(url, leastMs);
     const stop = new AbortController();
     const steps = new Steps();
     clearTimeout(address.linger);
     return new Promise((resolve) => {
       let timer: NodeJS.Timeout | undefined;
-      const finish = (answer: Probed): void => {
+      const finish = (answer: SequencerProbeResult): void => {
         if (!address.waiting.delete(finish)) return;
         clearTimeout(timer);
         signal?.removeEventListener('abort', giveUp);

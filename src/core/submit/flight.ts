@@ -3,7 +3,7 @@
 import type { RouteQuery } from '../format/http/routes.js';
 import type { Batch } from './batch.js';
 import type { Sequencers } from './sequencers.js';
-import { WatchedPost, type PostTiming } from './watched-post.js';
+import { MonitoredRequest, type RequestTiming } from './watched-post.js';
 
 export interface FlightOptions {
   url: string;
@@ -12,10 +12,10 @@ export interface FlightOptions {
   id: string;
   /** It is taken only behind the batch before it. */
   isConditional: boolean;
-  timing: PostTiming;
+  timing: RequestTiming;
 }
 
-export class Flight extends WatchedPost {
+export class Flight extends MonitoredRequest {
   /** The calls of the parts before this index have ended. */
   #firstLive = 0;
 

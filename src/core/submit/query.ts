@@ -12,7 +12,7 @@ import type { Height } from '../protocol/types.js';
 import { accessFault, interruptedFault, isAccessCode, type Fault } from './faults.js';
 import { onAbort } from './on-abort.js';
 import { whyNobody, type Sequencers, type Target } from './sequencers.js';
-import { POST_TIMING, WatchedPost } from './watched-post.js';
+import { REQUEST_TIMING, MonitoredRequest } from './watched-post.js';
 
 export interface QueryRequest {
   json: string;
@@ -94,16 +94,16 @@ export class Querier {
     const { forwarding, access } = this.sequencers;
     const query: RouteQuery<'query'> = { chain: `${status.cluster}/${status.lane}`, after };
     throwIfAborted(signal);
-    const post = new WatchedPost(this.sequencers, {
+    const post = new MonitoredRequest(this.sequencers, {
       url,
       route: 'query',
       query,
       body: Buffer.from(json),
       contentType: 'application/json',
-      timing: POST_TIMING,
+      timing: REQUEST_TIMING,
     });
     const unwatch = onAbort(signal, () => post.cancel());
-    const answer = await post.answer({ misses: 1, patienceMs: Math.min(this.giveUpMs, POST_TIMING.attemptMs) });
+    const answer = await post.answer({ misses: 1, patienceMs: Math.min(this.giveUpMs, REQUEST_TIMING.attemptMs) });
     unwatch();
     if (answer.outcome !== 'answered') return { problem: answer.why };
     const body = answer.body.toString('utf8');

@@ -7,7 +7,7 @@ import { seq, type NextStep } from '../errors/steps.js';
 import { clusterIdOf, continues, familyOf, generationOf } from '../format/chain/generation.js';
 import type { Gateway } from '../net/gateway.js';
 import { ForwardingAddresses } from '../sequencer-api/forwarding-addresses.js';
-import { hostOf, Probes, type Probed } from '../sequencer-api/probes.js';
+import { hostOf, SequencerProbes, type SequencerProbeResult } from '../sequencer-api/probes.js';
 import {
   chooseSequencer,
   type RemoteStatus,
@@ -23,7 +23,7 @@ import {
   type Fault,
 } from './faults.js';
 import { Transport, type Credentials, type Pools, type TransportOptions } from './transport.js';
-import { Turns } from './turns.js';
+import { BalancerRotation } from './turns.js';
 import type { Uplink } from './uplink.js';
 
 export type { Credentials };
@@ -54,15 +54,15 @@ export const STATUS_MS = 1000;
 
 export class Sequencers {
   readonly forwarding = new ForwardingAddresses();
-  readonly probes = new Probes();
+  readonly probes = new SequencerProbes();
   readonly uplink: Uplink;
-  readonly turns = new Turns();
+  readonly turns = new BalancerRotation();
   readonly gateway: Gateway;
   /** By address. Each can replace one probe after a 429. */
   readonly #lastStatuses = new Map<string, StatusAnswer>();
   readonly #transport: Transport;
   readonly #sharedPools: Pools | undefined;
-  readonly #checks = new Map<string, Promise<Probed>>();
+  readonly #checks = new Map<string, Promise<SequencerProbeResult>>();
   /** The addresses of the last search. Asking for them again may need the nodes. */
   #lastUrls: readonly string[] = [];
   #wanted: { cluster?: string; lane?: string };
@@ -149,7 +149,7 @@ export class Sequencers {
   }
 
   /** Whether a sequencer lives, while requests wait for it. They share one probe. */
-  check(url: string): Promise<Probed> {
+  check(url: string): Promise<SequencerProbeResult> {
     const running = this.#checks.get(url);
     if (running) return running;
     const access = { ...this.access, agents: this.#pools.probes };
@@ -231,7 +231,7 @@ export class Sequencers {
     }
     const answer = await this.probe(url, signal);
     if (answer.answered) this.#lastStatuses.set(url, answer);
-    const length = answer.answered ? this.turns.toSkip(url) : 0;
+    const length = answer.answered ? this.turns.extraProbeCount(url) : 0;
     await Promise.all(Array.from({ length }, () => this.probe(answer.url, signal)));
     return answer;
   }

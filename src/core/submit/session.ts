@@ -24,9 +24,9 @@ import type { MemoryShares } from './memory-shares.js';
 import { unwatchAbort, watchAbort } from './on-abort.js';
 import { whyNobody, type Sequencers, type Target } from './sequencers.js';
 import { faultOf, isReceipt, verdictsOf, type Miss, type Verdict } from './verdicts.js';
-import { POST_TIMING, type PostTiming } from './watched-post.js';
+import { REQUEST_TIMING, type RequestTiming } from './watched-post.js';
 
-export interface SessionTiming extends PostTiming {
+export interface SessionTiming extends RequestTiming {
   /** The first retry comes at once. Then the pause doubles, up to this. */
   retryMs: number;
 }
@@ -53,7 +53,7 @@ interface Link extends Target {
   answeredAt: number;
 }
 
-const TIMING: SessionTiming = { ...POST_TIMING, retryMs: 100 };
+const TIMING: SessionTiming = { ...REQUEST_TIMING, retryMs: 100 };
 const MOST_MISSED_PROBES = 2;
 const REQUEST_TIMEOUT = 408;
 const FIRST_PAUSE_MS = 5;

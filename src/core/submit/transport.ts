@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { SeqError } from '../errors/errors.js';
 import { Gateway, type HeaderSource } from '../net/gateway.js';
 import type { ClientTls } from '../net/http-call.js';
-import { Agents, type Lender } from '../net/http-pool.js';
+import { ConnectionPool, type Lender } from '../net/http-pool.js';
 import { SharedConnections } from '../net/shared-connections.js';
 import { Uplink } from './uplink.js';
 
@@ -39,7 +39,7 @@ export class Transport {
   /** The cluster of the first sequencer that was admitted, without its generation. */
   clusterId: string | undefined;
   #credentials: Credentials;
-  #pools: Record<keyof Pools | 'shared', Agents>;
+  #pools: Record<keyof Pools | 'shared', ConnectionPool>;
   readonly #sharedRequests = new SharedConnections(() => this.#pools.shared, MAX_SOCKETS);
   readonly #sharedProbes = new SharedConnections(() => this.#pools.shared, MAX_PROBE_SOCKETS);
 
@@ -87,10 +87,10 @@ export class Transport {
   }
 }
 
-function createPools(tls: ClientTls | undefined): Record<keyof Pools | 'shared', Agents> {
+function createPools(tls: ClientTls | undefined): Record<keyof Pools | 'shared', ConnectionPool> {
   return {
-    requests: new Agents(tls, MAX_SOCKETS),
-    probes: new Agents(tls, MAX_PROBE_SOCKETS),
-    shared: new Agents(tls, MAX_SHARED_SOCKETS),
+    requests: new ConnectionPool(tls, MAX_SOCKETS),
+    probes: new ConnectionPool(tls, MAX_PROBE_SOCKETS),
+    shared: new ConnectionPool(tls, MAX_SHARED_SOCKETS),
   };
 }

@@ -6,31 +6,31 @@ import type { HttpAnswer } from '../net/http-call.js';
 import { hostOf } from '../sequencer-api/probes.js';
 
 /** The most sequencers behind one address that are provided for. */
-export const MOST_TURNS = 8;
+export const MAX_BALANCED_SEQUENCERS = 8;
 
-export class Turns {
+export class BalancerRotation {
   /** The hosts that have lost a request since the last one got through. */
   readonly #lost = new Set<string>();
   #skipped = 1;
 
   /** How many turns to spend between a status of this address and the request. */
-  toSkip(url: string): number {
+  extraProbeCount(url: string): number {
     return this.#lost.has(hostOf(url)) ? this.#skipped : 0;
   }
 
   /** No sequencer has answered a request to this address. */
-  lost(url: string): void {
+  recordLost(url: string): void {
     const host = hostOf(url);
-    if (this.#lost.has(host)) this.#skipped = (this.#skipped + 1) % MOST_TURNS;
+    if (this.#lost.has(host)) this.#skipped = (this.#skipped + 1) % MAX_BALANCED_SEQUENCERS;
     this.#lost.add(host);
   }
 
-  gotThrough(): void {
+  recordDelivered(): void {
     this.#lost.clear();
   }
 }
 
 /** A sequencer signs its answers. A balancer that reaches none answers with a status of 500 or more. */
-export function isLost(answer: HttpAnswer): boolean {
+export function isRequestLost(answer: HttpAnswer): boolean {
   return answer.outcome !== 'answered' || (answer.status >= 500 && answer.headers['seq-id'] === undefined);
 }

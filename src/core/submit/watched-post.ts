@@ -4,14 +4,14 @@
 // answers in time rules that out.
 import { HttpExchange, transferMs, type CallStep, type HttpAnswer } from '../net/http-call.js';
 import { formatTarget, RETRY_AGE_HEADER, ROUTES, type RouteQuery } from '../format/http/routes.js';
-import type { Probed } from '../sequencer-api/probes.js';
+import type { SequencerProbeResult } from '../sequencer-api/probes.js';
 import type { RemoteStatus } from '../sequencer-api/sequencer-client.js';
 import { CLIENT_ROUTES } from '../sequencer-api/sequencer-routes.js';
 import { ageMsOf, type SendTime } from './attempts.js';
 import { STATUS_MS, type Credentials, type Sequencers } from './sequencers.js';
-import { isLost } from './turns.js';
+import { isRequestLost } from './turns.js';
 
-export interface PostTiming {
+export interface RequestTiming {
   /** The least limit on each step of a probe. */
   statusMs: number;
   /** The least limit on each step of a new connection. */
@@ -22,18 +22,18 @@ export interface PostTiming {
   watchMs: number;
 }
 
-export interface Post {
+export interface SequencerRequest {
   url: string;
   route: 'submit' | 'submitAfter' | 'query';
-  query: RouteQuery<Post['route']>;
+  query: RouteQuery<SequencerRequest['route']>;
   body: Buffer;
   contentType: string;
-  timing: PostTiming;
+  timing: RequestTiming;
   /** Present if the request repeats items that may be committed. */
   firstAttempt?: SendTime | undefined;
 }
 
-export interface Watch {
+export interface LivenessPolicy {
   /** After this many probes in a row without an answer, the sequencer is left. */
   misses: number;
   /** The longest silence that an upload can excuse. */
@@ -42,11 +42,11 @@ export interface Watch {
   leader?: string | undefined;
 }
 
-export const POST_TIMING: PostTiming = { statusMs: STATUS_MS, connectMs: 1000, attemptMs: 30_000, watchMs: 500 };
+export const REQUEST_TIMING: RequestTiming = { statusMs: STATUS_MS, connectMs: 1000, attemptMs: 30_000, watchMs: 500 };
 const MOST_STRETCH = 16;
 const EXPECTATION_FAILED = 417;
 
-export class WatchedPost {
+export class MonitoredRequest {
   readonly sentAt = performance.now();
   readonly sentAtWallMs = Date.now();
   /** Those with which the request was sent. */
@@ -60,7 +60,7 @@ export class WatchedPost {
 
   constructor(
     private readonly sequencers: Sequencers,
-    private readonly post: Post,
+    private readonly post: SequencerRequest,
   ) {
     this.#answer = this.#send();
   }
@@ -70,11 +70,11 @@ export class WatchedPost {
     this.#exchange.cancel(why);
   }
 
-  async answer(watch: Watch): Promise<HttpAnswer> {
+  async answer(watch: LivenessPolicy): Promise<HttpAnswer> {
     const { sequencers } = this;
     const { url, timing } = this.post;
     // Behind a balancer, the probes may meet all the other sequencers before the one that has the request.
-    const misses = Math.max(watch.misses, sequencers.turns.toSkip(url) + 1);
+    const misses = Math.max(watch.misses, sequencers.turns.extraProbeCount(url) + 1);
     let isOver = false;
     let missed = 0;
     const aliveAt = (): number => Math.max(this.#movedAt, sequencers.probes.answeredAt(url));
@@ -97,8 +97,8 @@ export class WatchedPost {
     const answer = await this.#answer;
     isOver = true;
     clearTimeout(timer);
-    if (isLost(answer)) sequencers.turns.lost(url);
-    else sequencers.turns.gotThrough();
+    if (isRequestLost(answer)) sequencers.turns.recordLost(url);
+    else sequencers.turns.recordDelivered();
     return answer;
   }
 
@@ -107,7 +107,7 @@ export class WatchedPost {
     const { url, route, query, body, contentType, timing, firstAttempt } = this.post;
     const { method } = ROUTES[route];
     const { maxReplyBytes } = CLIENT_ROUTES[route];
-    const { confirmations, stretch } = uplink;
+    const { confirmations, timeoutFactor: stretch } = uplink;
     const headers: Record<string, string> = { 'content-type': contentType };
     if (firstAttempt) headers[RETRY_AGE_HEADER] = String(ageMsOf(firstAttempt));
     // The body does not wait for the confirmation.
@@ -131,7 +131,7 @@ export class WatchedPost {
       body,
       headers,
       limitMs: stretch * (timing.attemptMs + transferMs(uplink.bytes)),
-      connectMs: stretch * probes.limitOf(url, timing.connectMs),
+      connectMs: stretch * probes.timeoutMsFor(url, timing.connectMs),
       sliding: true,
       onStep,
       maxReplyBytes,
@@ -139,23 +139,23 @@ export class WatchedPost {
     const answer = await this.#exchange.answer;
     uplink.bytes -= body.length;
     if (answer.outcome !== 'answered') {
-      if (answer.timedOut) uplink.stretch = Math.min(MOST_STRETCH, 2 * stretch);
+      if (answer.timedOut) uplink.timeoutFactor = Math.min(MOST_STRETCH, 2 * stretch);
       return answer;
     }
     const tookMs = performance.now() - this.sentAt;
     probes.noteRoundTrip(url, tookMs);
-    if (tookMs < timing.attemptMs) uplink.stretch = 1;
+    if (tookMs < timing.attemptMs) uplink.timeoutFactor = 1;
     if (answer.status !== EXPECTATION_FAILED || confirmations === 'refused') return answer;
     uplink.confirmations = 'refused';
     return this.#isCancelled ? { outcome: 'not-sent', why: 'cancelled by the caller' } : this.#send();
   }
 
-  #judge({ status, askedAt }: Probed & { answered: true }, leader: string | undefined): void {
+  #judge({ status, askedAt }: SequencerProbeResult & { answered: true }, leader: string | undefined): void {
     const { url, timing } = this.post;
     if (leader !== undefined && askedAt > this.sentAt && hasLostLead(leader, status))
       return this.cancel(`${leader} no longer leads`);
     // A probe that left later has been answered, so a slow line does not explain that no confirmation has come.
-    const limitMs = this.sequencers.probes.limitOf(url, timing.statusMs);
+    const limitMs = this.sequencers.probes.timeoutMsFor(url, timing.statusMs);
     if (askedAt < this.#unconfirmedAt || performance.now() - this.#unconfirmedAt < limitMs) return;
     this.sequencers.uplink.confirmations = 'doubtful';
     this.#leave(`${url} is reachable, but the existing keep-alive connection has stalled`);

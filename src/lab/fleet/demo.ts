@@ -5,7 +5,7 @@ import { setMaxListeners } from 'node:events';
 import { seq } from '../../core/errors/steps.js';
 import { EXIT, SeqError } from '../../core/errors/errors.js';
 import type { OpenLane } from '../../core/change/lanes/lane-nodes.js';
-import { inTurns } from '../../core/base/in-turns.js';
+import { mapConcurrently } from '../../core/base/in-turns.js';
 import { systemRandom } from '../../core/base/system-clock.js';
 import { submitItems } from '../../core/submit/submit.js';
 import { labKill } from '../act.js';
@@ -82,7 +82,7 @@ export async function fleetDemo(options: FleetDemoOptions): Promise<FleetDemoRep
     .map((first) => Math.round(first!.atMs - atMs))
     .sort((a, b) => a - b);
   report('every line is acknowledged; reading each lane back from the nodes');
-  const compared = await inTurns(loads, READ_AT_ONCE, async ({ lane, lines, firstHeight }) => {
+  const compared = await mapConcurrently(loads, READ_AT_ONCE, async ({ lane, lines, firstHeight }) => {
     const from = { nodes: options.openLane(lane), nodeTimeoutMs: READ_LIMIT_MS, signal };
     return { lane, ...compareItems(lines, await readBack(from, prefix, firstHeight)) };
   });

@@ -1,7 +1,7 @@
 // A reading is all that the screen knows of one lane, or of a fleet, at one moment. Each one extends the history of
 // the one before it. Pure.
 import type { Aim } from '../../core/errors/step-lines.js';
-import type { Judgement } from '../../core/errors/verdicts.js';
+import type { Assessment } from '../../core/errors/verdicts.js';
 import { factOf } from '../../core/format/heartbeat/presence.js';
 import { rateOf, type Overview } from '../../core/inspect/survey/overview.js';
 import { reportForFleet } from '../../core/inspect/survey/fleet-report.js';
@@ -16,7 +16,7 @@ import type { LaneData, LaneState } from './lane-state.js';
 import { loadSample } from './load.js';
 import { slope } from './series.js';
 
-export interface Reading extends Judgement {
+export interface Reading extends Assessment {
   /** On the monotonic clock. */
   at: number;
   wall: number;
@@ -36,7 +36,7 @@ export interface Reading extends Judgement {
   /** With `lane`: the other lanes that the verdict and the report cover too. */
   others?: OtherLanes | null;
   /** With `lane`: the first clause of `seq status`, where a fleet only holds the default lane. */
-  fleetHeadline?: Pick<Judgement, 'verdict' | 'reason'> | undefined;
+  fleetHeadline?: Pick<Assessment, 'verdict' | 'reason'> | undefined;
   leaderChanges: number;
   samples: readonly Sample[];
   log: EventLog;

@@ -4,7 +4,7 @@ import { addRecordedAges } from '../../core/inspect/history/event-log.js';
 import { readRecentTimeline, type Redact } from '../../core/inspect/history/history.js';
 import type { TimelineEntry } from '../../core/inspect/history/timeline.js';
 import type { OtherLanes } from '../../core/inspect/survey/scope.js';
-import type { ReadLane } from '../../core/inspect/survey/survey.js';
+import type { InspectedLane } from '../../core/inspect/survey/survey.js';
 import { bounded } from '../../core/nodes/ask-all.js';
 import { trackFindings, withChanges, withTimeline } from '../model/event-log.js';
 import { initialState, reduce } from '../model/lane.js';
@@ -20,7 +20,7 @@ interface LaneOptions extends Omit<PollOptions, 'state' | 'dispatch' | 'demand' 
   /** With this, the recorded timeline is read too. */
   redact?: Redact;
   /** With this, the report covers the other lanes too. Null where there are none. */
-  readOthers?(own: ReadLane): Promise<OtherLanes | null>;
+  readOthers?(own: InspectedLane): Promise<OtherLanes | null>;
   disconnect?(): Promise<void>;
 }
 
@@ -79,7 +79,7 @@ export class LaneSource implements Source {
     return reading;
   }
 
-  private async refreshInBackground(lane: ReadLane): Promise<void> {
+  private async refreshInBackground(lane: InspectedLane): Promise<void> {
     const { others, timeline } = this;
     const { readOthers, redact: clean, clock, limitMs } = this.options;
     const { cluster, findings, notices, leader, sequencers } = lane.view;

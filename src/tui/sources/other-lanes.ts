@@ -1,7 +1,7 @@
 // What plain `seq status` reads besides the default lane.
 import { SeqError } from '../../core/errors/errors.js';
 import { Scope, type OtherLanes } from '../../core/inspect/survey/scope.js';
-import type { ReadLane } from '../../core/inspect/survey/survey.js';
+import type { InspectedLane } from '../../core/inspect/survey/survey.js';
 import type { StartCommands } from '../../core/inspect/view/cluster-view.js';
 import type { OpenCluster } from '../../core/nodes/discovery/found-cluster.js';
 import { LANES_AT_ONCE } from './source.js';
@@ -9,7 +9,7 @@ import { LANES_AT_ONCE } from './source.js';
 /** An error becomes a finding, because a watch must go on. */
 export async function readOtherLanes(
   cluster: OpenCluster,
-  { probes, view }: ReadLane,
+  { probes, view }: InspectedLane,
   { signal, starts }: { signal: AbortSignal; starts: StartCommands },
 ): Promise<OtherLanes | null> {
   const views = new Map(probes.map(({ id, reply }) => [id, reply]));

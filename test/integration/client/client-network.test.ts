@@ -5,7 +5,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { sequencersOf } from '../../../src/cli/submit/addresses.js';
 import type { NodePort } from '../../../src/core/ports/ports.js';
 import { httpCall } from '../../../src/core/net/http-call.js';
-import { Probes } from '../../../src/core/sequencer-api/probes.js';
+import { SequencerProbes } from '../../../src/core/sequencer-api/probes.js';
 import { Batcher } from '../../../src/core/submit/batch.js';
 import { Sequencers } from '../../../src/core/submit/sequencers.js';
 import { Session } from '../../../src/core/submit/session.js';
@@ -67,12 +67,12 @@ test('probes: an answer comes late → the limit grows; none comes → it stays;
   const server = await serve(new FakeSequencer());
   const slow = await lineOf({ roundTripMs: 100 }).to(server);
   const dead = await lineOf({ roundTripMs: 3_600_000 }).to(server);
-  const probes = new Probes();
+  const probes = new SequencerProbes();
   await until('a late answer', async () => (await probes.ask(slow, {}, 50)).answered);
   for (let round = 0; round < 5; round++) expect(await probes.ask(dead, {}, 50)).toMatchObject({ timedOut: true });
-  expect([probes.limitOf(slow, 50) > 200, probes.limitOf(dead, 50)]).toEqual([true, 50]);
+  expect([probes.timeoutMsFor(slow, 50) > 200, probes.timeoutMsFor(dead, 50)]).toEqual([true, 50]);
   probes.noteRoundTrip(slow, 1);
-  expect(probes.limitOf(slow, 50)).toBe(50);
+  expect(probes.timeoutMsFor(slow, 50)).toBe(50);
 });
 
 test('status: no address answers in time → the next call waits twice as long, until a quick answer', async () => {
@@ -102,7 +102,7 @@ test('network: an attempt stands still beyond its limit → the limit doubles un
   closers.push(() => sequencers.close());
   const session = new Session(sequencers, { giveUpMs: Infinity, timing: { attemptMs: 100 } });
   const { retries } = await session.submit([{ number: 1, key: 'a', data: 'x', bytes: 1 }], {});
-  expect([retries > 0, sequencers.uplink.stretch > 1]).toEqual([true, true]);
+  expect([retries > 0, sequencers.uplink.timeoutFactor > 1]).toEqual([true, true]);
 });
 
 test('network: a leader falls silent under a large batch → it is left for one that answers', async () => {

@@ -1,7 +1,7 @@
 // What the lanes of one serial child wait for (docs/EXEC.md, "Scheduling and timeouts"). Virtual time.
 import { expect, test } from 'vitest';
 import type { ChildEvents } from '../../../src/core/ports/child-process.js';
-import { atOnce } from '../../../src/core/ports/interruptible.js';
+import { runToCompletion } from '../../../src/core/ports/interruptible.js';
 import { makeBlock } from '../../../src/core/format/chain/block.js';
 import { encodeItems } from '../../../src/core/format/chain/items.js';
 import { applyProducer } from '../../../src/core/child/apply.js';
@@ -23,7 +23,7 @@ function fleet(count: number, times: Times, backlog = 0) {
     let freeAt = 0;
     const say = (ms: number, message: object) => {
       freeAt = Math.max(freeAt, clock.now()) + ms;
-      clock.after(freeAt - clock.now(), () => atOnce(events.line(JSON.stringify(message))));
+      clock.after(freeAt - clock.now(), () => runToCompletion(events.line(JSON.stringify(message))));
     };
     say(0, { type: 'hello', protocol: 2, features: ['query', 'snapshot'] });
     const send = (line: string) => {

@@ -1,7 +1,7 @@
 // A child that serves its lanes concurrently hangs or loads slowly (docs/EXEC.md, "Scheduling and timeouts"). Virtual time.
 import { expect, test } from 'vitest';
 import type { ChildEvents } from '../../../src/core/ports/child-process.js';
-import { atOnce } from '../../../src/core/ports/interruptible.js';
+import { runToCompletion } from '../../../src/core/ports/interruptible.js';
 import { readChildReport } from '../../../src/core/format/heartbeat/child-report.js';
 import { applyProducer } from '../../../src/core/child/apply.js';
 import { ChildHost } from '../../../src/core/child/child-host.js';
@@ -19,7 +19,7 @@ function fleet(openMs = 600) {
     const freeAt = new Map<string, number>();
     let isBlocked = false;
     const say = (ms: number, message: object) =>
-      clock.after(ms, () => isBlocked || atOnce(events.line(JSON.stringify(message))));
+      clock.after(ms, () => isBlocked || runToCompletion(events.line(JSON.stringify(message))));
     say(0, { type: 'hello', protocol: 2, features: ['snapshot'] });
     const send = (line: string) => {
       const { type, lane, items } = JSON.parse(line);

@@ -1,7 +1,7 @@
 // A process joins a fleet while its child is still opening the lanes. The real engine, in virtual time.
 import { expect, test } from 'vitest';
 import type { ChildEvents } from '../../../src/core/ports/child-process.js';
-import { atOnce } from '../../../src/core/ports/interruptible.js';
+import { runToCompletion } from '../../../src/core/ports/interruptible.js';
 import type { CommittedBlock } from '../../../src/core/ports/ports.js';
 import { applyProducer } from '../../../src/core/child/apply.js';
 import { ChildHost } from '../../../src/core/child/child-host.js';
@@ -17,7 +17,7 @@ function slowProducers({ clock }: VirtualFleet) {
     let freeAt = 0;
     const say = (afterMs: number, message: object) => {
       freeAt = Math.max(freeAt, clock.now()) + afterMs;
-      clock.after(freeAt - clock.now(), () => atOnce(events.line(JSON.stringify(message))));
+      clock.after(freeAt - clock.now(), () => runToCompletion(events.line(JSON.stringify(message))));
     };
     say(0, { type: 'hello', protocol: 2, features: [] });
     const send = (line: string) => {

@@ -1,6 +1,6 @@
 // A child behind the process port that takes drawn times for its work, each within its timeout, and has one fault.
 import type { ChildEvents, ChildProcess } from '../../../src/core/ports/child-process.js';
-import { atOnce } from '../../../src/core/ports/interruptible.js';
+import { runToCompletion } from '../../../src/core/ports/interruptible.js';
 import type { Prng } from '../random.js';
 import type { SimClock } from '../sim-clock.js';
 import type { Plan } from './plan.js';
@@ -165,7 +165,7 @@ export class SimChild implements ChildProcess {
   }
 
   private say(message: object): void {
-    if (!this.isGone) atOnce(this.events.line(JSON.stringify(message)));
+    if (!this.isGone) runToCompletion(this.events.line(JSON.stringify(message)));
   }
 
   /** Runs on the child's thread: later while that is blocked, and never once it hangs. */

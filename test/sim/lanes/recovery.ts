@@ -7,8 +7,8 @@ import { pause } from '../../../src/core/base/pause.js';
 import type { ClusterIdentity, NodePort } from '../../../src/core/ports/ports.js';
 import type { NodeView } from '../../../src/core/protocol/types.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from '../../../src/core/change/recovery/recovery.js';
-import { postsForRecovery, rosterForRecovery } from '../../../src/core/change/roster/edit-roster.js';
-import type { FolderAtHand } from '../../../src/core/change/recovery/read-store.js';
+import { heartbeatsForRecovery, rosterForRecovery } from '../../../src/core/change/roster/edit-roster.js';
+import type { LocalStoreFolder } from '../../../src/core/change/recovery/read-store.js';
 import { memoryIdentity } from '../../support/memory/memory-node.js';
 import { OneLife } from '../process.js';
 import { Prng } from '../random.js';
@@ -27,7 +27,7 @@ export async function recoverFleet(fleet: SimFleet, hosts = fleet.processes): Pr
       const request = requestOf(fleet, hosts, life, random);
       const { access, cluster, stores } = request;
       if (fleet.plan.autoRecover)
-        request.roster = rosterForRecovery(await postsForRecovery(access, cluster, stores), cluster, stores);
+        request.roster = rosterForRecovery(await heartbeatsForRecovery(access, cluster, stores), cluster, stores);
       const plan = await planRecovery(request);
       const plans = plan.recovers.flatMap(({ result }) => (result?.outcome === 'plan' ? result.plan : []));
       // A careful operator waits for every node and every lane.
@@ -89,7 +89,7 @@ export function portOf(fleet: SimFleet, life: OneLife, identity: ClusterIdentity
   return port;
 }
 
-function folderOf({ id, seats, rosterDisk }: FleetHost, { registry, plan }: SimFleet): FolderAtHand {
+function folderOf({ id, seats, rosterDisk }: FleetHost, { registry, plan }: SimFleet): LocalStoreFolder {
   const held = seats.filter(({ store }) => store.syncedHeight() > 0);
   const entries = [...registry.values()].map((entry) => ({ name: entry.name, text: entryText(entry) }));
   return {

@@ -1,6 +1,6 @@
 // What the store of a simulated process keeps for automatic recovery. A write that was not synced dies with the life.
 import type { RegistryCopy } from '../../../src/core/ports/ports.js';
-import type { StoreAtHand } from '../../../src/core/change/recovery/read-store.js';
+import type { LocalStoreChain } from '../../../src/core/change/recovery/read-store.js';
 import { genesisHash } from '../../../src/core/format/chain/block.js';
 import type { HostPorts } from '../../../src/core/host/ports.js';
 import { CLUSTER } from '../../support/memory/virtual-cluster.js';
@@ -46,7 +46,7 @@ export class RosterDisk {
     };
   }
 
-  private chainOf(lane: string): StoreAtHand | undefined {
+  private chainOf(lane: string): LocalStoreChain | undefined {
     const seat = this.host.seats.find((one) => one.lane.name === lane);
     if (!seat?.isOpened) return undefined;
     const { store, cluster, config } = seat;

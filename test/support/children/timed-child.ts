@@ -1,6 +1,6 @@
 // A child in virtual time whose work takes a given time, and whose signer can be down. It serves any number of lanes.
 import type { ChildEvents, SpawnChild } from '../../../src/core/ports/child-process.js';
-import { atOnce } from '../../../src/core/ports/interruptible.js';
+import { runToCompletion } from '../../../src/core/ports/interruptible.js';
 import type { Clock } from '../../../src/core/ports/ports.js';
 
 /** A test may change these while the child runs. */
@@ -33,7 +33,7 @@ export class TimedChild {
   ) {}
 
   say(message: object): void {
-    if (this.events) atOnce(this.events.line(JSON.stringify(message)));
+    if (this.events) runToCompletion(this.events.line(JSON.stringify(message)));
   }
 
   readonly spawn: SpawnChild = (_, events) => {

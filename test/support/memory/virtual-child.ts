@@ -1,7 +1,7 @@
 // A child that lives in virtual time, behind the process port.
 import type { ChildEvents, ChildProcess, SpawnChild } from '../../../src/core/ports/child-process.js';
 import type { Clock } from '../../../src/core/ports/ports.js';
-import { atOnce } from '../../../src/core/ports/interruptible.js';
+import { runToCompletion } from '../../../src/core/ports/interruptible.js';
 import { readSaved, saved } from './memory-snapshots.js';
 
 /** A sum. An item `timer MS` sets a timer, and the item `hang` is an endless loop. */
@@ -123,6 +123,9 @@ class Child implements ChildProcess {
     if (this.hangs) return;
     const { clock } = this;
     this.freeAt = Math.max(this.freeAt, clock.now()) + afterMs;
-    clock.after(this.freeAt - clock.now(), () => this.isGone || atOnce(this.events.line(JSON.stringify(message))));
+    clock.after(
+      this.freeAt - clock.now(),
+      () => this.isGone || runToCompletion(this.events.line(JSON.stringify(message))),
+    );
   }
 }

@@ -26,7 +26,7 @@ export function refuseBrowsers(request: FastifyRequest): void {
  * then read what the port answers. So only the names of loopback are answered. Health probes are the exception: a
  * supervisor or a balancer sends its own name for the host, and their answers hold nothing of the chain.
  */
-export function refuseOtherNames(request: FastifyRequest): void {
+export function refuseForeignHostHeader(request: FastifyRequest): void {
   const { host } = request.headers;
   if (host === undefined || /^127\.0\.0\.1:\d+$/.test(host)) return;
   if (HEALTH_PROBES.has(request.routeOptions.url ?? '')) return;

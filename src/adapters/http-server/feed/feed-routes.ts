@@ -17,7 +17,7 @@ import type { LargeBlocks } from './large-blocks.js';
 import type { HttpLimits } from '../limits/limits.js';
 import { refuseOtherChain } from '../other-chain.js';
 import type { ReadIndex } from '../../../core/routing/read-index.js';
-import type { Pace } from '../limits/pace.js';
+import type { TimeSlicer } from '../limits/pace.js';
 import { rangeFacts } from '../routes/read-routes.js';
 import { RequestParameters } from '../request-parameters.js';
 import { findStoredLane, requireOnStoredChain, storedSource } from './stored-feed.js';
@@ -31,7 +31,7 @@ export interface FeedRouteOptions extends Pick<FeedOptions, 'stallMs' | 'heartbe
   callers: CallerMeter;
   largeBlocks: LargeBlocks;
   /** Consumers queue apart from all other readers, whose turn would otherwise come after a thousand of them. */
-  consumerPace: Pace;
+  consumerPace: TimeSlicer;
   directory: LaneDirectory;
   limitsOf(api: SequencerApi): HttpLimits;
   limitsFor(maxBlockBytes: number): HttpLimits;

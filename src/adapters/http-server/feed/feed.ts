@@ -16,7 +16,7 @@ import { envelope, failureFrom, unavailable, type HttpFailure } from '../../../c
 import { jsonLine } from '../json-line.js';
 import type { BlockLease, BlockRequest, LargeBlocks } from './large-blocks.js';
 import { movedFailure, movedLine, onMoved } from '../moved.js';
-import type { Pace } from '../limits/pace.js';
+import type { TimeSlicer } from '../limits/pace.js';
 
 /** A reader shows that it is alive by taking this much. */
 export const PIECE_BYTES: number = 64 * 1024;
@@ -109,7 +109,7 @@ export interface FeedOptions {
   /** A reader that takes nothing for this long is dropped. */
   stallMs: number;
   heartbeatMs: number;
-  pace: Pace;
+  pace: TimeSlicer;
   /** For a consumer. Other feeds are few, so each may hold a block of its own. */
   memory?: { blocks: LargeBlocks; lane: string; maxBytes: number } | undefined;
   /** The first height that comes from the store, and not from the backup. */

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { PIECE_BYTES, type Piece } from '../feed/feed.js';
 import { jsonLine } from '../json-line.js';
-import type { Pace } from '../limits/pace.js';
+import type { TimeSlicer } from '../limits/pace.js';
 
 /** A first-in, first-out mutex. */
 export class TurnQueue {
@@ -31,7 +31,7 @@ export class FeedOutput {
 
   constructor(
     private readonly response: ServerResponse,
-    private readonly options: { pace: Pace; stallMs: number; over: AbortSignal },
+    private readonly options: { pace: TimeSlicer; stallMs: number; over: AbortSignal },
   ) {}
 
   get isBlocked(): boolean {

@@ -12,7 +12,7 @@ import { CLUSTER_HEADER } from '../../../core/sequencer-api/lane-feed-stream.js'
 import { envelope, failureFrom, HttpError, stopping, unavailable } from '../../../core/routing/envelope.js';
 import { RELAY_HEADER } from '../../../core/routing/leader-port.js';
 import { BodyReader } from '../limits/body.js';
-import type { Bounds } from '../limits/bounds.js';
+import type { ServerBounds } from '../limits/bounds.js';
 import { callerHeaders } from '../callers/identity.js';
 import { endFeed, feedHeaders } from '../feed/feed.js';
 import type { FeedRouteOptions } from '../feed/feed-routes.js';
@@ -35,7 +35,7 @@ type Shared = 'directory' | 'feeds' | 'limitsFor' | 'indexOf' | 'authorize' | 'c
 export interface LaneFeedOptions extends Pick<FeedRouteOptions, Shared> {
   access: Pick<TokenAccess, 'readable' | 'readScopesOf'>;
   leaders: Pick<HttpLeaders, 'access'>;
-  bounds: Pick<Bounds, 'stallMs' | 'heartbeatMs' | 'holdMs'>;
+  bounds: Pick<ServerBounds, 'stallMs' | 'heartbeatMs' | 'holdMs'>;
 }
 
 interface Call {

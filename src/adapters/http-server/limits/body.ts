@@ -5,7 +5,7 @@
 import type { IncomingMessage } from 'node:http';
 import { HttpError, malformed, unavailable } from '../../../core/routing/envelope.js';
 import type { HttpLimits } from './limits.js';
-import type { Pace } from './pace.js';
+import type { TimeSlicer } from './pace.js';
 import { Shares } from './shares.js';
 
 export interface BodyLane {
@@ -27,7 +27,7 @@ export class BodyReader {
 
   /** `pace`: many bodies may be complete at one moment, and are then used one after the other. */
   constructor(
-    private readonly pace?: Pace,
+    private readonly pace?: TimeSlicer,
     private readonly kind: keyof typeof WORDS = 'submissions',
   ) {}
 
@@ -86,7 +86,7 @@ export class BodyReader {
 }
 
 /** Lets a body of many small chunks take turns with other work. It starts the reading of that body. */
-export function paceChunks(request: IncomingMessage, pace: Pace): void {
+export function paceChunks(request: IncomingMessage, pace: TimeSlicer): void {
   if (request.headers['transfer-encoding'] === undefined) return;
   let chunks = 0;
   request.on('data', () => {

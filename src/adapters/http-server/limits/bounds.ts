@@ -1,7 +1,7 @@
 // The timeouts and connection limits of the HTTP server. limits.ts has the sizes.
 import { mostConnections } from './connections.js';
 
-export interface Bounds {
+export interface ServerBounds {
   /** A submission whose outcome is not known by then is answered as unknown. */
   submitMs: number;
   /** For each step of connecting to the leader, at first. It can be long: a leader is left when its lease ends. */
@@ -24,7 +24,7 @@ export interface Bounds {
   adminConnections: number;
 }
 
-export const DEFAULT_BOUNDS: Bounds = {
+export const DEFAULT_SERVER_BOUNDS: ServerBounds = {
   submitMs: 30_000,
   connectMs: 5000,
   holdMs: 4000,

@@ -7,7 +7,7 @@ import { MIB } from '../../../core/timings/config.js';
 import { paceChunks } from './body.js';
 import { unavailable } from '../../../core/routing/envelope.js';
 import { laneInPath } from '../lanes.js';
-import type { Pace } from './pace.js';
+import type { TimeSlicer } from './pace.js';
 import { routeAt } from '../route-lookup.js';
 
 /** Requests that wait behind another one on their connection. Their refusals make Node stop reading from it. */
@@ -61,7 +61,7 @@ export function limitPipelining(app: FastifyInstance): void {
   });
 }
 
-export function paceCostlyRoutes(app: FastifyInstance, pace: Pace): void {
+export function paceCostlyRoutes(app: FastifyInstance, pace: TimeSlicer): void {
   const awaitTurn: onRequestHookHandler = (request, reply, done) => {
     const turn = pace.turn();
     if (turn === undefined) return done();
@@ -77,7 +77,7 @@ export function paceCostlyRoutes(app: FastifyInstance, pace: Pace): void {
 }
 
 /** The body of a request that is answered without it is still read, and dropped. */
-export function paceUnreadBodies(app: FastifyInstance, pace: Pace): void {
+export function paceUnreadBodies(app: FastifyInstance, pace: TimeSlicer): void {
   app.addHook('onSend', ({ raw }, _reply, payload, done) => {
     if (raw.readableFlowing === null) paceChunks(raw, pace);
     done(null, payload);

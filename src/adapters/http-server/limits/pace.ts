@@ -16,7 +16,7 @@ const BUSY_PAUSE_MS = 50;
 const MOST_REST_MS = 1000;
 
 /** All paces of a server share one. Otherwise the work of one would fill the rest of another. */
-export class Rest {
+export class EventLoopCooldown {
   /** Undefined while work may be done. */
   over: Promise<void> | undefined;
 
@@ -25,14 +25,14 @@ export class Rest {
   }
 }
 
-export class Pace {
+export class TimeSlicer {
   /** Undefined until somebody works in this turn of the event loop. */
   #endsAt: number | undefined;
   readonly #waiting: (() => void)[] = [];
 
   constructor(
     private readonly sliceMs: number,
-    private readonly rest: Rest,
+    private readonly rest: EventLoopCooldown,
   ) {}
 
   /** Undefined: the caller may work now. */

@@ -14,14 +14,14 @@ import { ID_HEADER } from '../../../core/routing/leader-port.js';
 import { jsonLine } from '../json-line.js';
 import { enableLingeringClose } from './lingering-close.js';
 import { listenError, type Listen } from './listen.js';
-import { HEALTH_PROBES, refuseBrowsers, refuseOtherNames } from '../auth/guards.js';
+import { HEALTH_PROBES, refuseBrowsers, refuseForeignHostHeader } from '../auth/guards.js';
 import { limitPipelining, limitUnsentAnswers } from '../limits/load.js';
 import { routeAt } from '../route-lookup.js';
 import { limitSlowBodies } from '../limits/slow-bodies.js';
 import type { TokenAccess } from '../auth/token-access.js';
 import { laneUrl } from '../lanes.js';
 import type { HttpToken } from '../auth/tokens.js';
-import type { Bounds } from '../limits/bounds.js';
+import type { ServerBounds } from '../limits/bounds.js';
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -95,7 +95,7 @@ interface AppOptions {
 export function createApp(
   options: AppOptions,
   access: TokenAccess,
-  bounds: Bounds,
+  bounds: ServerBounds,
   asksClients: boolean,
 ): FastifyInstance {
   // Says who answers: an address may lead to another sequencer than the one that announced it.
@@ -210,7 +210,7 @@ function refuseUnread(socket: Duplex, id: string, error: { code?: string; messag
 function guardsOf(options: AppOptions, access: TokenAccess): ((request: FastifyRequest) => void)[] {
   if (options.tokens !== undefined) return [access.authorize];
   // A certificate is proof of the name already.
-  return [refuseBrowsers, ...(options.tls ? [] : [refuseOtherNames])];
+  return [refuseBrowsers, ...(options.tls ? [] : [refuseForeignHostHeader])];
 }
 
 function sendFailure(reply: FastifyReply, error: unknown): void {

@@ -1,13 +1,13 @@
 // Detects a hung or unreachable process while relayed requests wait for it. A follower learns of that from the lane's
 // lease, which a relay does not watch. All requests to one process share one probe.
-import { GrowingLimit } from '../../../core/net/growing-limit.js';
+import { AdaptiveTimeout } from '../../../core/net/growing-limit.js';
 
 /** `misses`: how many probes in a row have failed. */
 export type OnSilence = (misses: number) => void;
 
 interface Watched {
   waiters: Set<OnSilence>;
-  timeout: GrowingLimit;
+  timeout: AdaptiveTimeout;
   /** The later of its last response and the start of the wait. */
   quietSince: number;
   usedAt: number;
@@ -52,7 +52,7 @@ export class Liveness {
   }
 
   #add(url: string): Watched {
-    const timeout = new GrowingLimit(MIN_PROBE_TIMEOUT_MS);
+    const timeout = new AdaptiveTimeout(MIN_PROBE_TIMEOUT_MS);
     const watched = { waiters: new Set<OnSilence>(), timeout, quietSince: 0, usedAt: 0, misses: 0, isProbing: false };
     this.#byUrl.set(url, watched);
     return watched;

@@ -27,7 +27,7 @@ import type { FeedSlots } from '../feed/feed-slots.js';
 import type { HttpLeaders } from '../../peer-client/http-leaders.js';
 import type { HttpLimits } from '../limits/limits.js';
 import { movedFailure, redirectedPath } from '../moved.js';
-import type { Pace } from '../limits/pace.js';
+import type { TimeSlicer } from '../limits/pace.js';
 import { QUERY_BODY_LIMITS } from '../routes/query-routes.js';
 import type { RequestParameters } from '../request-parameters.js';
 import type { Shares } from '../limits/shares.js';
@@ -52,7 +52,7 @@ export interface RelayOptions {
   authorizeFeed(request: FastifyRequest): void;
   limitsFor(maxBlockBytes: number): HttpLimits;
   bounds: { submitMs: number; holdMs: number; stallMs: number; heartbeatMs: number };
-  bodyPace: Pace;
+  bodyPace: TimeSlicer;
   queryBodies: BodyReader;
   submissions: Quota & { answeredAt: number };
   reads: Quota;

@@ -1,11 +1,11 @@
 // Reads the items of a submission from its headers and its body.
 import type { FastifyRequest } from 'fastify';
-import { atOnce, type Interruptible } from '../../../core/ports/interruptible.js';
+import { runToCompletion, type Interruptible } from '../../../core/ports/interruptible.js';
 import type { Clock, SequencerApi } from '../../../core/ports/ports.js';
 import { NDJSON, RETRY_AGE_HEADER } from '../../../core/format/http/routes.js';
 import { HttpError } from '../../../core/routing/envelope.js';
 import type { HttpLimits } from '../limits/limits.js';
-import type { Pace } from '../limits/pace.js';
+import type { TimeSlicer } from '../limits/pace.js';
 import { RequestParameters } from '../request-parameters.js';
 import { countLines, parseBatch, type ParsedBatch } from './submission-batch.js';
 import { LINES_AT_ONCE, parseSingle } from './submission.js';
@@ -27,13 +27,13 @@ export async function describeSubmission(
   request: FastifyRequest,
   body: Buffer,
   limits: HttpLimits,
-  pace: Pace,
+  pace: TimeSlicer,
 ): Promise<{ items: number; isKeyed: boolean }> {
   rejectEncodedBody(request);
   const isBatch = isNdjson(typeOf(request));
   const count = isBatch ? countLines(body, limits) : 1;
   const parsing = parseBody(request, body, isBatch, limits);
-  const { items } = count > LINES_AT_ONCE ? await pace.inSteps(parsing) : atOnce(parsing);
+  const { items } = count > LINES_AT_ONCE ? await pace.inSteps(parsing) : runToCompletion(parsing);
   return { items: count, isKeyed: items.every(({ key }) => key !== undefined) };
 }
 

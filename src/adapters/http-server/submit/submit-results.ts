@@ -13,7 +13,7 @@ import {
 } from '../../../core/ports/state-machine.js';
 import type { Height } from '../../../core/protocol/types.js';
 import { HOP_HEADER, RESULT_TIMEOUT_HEADER } from '../../../core/routing/leader-port.js';
-import type { Pace } from '../limits/pace.js';
+import type { TimeSlicer } from '../limits/pace.js';
 import type { RequestParameters } from '../request-parameters.js';
 
 /** How long a committed item waits for a child that is not working on its lane: the timeout of a small block. */
@@ -52,7 +52,7 @@ export async function withResults(
   answer: string,
   api: SequencerApi,
   parameters: RequestParameters<'submit' | 'submitAfter'>,
-  pace: Pace,
+  pace: TimeSlicer,
   dueAt: number,
 ): Promise<string> {
   const lines = answer.split('\n');
@@ -89,7 +89,7 @@ export async function withResults(
 async function resultsOf(
   open: OpenReceipt[],
   api: SequencerApi,
-  pace: Pace,
+  pace: TimeSlicer,
   dueAt: number,
 ): Promise<(receipt: OpenReceipt) => ItemResult> {
   const { machine } = api;

@@ -9,7 +9,7 @@ import type { ServerResponse } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { ErrorCode } from '../../../core/errors/error-codes.js';
 import type { LoadApi } from '../../../core/ports/load.js';
-import { atOnce } from '../../../core/ports/interruptible.js';
+import { runToCompletion } from '../../../core/ports/interruptible.js';
 import type { BatchOrder, Item, SequencerApi, SubmitOutcome } from '../../../core/ports/ports.js';
 import { NDJSON } from '../../../core/format/http/routes.js';
 import type { BodyReader } from '../limits/body.js';
@@ -32,7 +32,7 @@ import { escapeLineBreaks, jsonLine } from '../json-line.js';
 import type { HttpLimits } from '../limits/limits.js';
 import type { ProcessMetrics } from '../metrics/process-metrics.js';
 import { refuseOtherChain } from '../other-chain.js';
-import type { Pace } from '../limits/pace.js';
+import type { TimeSlicer } from '../limits/pace.js';
 import type { RecentSubmissions } from './recent-submissions.js';
 import { RequestParameters } from '../request-parameters.js';
 import type { Shares } from '../limits/shares.js';
@@ -57,8 +57,8 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   /** Shared by all paths of the server: it bounds what they hold together. */
   bodies: BodyReader;
   /** That of `bodies`. */
-  bodyPace: Pace;
-  resultPace: Pace;
+  bodyPace: TimeSlicer;
+  resultPace: TimeSlicer;
   limitsOf(api: SequencerApi): HttpLimits;
   metrics: ProcessMetrics;
   callers: CallerMeter;
@@ -120,7 +120,8 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
             `${MOST_HELD_ITEMS} items)`,
         );
       const parsing = parseBody(request, sent, batch, limits, api);
-      const { items, body, keysInHeader } = count > LINES_AT_ONCE ? await bodyPace.inSteps(parsing) : atOnce(parsing);
+      const { items, body, keysInHeader } =
+        count > LINES_AT_ONCE ? await bodyPace.inSteps(parsing) : runToCompletion(parsing);
       refuseOtherChain(parameters.get('chain'), api);
       if (!submissions.shares.hasRoom(routing.lane, 1, submissions.mostOfLane))
         throw unavailable(

@@ -46,7 +46,7 @@ export function setAsideStray(dir: string, watcher: JournalWatcher): void {
 }
 
 /** The caller holds the writer's lock. Throws STORE_UNREADABLE or STORE_WRITE_FAILED. */
-export async function settleJournal(environment: Environment, dir: string, watcher: JournalWatcher): Promise<void> {
+export async function replayJournal(environment: Environment, dir: string, watcher: JournalWatcher): Promise<void> {
   const path = journalPath(dir);
   const hasJournal = readCheckpoint(environment) !== undefined || journaledChains(environment).length > 0;
   const isAccepted = exists(acceptLossPath(dir));

@@ -22,7 +22,7 @@ import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from 
 import { chainPath, markFirstChain, openFirstChain, replaceFirstChain, type FirstChain } from './first-layout.js';
 import { chainsIn, isOfFleet } from './fleet-mark.js';
 import { noStore } from '../journal/checkpoint.js';
-import { settleJournal, type JournalWatcher } from '../journal/settle.js';
+import { replayJournal, type JournalWatcher } from '../journal/settle.js';
 import { countBlocksToRebuild, rebuildLegacyTable } from '../keys/legacy-table.js';
 import { FORMAT_VERSION, heightKey } from '../records/records.js';
 import { rewriteCorrected } from '../integrity/repair-metadata.js';
@@ -116,7 +116,7 @@ export async function downgrade(dir: string, lane: string, watcher: Downgrading 
     if (!existsInStore(dir, lanesPath(dir))) return await alreadyThere(dir, lane, []);
     const lanes = (environment = openEnvironment(dir, lanesPath(dir), { afterCrash: lock.afterCrash }));
     await rewriteCorrected(lanes, dir);
-    await settleJournal(lanes, dir, watcher);
+    await replayJournal(lanes, dir, watcher);
     if ((watcher.to ?? '0.1.0') !== '0.1.0') {
       await rebuildKeyTables(lanes, dir, lanesIn(lanes), watcher);
       return { outcome: 'settled', height: lastHeight(laneFile(lanes, lane)) };

@@ -1,7 +1,7 @@
 // The lines of `seq status -o wide` about callers and consumers. Pure.
 import type { CallerSummary } from '../../../core/inspect/view/sequencers/callers.js';
 import { latencyText, rateText } from '../../../core/inspect/view/sequencers/lane-load.js';
-import { count } from '../../../core/inspect/view/text/words.js';
+import { formatCount } from '../../../core/inspect/view/text/words.js';
 
 export function callerFacts({ callers, consumers }: CallerSummary): [name: string, value: string][] {
   return [
@@ -13,9 +13,9 @@ export function callerFacts({ callers, consumers }: CallerSummary): [name: strin
       ];
     }),
     ...(consumers ?? []).map((one): [string, string] => {
-      const feeds = `${count(one.feeds, 'feed')}${one.lane && ` of ${one.lane}`} at ${one.sequencer}`;
+      const feeds = `${formatCount(one.feeds, 'feed')}${one.lane && ` of ${one.lane}`} at ${one.sequencer}`;
       const lag =
-        one.lagBlocks === 0 ? 'no lag' : `${count(one.lagBlocks, 'block')} behind (${latencyText(one.lagMs)})`;
+        one.lagBlocks === 0 ? 'no lag' : `${formatCount(one.lagBlocks, 'block')} behind (${latencyText(one.lagMs)})`;
       return ['consumer', `${nameText(one)}: ${feeds}, ${one.blocksPerSecond} blocks/s, ${lag}`];
     }),
   ];

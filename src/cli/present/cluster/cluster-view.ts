@@ -5,8 +5,8 @@ import { namesText } from '../../../core/text/names-text.js';
 import { serverName } from '../../../core/text/server-name.js';
 import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
 import { laneLoad } from '../../../core/inspect/view/sequencers/lane-load.js';
-import type { Summary } from '../../../core/inspect/view/planner/consequences.js';
-import { type PowerCut } from '../../../core/inspect/view/sequencers/power-cut.js';
+import type { FindingSummary } from '../../../core/inspect/view/planner/consequences.js';
+import { type AutoRecoveryOutlook } from '../../../core/inspect/view/sequencers/power-cut.js';
 import { type RestartSafety } from '../../../core/inspect/view/nodes/restart-safety.js';
 import type { SequencerRow } from '../../../core/inspect/view/sequencers/presence.js';
 import type { Data, Line } from '../../output/outputs.js';
@@ -28,9 +28,9 @@ export type ClusterData = Pick<
 /** `only`: the nodes that are shown (`--on`). `summary`: the findings, if the reader is at a terminal. */
 export function laneDetails(
   view: ClusterView,
-  { restart, powerCut }: { restart: RestartSafety; powerCut: PowerCut },
+  { restart, powerCut }: { restart: RestartSafety; powerCut: AutoRecoveryOutlook },
   only: readonly string[] | null,
-  summary: Summary | undefined,
+  summary: FindingSummary | undefined,
 ): Result<LaneData> {
   const isBrief = summary !== undefined;
   const nodes = view.nodes.filter((n) => only === null || only.includes(n.id));
@@ -98,7 +98,7 @@ function briefNodeTable(nodes: readonly NodeRow[], view: ClusterView): Table {
 }
 
 /** A terminal gets the same remarks of several replicas once, and no failure that a finding describes. */
-function aboutChildren({ sequencers }: ClusterView, summary: Summary | undefined): string[] {
+function aboutChildren({ sequencers }: ClusterView, summary: FindingSummary | undefined): string[] {
   if (summary === undefined) return sequencers.flatMap(({ id, child }) => remarksOn(id, child));
   const rows = sequencers.map(({ id, child }) => ({
     id,

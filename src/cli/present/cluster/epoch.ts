@@ -3,17 +3,17 @@
 import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
 import { withFlags } from '../../../core/errors/given-step.js';
 import { seq, type GivenStep, type NextStep } from '../../../core/errors/steps.js';
-import { judgementOf, ok, type Judgement } from '../../../core/errors/verdicts.js';
+import { assessmentOf, ok, type Assessment } from '../../../core/errors/verdicts.js';
 import type { HealDone, HealPlan } from '../../../core/change/leadership/epoch.js';
 import { MAX_EPOCH_LEAP } from '../../../core/protocol/types.js';
 import { deleteEpoch, type EpochView } from '../../../core/inspect/view/nodes/epochs.js';
 import type { ResultOf, Table } from '../result.js';
 import { saidByAll } from '../../../core/inspect/view/standstill.js';
 
-function evaluateEpochs({ leader, reference, rows, view }: EpochView, lane: string): Judgement {
+function evaluateEpochs({ leader, reference, rows, view }: EpochView, lane: string): Assessment {
   // Epochs that agree are no good news while nobody can lead.
   const stands = saidByAll(view);
-  if (stands !== null) return judgementOf(stands);
+  if (stands !== null) return assessmentOf(stands);
   const ids = (some: typeof rows): string => some.map((row) => row.id).join(', ');
   const below = rows.filter((row) => row.standing === 'below');
   const above = rows.filter((row) => row.standing === 'above');
@@ -82,7 +82,7 @@ export function healEffect(plan: HealPlan): string[] {
 }
 
 /** The verdict of `seq epoch show`, except that a node which could not be healed is never OK. */
-function evaluateHeal({ plan, epochs }: HealDone, lane: string): Judgement {
+function evaluateHeal({ plan, epochs }: HealDone, lane: string): Assessment {
   const own = evaluateEpochs(epochs, lane);
   const { view } = epochs;
   if (own.verdict !== 'OK' || plan.skipped.length === 0 || view.verdict === 'OK') return own;

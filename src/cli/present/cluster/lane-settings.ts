@@ -1,7 +1,7 @@
 // The agreed settings as lines of `seq status -o wide`, under the names of their flags. Pure.
 import { formatSettingValue } from '../../../core/text/setting-text.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
-import { count } from '../../../core/inspect/view/text/words.js';
+import { formatCount } from '../../../core/inspect/view/text/words.js';
 import { NUMERIC_SETTINGS } from '../../../core/protocol/lane-settings.js';
 import { producerText } from '../../../core/protocol/producers.js';
 
@@ -33,6 +33,6 @@ export function fleetSettingsFacts(lanes: readonly { name: string; settings: Set
   }
   return [...groups].map(([text, names]) => [
     'settings',
-    `${text} (${names.length > MAX_NAMED_LANES ? count(names.length, 'lane') : names.join(', ')})`,
+    `${text} (${names.length > MAX_NAMED_LANES ? formatCount(names.length, 'lane') : names.join(', ')})`,
   ]);
 }

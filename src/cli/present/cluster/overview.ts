@@ -4,8 +4,8 @@ import { blank, seq } from '../../../core/errors/steps.js';
 import type { GroupSummary } from '../../../core/fleet/groups.js';
 import { LANE_ORDERS, type Overview, type LaneOrder, type LaneRow } from '../../../core/inspect/survey/overview.js';
 import { worstFirst } from '../../../core/inspect/survey/whole.js';
-import type { Summary } from '../../../core/inspect/view/planner/consequences.js';
-import type { PowerCut } from '../../../core/inspect/view/sequencers/power-cut.js';
+import type { FindingSummary } from '../../../core/inspect/view/planner/consequences.js';
+import type { AutoRecoveryOutlook } from '../../../core/inspect/view/sequencers/power-cut.js';
 import type { Data, Line } from '../../output/outputs.js';
 import { allKeys } from '../all-keys.js';
 import type { Result, ResultOf, Table } from '../result.js';
@@ -41,8 +41,8 @@ export function listResult(
 /** The details of `seq status --lanes`. A terminal shows only the worst lanes. */
 export function fleetDetails(
   survey: Overview,
-  powerCut: PowerCut,
-  summary: Summary | undefined,
+  powerCut: AutoRecoveryOutlook,
+  summary: FindingSummary | undefined,
 ): Result<Omit<Data<'lane.ls'>, keyof ClusterData>, Line<'lane.ls'>> {
   const { whole, report, sequencers } = survey;
   const brief = summary !== undefined;

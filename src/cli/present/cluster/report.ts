@@ -7,7 +7,7 @@ import {
   type ClusterFinding,
   type ClusterNotice,
 } from '../../../core/inspect/view/planner/cluster-report.js';
-import type { Entry } from '../../../core/inspect/view/planner/consequences.js';
+import type { SummaryEntry } from '../../../core/inspect/view/planner/consequences.js';
 import { addedClauses, findingClauses, findingText } from '../../../core/inspect/view/text/report-text.js';
 import {
   describeWork,
@@ -17,7 +17,7 @@ import {
   workSteps,
   type UnfinishedWork,
 } from '../../../core/inspect/view/unfinished.js';
-import { count } from '../../../core/inspect/view/text/words.js';
+import { formatCount } from '../../../core/inspect/view/text/words.js';
 import type { Data } from '../../output/outputs.js';
 import { allKeys } from '../all-keys.js';
 import type { ListedFinding } from '../result.js';
@@ -38,7 +38,7 @@ export function selectFindings({ findings, notices, counted: [first] }: ScopedRe
   return first ? [first, ...others] : others;
 }
 
-export function entryClauses(entry: Entry, ownLane: string): string[] {
+export function entryClauses(entry: SummaryEntry, ownLane: string): string[] {
   const { found } = entry;
   const own = findingClauses(found, ownLane);
   const dated = found.verdict ? own.with(-1, withAge(own.at(-1)!, found)) : own;
@@ -46,7 +46,11 @@ export function entryClauses(entry: Entry, ownLane: string): string[] {
 }
 
 /** What follows the headline. Without the `entries` of a terminal, every finding has its own. */
-export function listFindings(report: ScopedReport, ownLane: string, entries?: readonly Entry[]): ListedFinding[] {
+export function listFindings(
+  report: ScopedReport,
+  ownLane: string,
+  entries?: readonly SummaryEntry[],
+): ListedFinding[] {
   const all = entries ?? selectFindings(report).map((found) => ({ found, causes: [], alike: [], results: [] }));
   return all.slice(report.counted.length > 0 ? 1 : 0).map((entry): ListedFinding => {
     const { found, causes } = entry;
@@ -97,7 +101,7 @@ export function findingFacts({ findings }: ScopedReport): [string, string][] {
   return findings.map(({ code, subject, lanes, impact, ageMs, isMinAge }) => {
     const parts = [
       subject.kind === 'lane' ? code : `${code} of ${subject.kind} ${subject.id}`,
-      ...(lanes.length > 1 ? [count(lanes.length, 'lane')] : []),
+      ...(lanes.length > 1 ? [formatCount(lanes.length, 'lane')] : []),
       ...(impact === 'callers' ? ['harms callers'] : []),
       ageMs === null ? 'start unknown' : beganText(ageMs, isMinAge),
     ];

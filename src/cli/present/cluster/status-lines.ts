@@ -11,15 +11,19 @@ import { copiesText, laneCopies } from '../../../core/inspect/view/sequencers/co
 import { delaysText, findDelays } from '../../../core/inspect/view/sequencers/delays.js';
 import { fleetLoadText, laneLoad, loadText } from '../../../core/inspect/view/sequencers/lane-load.js';
 import { isUsedByLeaderOnly } from '../../../core/inspect/view/nodes/leader-view.js';
-import type { Summary } from '../../../core/inspect/view/planner/consequences.js';
-import { powerCutOfAll, powerCutText, type PowerCut } from '../../../core/inspect/view/sequencers/power-cut.js';
+import type { FindingSummary } from '../../../core/inspect/view/planner/consequences.js';
+import {
+  predictAutoRecoveryForAll,
+  autoRecoveryOutlookText,
+  type AutoRecoveryOutlook,
+} from '../../../core/inspect/view/sequencers/power-cut.js';
 import {
   marginText,
   restartSafety,
   unsafeRestart,
   type RestartSafety,
 } from '../../../core/inspect/view/nodes/restart-safety.js';
-import { count } from '../../../core/inspect/view/text/words.js';
+import { formatCount } from '../../../core/inspect/view/text/words.js';
 import { isMinCommitted } from '../../../core/inspect/view/nodes/write-refusal.js';
 import type { Fact } from '../result.js';
 import { seconds } from './cluster-view.js';
@@ -27,7 +31,7 @@ import { seconds } from './cluster-view.js';
 export const UNREAD_LANES = { verdict: 'UNKNOWN', reason: 'reading the lanes timed out', counts: null } as const;
 
 /** `summary`: the findings above these lines, if the reader is at a terminal. */
-export function statusLines(status: Status, summary: Summary | undefined): Fact[] {
+export function statusLines(status: Status, summary: FindingSummary | undefined): Fact[] {
   const isBrief = summary !== undefined;
   const { own, others, isPattern, fleet, report } = status;
   const { view } = own;
@@ -76,15 +80,15 @@ export function copiesLines({ own: { view }, others, isPattern, fleet, processes
 }
 
 /** Covers all the lanes that were read. */
-export function restartOf({ own, others }: Status): RestartSafety {
+export function restartSafetyOf({ own, others }: Status): RestartSafety {
   const risk = others && (others.survey?.restartUnsafe ?? 'the other lanes were not read');
   return risk ? unsafeRestart(risk) : restartSafety(own.view);
 }
 
-export function powerCutOf({ own: { name, view }, others }: Status): PowerCut {
+export function autoRecoveryOutlookOf({ own: { name, view }, others }: Status): AutoRecoveryOutlook {
   // Without a quorum, nothing shows whether the cluster has other lanes.
   const mayHaveOthers = name === DEFAULT_LANE && view.verdict !== 'OK' && view.verdict !== 'WARN';
-  return others || mayHaveOthers ? powerCutOfAll(view.powerCut, others?.survey?.manual) : view.powerCut;
+  return others || mayHaveOthers ? predictAutoRecoveryForAll(view.powerCut, others?.survey?.manual) : view.powerCut;
 }
 
 function leaderText(view: ClusterView): string {
@@ -129,13 +133,13 @@ function fleetLines(survey: Overview, isBrief: boolean): Fact[] {
 
 function fleetMarginText({ margin, whole }: Overview): string | null {
   if (margin === null) return null;
-  if (margin > 0) return `${count(margin, 'more node')} can fail in every lane`;
+  if (margin > 0) return `${formatCount(margin, 'more node')} can fail in every lane`;
   const weakest = 'the lane with the fewest healthy nodes';
   if (margin === 0) return `no more nodes can fail in ${weakest}`;
-  return whole.verdict === 'UNKNOWN' ? 'unknown' : `${weakest} is ${count(-margin, 'node')} short of a quorum`;
+  return whole.verdict === 'UNKNOWN' ? 'unknown' : `${weakest} is ${formatCount(-margin, 'node')} short of a quorum`;
 }
 
-function riskLines(status: Status, summary: Summary | undefined): Fact[] {
+function riskLines(status: Status, summary: FindingSummary | undefined): Fact[] {
   const isBrief = summary !== undefined;
   const { format } = status.own.view;
   const lines = [...restartLines(status, isBrief), ...powerCutLines(status, summary)];
@@ -148,7 +152,7 @@ function riskLines(status: Status, summary: Summary | undefined): Fact[] {
 
 function restartLines(status: Status, isBrief: boolean): Fact[] {
   const { own, others, report } = status;
-  const { safe, why } = restartOf(status);
+  const { safe, why } = restartSafetyOf(status);
   if (!isBrief) return [['restart', why]];
   const margin = Math.min(own.view.margin, others?.survey?.margin ?? Infinity);
   // A critical verdict and a margin of zero already say that no node may be stopped.
@@ -156,9 +160,9 @@ function restartLines(status: Status, isBrief: boolean): Fact[] {
   return [['restart', report.findings.length > 0 ? 'do not restart a Redis server now' : why]];
 }
 
-function powerCutLines(status: Status, summary: Summary | undefined): Fact[] {
+function powerCutLines(status: Status, summary: FindingSummary | undefined): Fact[] {
   const { headline, findings } = status.report;
-  const powerCut = powerCutOf(status);
+  const powerCut = autoRecoveryOutlookOf(status);
   const { recovers, why, faults } = powerCut;
   // During an outage the outage comes first. The finding about an absent store says the same.
   const isCovered = headline.verdict === 'CRIT' || findings.some(({ code }) => code === 'STORE_ABSENT');
@@ -169,7 +173,7 @@ function powerCutLines(status: Status, summary: Summary | undefined): Fact[] {
   return [
     [
       'power cut',
-      powerCutText(powerCut),
+      autoRecoveryOutlookText(powerCut),
       ['automatic recovery', `${state} (${isResult ? 'because of the fault above' : why})`],
     ],
   ];

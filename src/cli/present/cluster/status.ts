@@ -1,7 +1,7 @@
 // The Result of `seq status`: the cluster report, followed by the details of one lane or the table of many. Pure.
 import type { Status } from '../../../core/inspect/report/status.js';
 import { overallVerdict } from '../../../core/inspect/survey/scoped-report.js';
-import { Summary } from '../../../core/inspect/view/planner/consequences.js';
+import { FindingSummary } from '../../../core/inspect/view/planner/consequences.js';
 import { summarizeCallers, withCallersOf } from '../../../core/inspect/view/sequencers/callers.js';
 import { prefixed } from '../../../core/inspect/view/text/report-text.js';
 import { describeWork } from '../../../core/inspect/view/unfinished.js';
@@ -14,7 +14,7 @@ import { windowFact } from './dedup-window.js';
 import { locksData, withLocks } from './locks.js';
 import { fleetDetails, groupTable } from './overview.js';
 import { entryClauses, findingFacts, listFindings, listUnfinished, reportData, selectFindings } from './report.js';
-import { copiesLines, powerCutOf, restartOf, statusLines, UNREAD_LANES } from './status-lines.js';
+import { copiesLines, autoRecoveryOutlookOf, restartSafetyOf, statusLines, UNREAD_LANES } from './status-lines.js';
 
 interface StatusDisplay {
   /** For a terminal, which shows only what needs attention. */
@@ -26,9 +26,9 @@ interface StatusDisplay {
 export function statusResult(read: Status, { isBrief = false, on = null }: StatusDisplay = {}): ResultOf<'status'> {
   const { fleet, own } = read;
   const status = fleet ? { ...read, others: { survey: fleet.survey, sources: [] }, report: fleet.report } : read;
-  const powerCut = powerCutOf(status);
+  const powerCut = autoRecoveryOutlookOf(status);
   const summary = isBrief ? summarize(status) : undefined;
-  const details = laneDetails(own.view, { restart: restartOf(status), powerCut }, on, summary);
+  const details = laneDetails(own.view, { restart: restartSafetyOf(status), powerCut }, on, summary);
   const { verdict, reason, counts } = status.others?.survey?.whole ?? UNREAD_LANES;
   const lanes = status.others ? { verdict, reason, counts } : undefined;
   const data = { findings: allKeys(status.report.counted), ...details.data, lanes };
@@ -41,13 +41,13 @@ export function statusResult(read: Status, { isBrief = false, on = null }: Statu
 /** For `--lanes`. */
 export function fleetStatusResult(status: Status, { isBrief = false }: StatusDisplay = {}): ResultOf<'lane.ls'> {
   const summary = isBrief ? summarize(status) : undefined;
-  return withReport(fleetDetails(status.others!.survey!, powerCutOf(status), summary), status, summary);
+  return withReport(fleetDetails(status.others!.survey!, autoRecoveryOutlookOf(status), summary), status, summary);
 }
 
 function withReport<Details, Row>(
   details: Result<Details, Row>,
   status: Status,
-  summary: Summary | undefined,
+  summary: FindingSummary | undefined,
 ): Result<Details & ClusterData, Row> {
   const { own, others, report } = status;
   const isBrief = summary !== undefined;
@@ -100,8 +100,8 @@ function withReport<Details, Row>(
   return withLocks(isBrief ? asSummary(result) : result, status.locks);
 }
 
-function summarize({ report }: Status): Summary {
-  return new Summary(selectFindings({ ...report, notices: briefNotices(report) }));
+function summarize({ report }: Status): FindingSummary {
+  return new FindingSummary(selectFindings({ ...report, notices: briefNotices(report) }));
 }
 
 /** Past failovers get no step beside a present fault, and say nothing about a missing quorum. */

@@ -4,12 +4,12 @@ import { stepLine } from '../../../core/errors/step-lines.js';
 import { withFlags } from '../../../core/errors/given-step.js';
 import { advice, distinct, seq, type GivenStep, type NextStep } from '../../../core/errors/steps.js';
 import { EXIT } from '../../../core/errors/errors.js';
-import { ok, type Judgement } from '../../../core/errors/verdicts.js';
+import { ok, type Assessment } from '../../../core/errors/verdicts.js';
 import type { RepairPlan, RepairStep, Undecidable } from '../../../core/change/repair/plan.js';
 import type { Repaired } from '../../../core/change/repair/repair.js';
 import type { Undone } from '../../../core/change/repair/undo.js';
 import { withStandstill } from '../../../core/inspect/view/standstill.js';
-import { count, verb } from '../../../core/inspect/view/text/words.js';
+import { formatCount, verb } from '../../../core/inspect/view/text/words.js';
 import type { Fact, ResultOf } from '../result.js';
 
 const SHORT = 8;
@@ -32,7 +32,7 @@ function digestFact({ digest }: RepairPlan): [name: string, value: string] {
 }
 
 /** `apply`: the steps that carry the plan out. */
-function judgeStreams(plan: RepairPlan, apply: readonly NextStep[]): Judgement {
+function judgeStreams(plan: RepairPlan, apply: readonly NextStep[]): Assessment {
   const { steps, undecidable, obstacles, findings, hand, goal } = plan;
   const isPossible = steps.length > obstacles.length;
   const next = distinct([
@@ -255,11 +255,11 @@ export function provenResult(
   // Whether the streams are repaired is one question, and the exit code answers it. The verdict is the same as in every
   // other command.
   const planned = judgeStreams(plan, [seq('repair')]);
-  const proven: Judgement =
+  const proven: Assessment =
     planned.verdict === 'OK' && violations.total > 0
       ? {
           verdict: 'CRIT',
-          reason: `${count(violations.total, 'violation')}; ${violations.first}`,
+          reason: `${formatCount(violations.total, 'violation')}; ${violations.first}`,
           reasonCode: 'VIOLATIONS',
           next: [seq('stream verify')],
         }

@@ -1,13 +1,13 @@
 // `seq stream diff` → Result. Pure. The names in `data` are a contract (schemas/stream.diff.json).
 import { distinct, seq } from '../../../core/errors/steps.js';
-import { ok, type Judgement } from '../../../core/errors/verdicts.js';
+import { ok, type Assessment } from '../../../core/errors/verdicts.js';
 import { straysText } from '../../../core/inspect/stream/strays.js';
 import type { Diff } from '../../../core/inspect/stream/matrix-diff.js';
 import type { ResultOf, Table } from '../result.js';
 import { rangeData } from '../range.js';
 import { streamFindings } from '../../../core/inspect/stream/stream-findings.js';
 import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
-import { count, span } from '../../../core/inspect/view/text/words.js';
+import { formatCount, formatHeightRange } from '../../../core/inspect/view/text/words.js';
 import { strayTables } from './stream-matrix.js';
 
 export const DIFFERENCE_COLUMNS: Table['columns'] = [
@@ -29,7 +29,7 @@ const SENTENCES: Record<Diff['differences'][number]['kind'], string> = {
 function judgeDiff(
   { view, range, compared, differences, total, untold, strays }: Diff,
   on: readonly string[],
-): Judgement {
+): Assessment {
   const what = `${on[0]} and ${on[1] ?? 'the committed chain'}`;
   const outside = straysText(strays.found);
   if (outside !== '' && total === untold)
@@ -39,14 +39,14 @@ function judgeDiff(
     return ok(
       range === null
         ? `${what} have no heights to compare`
-        : `${what} agree at ${span('height', range.from, range.to)}`,
+        : `${what} agree at ${formatHeightRange('height', range.from, range.to)}`,
     );
   const findings = streamFindings(view, on);
   const isDamage = differences.some(({ kind }) => kind === 'damaged' || kind === 'hole');
   const remedies = [...findings.flatMap(({ next }) => next), ...(isDamage ? [seq('repair')] : [])];
   const next = distinct([...remedies, seq('stream inspect', { height: first.height })]);
   const cause = findings.slice(0, 1).map(({ reason }) => reason);
-  const notCompared = `could not be compared at ${untold} of ${count(compared, 'height')}`;
+  const notCompared = `could not be compared at ${untold} of ${formatCount(compared, 'height')}`;
   if (total === untold) {
     const reason = [`${what} ${notCompared}, first at ${first.height}`, ...cause].join('; ');
     return { verdict: 'UNKNOWN', reason, reasonCode: 'NOT_COMPARED', next };
@@ -54,7 +54,7 @@ function judgeDiff(
   const differing = differences.find(({ kind }) => kind !== 'unknown');
   const reason = [
     `${what} differ at ${total - untold} of ` +
-      `${count(compared, 'height')}${differing ? `, first at ${differing.height}` : ''}`,
+      `${formatCount(compared, 'height')}${differing ? `, first at ${differing.height}` : ''}`,
     ...(cause.length > 0 || differing === undefined ? cause : [`${differing.node} ${SENTENCES[differing.kind]}`]),
     ...(untold === 0 ? [] : [`they ${notCompared}`]),
     ...(outside === '' ? [] : [outside]),

@@ -3,7 +3,7 @@ import { decodeBlockData } from '../../../core/format/chain/items.js';
 import type { Matrix, MatrixCell, MatrixRow, MatrixSummary } from '../../../core/inspect/stream/matrix.js';
 import type { Stray } from '../../../core/inspect/stream/strays.js';
 import type { Divergence } from '../../../core/inspect/stream/stream-findings.js';
-import { span, verb } from '../../../core/inspect/view/text/words.js';
+import { formatHeightRange, verb } from '../../../core/inspect/view/text/words.js';
 import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
 import type { Line } from '../../output/outputs.js';
 import { wireLine } from '../wire.js';
@@ -12,7 +12,7 @@ import { rangeData } from '../range.js';
 import { itemData, itemsOf, itemText } from './tail-lines.js';
 import { seconds } from '../cluster/cluster-view.js';
 import { seq } from '../../../core/errors/steps.js';
-import type { Judgement } from '../../../core/errors/verdicts.js';
+import type { Assessment } from '../../../core/errors/verdicts.js';
 import { quorumOf } from '../../../core/protocol/quorum.js';
 
 /** The legend explains only the marks that the table shows. */
@@ -239,10 +239,10 @@ export function matrixResult(
 }
 
 /** Trimmed heights are no fault, but without a word about them the blocks would seem to be lost. */
-function withTrimmed(own: Judgement, { trimmed }: Matrix): Judgement {
+function withTrimmed(own: Assessment, { trimmed }: Matrix): Assessment {
   if (trimmed === null || own.verdict !== 'OK') return own;
   const { from, to } = trimmed;
-  const text = `the nodes have trimmed ${span('height', from, to)}`;
+  const text = `the nodes have trimmed ${formatHeightRange('height', from, to)}`;
   const source = 'seq stream tail reads older blocks from a sequencer, a --store or a --backup';
   return {
     ...own,

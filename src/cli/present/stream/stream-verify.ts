@@ -1,10 +1,10 @@
 // `seq stream verify` → Result. Pure. The names in `data` are a contract (schemas/stream.verify.json).
 import { distinct, seq, type NextStep } from '../../../core/errors/steps.js';
-import { judgementOf, ok, type Judgement } from '../../../core/errors/verdicts.js';
+import { assessmentOf, ok, type Assessment } from '../../../core/errors/verdicts.js';
 import type { Verified } from '../../../core/inspect/stream/verify.js';
 import { streamFindings } from '../../../core/inspect/stream/stream-findings.js';
 import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
-import { count, span } from '../../../core/inspect/view/text/words.js';
+import { formatCount, formatHeightRange } from '../../../core/inspect/view/text/words.js';
 import type { ResultOf, Table } from '../result.js';
 import { rangeData } from '../range.js';
 
@@ -15,7 +15,7 @@ function whyUnread({ view }: Verified, id: string): string {
   return ['DOWN', 'OK', 'WARN'].includes(state) ? 'is unreachable' : `is ${state}`;
 }
 
-function judgeVerified(verified: Verified, unread: readonly string[]): Judgement {
+function judgeVerified(verified: Verified, unread: readonly string[]): Assessment {
   const { view, range, violations, total, nodes, narrowed } = verified;
   const read = nodes.length - unread.length;
   const findings = streamFindings(
@@ -28,7 +28,7 @@ function judgeVerified(verified: Verified, unread: readonly string[]): Judgement
   if (first !== undefined) {
     const at = first.height === null ? '' : ` at height ${first.height}`;
     const where = `${first.node === '' ? 'between nodes' : `on ${first.node}`}${at}`;
-    const reason = `${count(total, 'violation')}${total === 1 ? '' : ', the first'} ${where}; ${first.witness}`;
+    const reason = `${formatCount(total, 'violation')}${total === 1 ? '' : ', the first'} ${where}; ${first.witness}`;
     // `seq status` reads only the heads, so it has no finding for damage further down.
     const isExplained = findings.some((one) => one.code === 'CONFLICT' || one.nodes.includes(first.node));
     const next = distinct([
@@ -44,12 +44,12 @@ function judgeVerified(verified: Verified, unread: readonly string[]): Judgement
     const reasonCode = narrowed ? 'NODE_DOWN' : 'NO_QUORUM';
     return { verdict: 'UNKNOWN', reason, reasonCode, next: distinct([...remedies, seq('status')]) };
   }
-  const heights = range === null ? ', which hold no blocks' : `, ${span('height', range.from, range.to)}`;
+  const heights = range === null ? ', which hold no blocks' : `, ${formatHeightRange('height', range.from, range.to)}`;
   const valid = `no violation on ${read} of ${nodes.length} nodes${heights}`;
   // A valid stream may still differ from the committed chain. That is no violation, so the exit code stays 0.
   const [fault] = findings.filter(({ code }) => code !== 'NODE_FENCED');
   if (fault !== undefined)
-    return { ...judgementOf(fault), reason: `${fault.reason}; ${valid}`, next: distinct(remedies) };
+    return { ...assessmentOf(fault), reason: `${fault.reason}; ${valid}`, next: distinct(remedies) };
   if (unread.length === 0) return ok(valid);
   return { verdict: 'WARN', reason: [...unread, valid].join('; '), reasonCode: 'NODE_DOWN', next: [seq('status')] };
 }

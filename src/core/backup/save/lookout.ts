@@ -22,7 +22,7 @@ const FILES_IN_PAGE = 1000;
 /** From this format level on, no writer of release 0.2.0 runs in the cluster. */
 const ROUNDS_LEVEL = 3;
 
-export class Lookout {
+export class CatalogTracker {
   private catalog: Catalog | undefined;
   private cache: Catalog['cache'] | undefined;
   private roundsToSurvey = 0;
@@ -32,12 +32,12 @@ export class Lookout {
   constructor(private readonly clock: DraftOptions['clock']) {}
 
   /** The next round begins with a survey. */
-  forget(): void {
+  discardCatalog(): void {
     this.catalog = undefined;
   }
 
   /** Throws BACKUP_FOREIGN (76), FORMAT_NEWER (78) or BACKUP_UNREACHABLE (74). It writes no block. */
-  async look(
+  async openDraft(
     target: BackupTarget,
     source: BackupSource,
   ): Promise<{ draft: Draft; isSurveyed: boolean; warnings: string[] }> {
@@ -62,7 +62,7 @@ export class Lookout {
       mustOwn(catalog, clusters, { yields: true });
     } else mustOwn(catalog, clusters, { yields: false });
     const draft = new Draft(catalog, options);
-    await mendRecords(draft);
+    await restoreRedundantRecords(draft);
     this.catalog = catalog;
     this.hasSeenFiles = true;
     const warnings = this.wasGone ? [`the backup in ${target.name} had disappeared, and is available again`] : [];
@@ -144,7 +144,7 @@ function mustOwn({ target, clusters }: Catalog, own: readonly string[], { yields
 }
 
 /** What no restore can do without is stored twice. */
-async function mendRecords(draft: Draft): Promise<void> {
+async function restoreRedundantRecords(draft: Draft): Promise<void> {
   const { target, log, loneNotes, hasMarker, chains, spares } = draft.catalog;
   if (log === undefined) {
     for (const name of loneNotes) {

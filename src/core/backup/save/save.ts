@@ -19,7 +19,7 @@ import type { Draft } from './draft.js';
 import { laneName, type Damage } from '../errors.js';
 import { chainFolder, type ChainNote } from '../layout/files.js';
 import { absencesOf, childUnserved, headOf, heldOf, missingOf, trimmedGaps } from '../catalog/holdings.js';
-import { Lookout } from './lookout.js';
+import { CatalogTracker } from './lookout.js';
 import { gapsIn, sizeOf, within, type Range } from '../ranges.js';
 import type { BackupSource } from '../source.js';
 import type { BackupTarget, Watcher } from '../target.js';
@@ -78,7 +78,7 @@ interface Left {
 }
 
 export class BackupWriter {
-  private readonly lookout: Lookout;
+  private readonly lookout: CatalogTracker;
   private readonly tombstones = new TombstoneCopier();
   /** By folder. */
   private left = new Map<string, Left>();
@@ -92,7 +92,7 @@ export class BackupWriter {
     private readonly clock: Pick<Clock, 'wall'>,
     private readonly options: WriterOptions = {},
   ) {
-    this.lookout = new Lookout(clock);
+    this.lookout = new CatalogTracker(clock);
   }
 
   /**
@@ -106,7 +106,7 @@ export class BackupWriter {
     sourceAtMs: number = this.clock.wall(),
   ): Promise<SavedRound> {
     try {
-      const { draft, isSurveyed, warnings } = await this.lookout.look(target, source);
+      const { draft, isSurveyed, warnings } = await this.lookout.openDraft(target, source);
       warnings.push(...describeUndeleted(draft, source, sourceAtMs));
       const round = new Round(draft, source, watcher);
       const onlyGaps = this.isFresh(draft, round.current());
@@ -127,7 +127,7 @@ export class BackupWriter {
       this.newestRound = draft.catalog.log?.newest;
       return { ...saved, warnings: [...warnings, ...saved.warnings] };
     } catch (error) {
-      this.lookout.forget();
+      this.lookout.discardCatalog();
       throw error;
     }
   }

@@ -11,7 +11,7 @@ import { askAll } from '../../nodes/ask-all.js';
 import { auditChange } from '../../nodes/records/audit-record.js';
 import { rejectIfDenied } from '../../nodes/denied-write.js';
 import { findLane, openFound, type FoundLane } from '../../nodes/discovery/find-lane.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import { sleep } from '../../base/pause.js';
 import type { NodePort } from '../../ports/ports.js';
 import { refused } from '../operator-change.js';
@@ -194,7 +194,7 @@ async function audit(lanes: readonly FoundLane[], changed: boolean, options: Cor
     after: state(!undo),
     outcome: undo ? `${id} is no longer cordoned` : state(true),
   };
-  const warnings = await inTurns(lanes, LANES_AT_ONCE, (lane) =>
+  const warnings = await mapConcurrently(lanes, LANES_AT_ONCE, (lane) =>
     withNodes(lane, options, (nodes) => auditChange({ ...options, nodes: nodes.map(skipHung) }, change)),
   );
   return [...new Set(warnings.flat())];

@@ -14,7 +14,7 @@ import { inspectCluster } from '../../inspect/view/inspect.js';
 import { refuseNoAnswer } from '../../inspect/view/nodes/no-answer.js';
 import { absentSequencers, mergePresence, type SequencerRow } from '../../inspect/view/sequencers/presence.js';
 import { findLane, memberViews, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import { refused } from '../operator-change.js';
 import { leadOf, type LaneLead, type SteerOptions } from '../placement/fleet-state.js';
 
@@ -65,7 +65,7 @@ export function readSequencerLanes(query: SequencerQuery, lanes: readonly string
     ...query,
     openLaneNode: (...args) => query.openLaneNode(...args).then(query.skipHung),
   };
-  return inTurns(lanes, LANES_AT_ONCE, async (lane) => sequencerLaneOf(query.id, await findLane(access, lane)));
+  return mapConcurrently(lanes, LANES_AT_ONCE, async (lane) => sequencerLaneOf(query.id, await findLane(access, lane)));
 }
 
 /** Reads the lane of the command. Throws if its nodes are unreadable, or belong to another cluster. */

@@ -4,7 +4,7 @@ import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { laneAccess } from '../../fleet/lane-access.js';
 import { LANES_AT_ONCE, lanesHeld, MOST_KEYS_JUDGED } from '../../fleet/lanes-held.js';
 import type { OpenCluster } from '../../nodes/discovery/found-cluster.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import type { Freeze } from '../../protocol/freeze.js';
 
@@ -28,7 +28,7 @@ export async function findFrozenLanes(cluster: OpenCluster): Promise<FrozenLane[
   const endAt = clock.now() + SEARCH_MS;
   const access = await laneAccess(cluster);
   const names = await lanesHeld({ ...access, nodes: [node] }, MOST_KEYS_JUDGED).catch(() => []);
-  const others = await inTurns(names, LANES_AT_ONCE, async (lane) => {
+  const others = await mapConcurrently(names, LANES_AT_ONCE, async (lane) => {
     if (clock.now() > endAt) return [];
     const port = await access.openLaneNode({ cluster: '', lane }, node);
     const reply = await port.call({ script: 'inspect', brief: true }, access.limitMs);

@@ -17,7 +17,7 @@ import type { NodeView } from '../../protocol/types.js';
 import { changeRoster, readRoster, type RosterAt } from '../roster/edit-roster.js';
 import { findLane, type FoundLane } from '../../nodes/discovery/find-lane.js';
 import { namesText } from '../../text/names-text.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import {
   changeLanes,
   isForgotten,
@@ -86,7 +86,7 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
   for (let at = 0; at < rest.length; at += PIECE) {
     const piece = rest.slice(at, at + PIECE);
     options.step(`creating lanes ${at + 1} to ${at + piece.length} of ${rest.length}`);
-    const made = await inTurns(piece, AT_ONCE, async (name) => ({
+    const made = await mapConcurrently(piece, AT_ONCE, async (name) => ({
       name,
       ...(await makeLane(name, registry, options)),
     }));
@@ -142,14 +142,14 @@ function namesToMake(registry: Registry, { names, refusesClosed, anew }: AddLane
 }
 
 async function checkLanes(names: readonly string[], registry: Registry, options: AddLanesOptions): Promise<void> {
-  await inTurns(names, AT_ONCE, async (name) => void (await checkLane(name, registry, options)));
+  await mapConcurrently(names, AT_ONCE, async (name) => void (await checkLane(name, registry, options)));
 }
 
 /** No recovery of a lane that was made anew waits for blocks of the chain that it replaces. */
 async function forgetPredecessors(names: readonly string[], options: AddLanesOptions): Promise<void> {
   const former = names.filter((name) => options.roster?.least.has(name));
   if (former.length === 0) return;
-  const found = await inTurns(former, AT_ONCE, (name) => findLane(options, name));
+  const found = await mapConcurrently(former, AT_ONCE, (name) => findLane(options, name));
   const least = new Map(found.map(({ lane, cluster }) => [lane, { generation: generationOf(cluster), height: 0 }]));
   await changeRoster(options, () => ({ least }));
 }

@@ -24,7 +24,7 @@ import {
 import { keepRegistry } from '../../fleet/keep-registry.js';
 import type { AwaitedChange } from '../operator-change.js';
 import { namesText } from '../../text/names-text.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import { findLane, memberViews, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
 import { retireLane } from './retire-lane.js';
 import { changeLanes, readRegistry, type RegistryNodes } from '../../fleet/registry.js';
@@ -77,7 +77,7 @@ export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLa
   const unknown = names.filter((name) => !lanes.has(name) || name === LIST_WAS_LOST);
   if (unknown.length > 0) throw laneNotFound(unknown);
   options.step('reading the state of the lanes from every node');
-  const probes = await inTurns(names, AT_ONCE, (name) => findLane(options, name));
+  const probes = await mapConcurrently(names, AT_ONCE, (name) => findLane(options, name));
   const plan = planOf(options, lanes, probes);
   const busy = probes.map((found) => usersOf(found, { isClosed: false })).filter(({ ids }) => ids.length > 0);
   if (options.dryRun) return { plan, removed: null, changed: false, warnings: stopWarnings(busy) };
@@ -97,10 +97,10 @@ export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLa
   );
   await untilUnused(options, names, { isClosed: true, endAt });
   // A lane grew until its leader had read that it is closed.
-  await inTurns(plan.lanes, AT_ONCE, async (lane) => {
+  await mapConcurrently(plan.lanes, AT_ONCE, async (lane) => {
     lane.height = Math.max(lane.height, heightOf(await findLane(options, lane.name)));
   });
-  const retired = await inTurns(names, AT_ONCE, (name) =>
+  const retired = await mapConcurrently(names, AT_ONCE, (name) =>
     retireLane(options, name, { wasRemoved: lanes.get(name)!.state === 'removed' }),
   );
   const marks = new Map(purge ? probes.map((found) => [found.lane, chainOf(found, options.cluster)]) : []);
@@ -202,7 +202,9 @@ async function untilUnused(
   let open = [...lanes];
   for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(2 * pollMs, MAX_POLL_MS)) {
     options.step(`waiting for all sequencers to stop running ${namesText(open)}`);
-    const present = await inTurns(open, AT_ONCE, async (name) => usersOf(await findLane(options, name), { isClosed }));
+    const present = await mapConcurrently(open, AT_ONCE, async (name) =>
+      usersOf(await findLane(options, name), { isClosed }),
+    );
     const now = clock.now();
     const inUse = present.filter(({ ids, isLocked }) => ids.length > 0 || (isLocked && now < graceEndAt));
     if (inUse.length === 0) return;

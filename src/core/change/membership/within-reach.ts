@@ -10,7 +10,7 @@ import { hasNoMembers, isSameServer, LANES_AT_ONCE, lanesHeld } from '../../flee
 import type { RegistryNodes } from '../../fleet/registry.js';
 import { clusterIdOf } from '../../format/chain/generation.js';
 import { findLane, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 
 /**
  * `url`: where node `id` is afterwards; null when it is removed. Throws LANE_OUT_OF_REACH. A step back towards the
@@ -49,7 +49,7 @@ export function requireWithinReach(
 export async function refuseLanesLeft(at: LaneAccess & RegistryNodes, id: string, next: NextStep[]): Promise<void> {
   const server = (await findLane(at, DEFAULT_LANE)).members.find((member) => member.id === id);
   if (server === undefined) return;
-  const counting = await inTurns(await lanesHeld(at), LANES_AT_ONCE, async (lane) => {
+  const counting = await mapConcurrently(await lanesHeld(at), LANES_AT_ONCE, async (lane) => {
     const found = await findLane(at, lane);
     return !hasNoMembers(found) && found.members.some((member) => isSameServer(member, server)) ? [lane] : [];
   });

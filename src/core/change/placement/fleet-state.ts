@@ -10,7 +10,7 @@ import { admittedViews } from '../../nodes/probe.js';
 import type { Random } from '../../ports/ports.js';
 import { sequencerOf, type CallResult, type NodeCall, type NodeView, type Presence } from '../../protocol/types.js';
 import { mergePresence, type SequencerRow } from '../../inspect/view/sequencers/presence.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import { findLane, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
 import { newestRecords, type FleetMember } from '../../fleet/processes.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
@@ -102,7 +102,7 @@ export function requireProcess(id: string, processes: readonly FleetMember[]): F
 
 /** Each lane is counted by its own members. */
 export function readLeads(options: ProcessAccess, lanes: readonly string[]): Promise<LaneLead[]> {
-  return inTurns(lanes, AT_ONCE, async (lane) => leadOf(await findLane(options, lane)));
+  return mapConcurrently(lanes, AT_ONCE, async (lane) => leadOf(await findLane(options, lane)));
 }
 
 export function leadOf({ lane, members }: FoundLane): LaneLead {

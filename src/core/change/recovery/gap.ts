@@ -6,7 +6,7 @@ import type { Seat } from '../../protocol/roster.js';
 import type { Height } from '../../protocol/types.js';
 import { candidatesOf, type Candidate } from './choose-chain.js';
 import { hashAt, topOf } from './evidence.js';
-import type { Scene } from './scene.js';
+import type { RecoveryContext } from './scene.js';
 import { votingQuorum } from './voting-quorum.js';
 
 export interface Gap {
@@ -27,7 +27,7 @@ export interface Gap {
 }
 
 /** Undefined if the lane has no quorum, if a sequencer can reach the nodes' blocks, or if no store is known at all. */
-export function findGap(scene: Scene): Gap | undefined {
+export function findGap(scene: RecoveryContext): Gap | undefined {
   const views = votingQuorum(scene).map(({ view }) => view);
   const heartbeats = views.flatMap(({ sequencers }) => sequencers);
   const running = heartbeats.filter(({ role }) => role !== 'stopping');
@@ -60,7 +60,7 @@ export function findGap(scene: Scene): Gap | undefined {
 }
 
 /** The stores of the lane, without those whose newest blocks an earlier recovery has left behind. */
-export function storesOnChain(scene: Scene): Candidate[] {
+export function storesOnChain(scene: RecoveryContext): Candidate[] {
   const { newest, configuration, stores } = scene;
   const start = beginningOf(newest, configuration?.settings.began)?.height ?? Infinity;
   const nodeChains = votingQuorum(scene).flatMap(({ chain }) => chain ?? []);
@@ -74,7 +74,7 @@ export function blocksText(from: Height, to: Height): string {
   return from === to ? `block ${from}` : `blocks ${from} to ${to}`;
 }
 
-function awaitedStoresOf({ roster, configuration }: Scene): Seat[] | undefined {
+function awaitedStoresOf({ roster, configuration }: RecoveryContext): Seat[] | undefined {
   if (roster === undefined || roster.isOff || !configuration?.settings.autoRecover) return undefined;
   return roster.others.flatMap(({ seat, isRunning, isReplaced }) => (isRunning || isReplaced ? [] : seat));
 }

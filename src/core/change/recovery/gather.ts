@@ -10,11 +10,11 @@ import { topOf, type Evidence, type NodeEvidence, type StoreEvidence } from './e
 import { headEvidence, leastRetention, withAnnounced, type KnownStore, type ReadHere } from './known-stores.js';
 import { nodeEvidence, runIdAt, type NodeReading } from './read-node.js';
 import {
-  evidenceAtHand,
+  localStoreEvidence,
   headOf,
   storeEvidence,
   withOlderHashes,
-  type StoreAtHand,
+  type LocalStoreChain,
   type StoreBlocks,
   type StoreReading,
 } from './read-store.js';
@@ -26,7 +26,7 @@ export interface GatherOptions extends NodeReading, StoreReading {
   /** Asks a store in another way than over HTTP. */
   askStore?: (url: string, lowest: number | null, blocks: StoreBlocks) => Promise<StoreEvidence>;
   /** Stores on this machine's disk. Their sequencers need not run. */
-  stores?: readonly StoreAtHand[];
+  stores?: readonly LocalStoreChain[];
   /** Stores that were not given. */
   known?: readonly KnownStore[] | undefined;
   readHere?: ReadHere | undefined;
@@ -49,14 +49,14 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
   const blocks: StoreBlocks = new Map();
   const asking = { ...options, retention, counter: counterFor('blocks in stores') };
   const asked = await askStores(urlsToAsk(options, records, known), lowest, blocks, asking);
-  const isSame = ({ folder }: KnownStore, { url }: StoreAtHand): boolean => url === folder?.chainOf(lane)?.url;
+  const isSame = ({ folder }: KnownStore, { url }: LocalStoreChain): boolean => url === folder?.chainOf(lane)?.url;
   const isGiven = (one: KnownStore): boolean => given.some((store) => isSame(one, store));
   const unasked = known.filter(
     (one) => !isGiven(one) && !asked.some((store) => store.chain !== null && isAt(store, one)),
   );
   const onDisk = [...given, ...unasked.flatMap(({ folder }) => folder?.chainOf(lane) ?? [])];
   const from = Math.min(lowest ?? Infinity, ...onDisk.map(headOf).filter((height) => height > 0));
-  const read = (store: StoreAtHand): StoreEvidence => evidenceAtHand(store, from, blocks, options);
+  const read = (store: LocalStoreChain): StoreEvidence => localStoreEvidence(store, from, blocks, options);
   const taken = new Set([...given, ...asked].map(({ id }) => id));
   const shown = unasked.flatMap((store) => {
     const { name, dir } = store.seat;
@@ -142,7 +142,7 @@ function isAt({ url }: StoreEvidence, store: KnownStore): boolean {
 /** What is known of a store that has not answered over HTTP. Null: it has no chain of the lane. */
 function shownBy(
   { seat, folder, posted, fits }: KnownStore,
-  sought: { id: string; lane: string; records: readonly Presence[]; read(store: StoreAtHand): StoreEvidence },
+  sought: { id: string; lane: string; records: readonly Presence[]; read(store: LocalStoreChain): StoreEvidence },
 ): StoreEvidence | null | undefined {
   const { id, lane, records, read } = sought;
   const announced = records.filter((record) => record.id === seat.name).map(({ height }) => height);

@@ -10,7 +10,7 @@ import { RECOVERY_NONCE } from './stand-ins.js';
 import { firstDifference } from './two-chains.js';
 
 /** The chosen chain, and what is known of it. */
-export interface Yardstick {
+export interface ReferenceChain {
   chain: Chain;
   /** What a store shows of the same chain below the nodes' retained range. */
   below: Chain;
@@ -26,7 +26,7 @@ export interface Yardstick {
   abandonsGap: boolean;
 }
 
-export interface Judged {
+export interface ChainComparison {
   /** One sentence: its blocks, and how they relate to the chain. */
   finding: string;
   /** Its text follows the name of the node or store. */
@@ -35,13 +35,17 @@ export interface Judged {
   isOtherChain?: boolean;
 }
 
-export interface JudgedNode extends Judged {
+export interface NodeChainComparison extends ChainComparison {
   action: 'keep' | 'fill' | 'refill';
 }
 
 const TOO_LOW = 'which is too old to be compared with the chain being recovered';
 
-export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yardstick: Yardstick): JudgedNode {
+export function compareNodeChain(
+  node: AnsweringNode,
+  own: Candidate | undefined,
+  yardstick: ReferenceChain,
+): NodeChainComparison {
   const { chain, below } = yardstick;
   if (own === undefined) {
     const finding = `holds no usable blocks (${node.view.admission === 'pristine' ? 'it is empty' : node.why})`;
@@ -108,11 +112,11 @@ export function isBeingFilled(view: NodeView): boolean {
 }
 
 /** `isOutrankedByNodes`: its chain would lose even if it were the only store. */
-export function judgeStore(
+export function compareStoreChain(
   store: StoreEvidence,
   own: (Candidate & { isOutrankedByNodes: boolean }) | undefined,
-  yardstick: Yardstick,
-): Judged {
+  yardstick: ReferenceChain,
+): ChainComparison {
   const { chain, nodesHead } = yardstick;
   const remedy = store.seat && (store.seat.isRunning ? passStore(store.seat) : startStore(store.seat));
   const name = store.seat ? `the store of ${store.seat.name}` : `the store of ${store.id}`;
@@ -161,12 +165,15 @@ export function judgeStore(
   };
 }
 
-function isGivenUp({ provenance }: Candidate, { provenances }: Yardstick): boolean {
+function isGivenUp({ provenance }: Candidate, { provenances }: ReferenceChain): boolean {
   return provenances.some((later) => isEarlier(provenance, later));
 }
 
 /** A store with a lower head has nothing to add, unless a recovery has gone on from it without the higher chain. */
-function isMerelyBehind({ provenance }: Candidate, { provenances, losslessSince, lastGeneration }: Yardstick): boolean {
+function isMerelyBehind(
+  { provenance }: Candidate,
+  { provenances, losslessSince, lastGeneration }: ReferenceChain,
+): boolean {
   if (lastGeneration > 0 && losslessSince(lastGeneration) <= 1) return true;
   const unbroken = { generation: losslessSince(provenance.generation) };
   return provenances.some(

@@ -22,10 +22,10 @@ import { bounded } from '../../nodes/ask-all.js';
 import type { SequencerAccess } from '../../sequencer-api/sequencer-client.js';
 import { withoutStore, type Retention, type StoreEvidence } from './evidence.js';
 import type { KnownStore, ReadHere } from './known-stores.js';
-import { hasBlocks, type FolderAtHand } from './read-store.js';
+import { hasBlocks, type LocalStoreFolder } from './read-store.js';
 
 export interface LaneSearch {
-  stores: readonly FolderAtHand[];
+  stores: readonly LocalStoreFolder[];
   /** Stores that were not given. */
   known?: readonly KnownStore[] | undefined;
   readHere?: ReadHere | undefined;

@@ -5,12 +5,12 @@ import { liveProcesses } from '../../fleet/processes.js';
 import { factOf } from '../../format/heartbeat/presence.js';
 import { PROCESS_LANE } from '../../format/heartbeat/process-lane.js';
 import { parsePost } from '../../format/node-records/roster-text.js';
-import type { Posts } from '../../nodes/records/roster-posts.js';
+import type { RosterReading } from '../../nodes/records/roster-posts.js';
 import type { Head, Seat } from '../../protocol/roster.js';
 import { MAX_NUMBER, type Presence } from '../../protocol/types.js';
 import { findLane, memberViews, type LaneAccess } from '../../nodes/discovery/find-lane.js';
 import type { Retention, RosterEvidence, StoreEvidence } from './evidence.js';
-import type { FolderAtHand } from './read-store.js';
+import type { LocalStoreFolder } from './read-store.js';
 
 export interface KnownStore {
   /** Its `dir` is empty where release 0.2.0 has announced it. */
@@ -26,14 +26,14 @@ export interface KnownStore {
   group?: string | undefined;
   retention?: Retention | undefined;
   /** It runs on this machine, and was opened for reading. */
-  folder?: FolderAtHand | undefined;
+  folder?: LocalStoreFolder | undefined;
 }
 
 /** Opens the store at a seat, if that is on this machine and can be read. The caller of the recovery closes it. */
-export type ReadHere = (seat: Seat) => FolderAtHand | undefined;
+export type ReadHere = (seat: Seat) => LocalStoreFolder | undefined;
 
 /** The stores of the roster that have posted, and those of a fleet's processes. */
-export async function knownStores(access: LaneAccess, seen: Posts, readHere: ReadHere): Promise<KnownStore[]> {
+export async function knownStores(access: LaneAccess, seen: RosterReading, readHere: ReadHere): Promise<KnownStore[]> {
   const posting = seen.posts.flatMap(({ id, isLive, hasStopped, lost, heads, ...post }): KnownStore[] => {
     const seat = seen.roster.stores.get(id);
     if (seat === undefined) return [];
@@ -52,7 +52,7 @@ export async function knownStores(access: LaneAccess, seen: Posts, readHere: Rea
 }
 
 /** Another store may have taken its path. */
-function storeHere(id: string, seat: Seat, readHere: ReadHere): FolderAtHand | undefined {
+function storeHere(id: string, seat: Seat, readHere: ReadHere): LocalStoreFolder | undefined {
   const here = readHere(seat);
   const said = parsePost(here?.roster ?? '');
   return said !== null && said !== 'newer' && said.post.id === id ? here : undefined;

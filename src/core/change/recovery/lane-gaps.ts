@@ -8,12 +8,12 @@ import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 import { summariesIn, type SettingsSummary } from '../../format/node-records/settings-summary.js';
 import { tellAll } from '../../nodes/ask-all.js';
 import type { LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import type { LaneOutcome } from '../every-lane.js';
 import { startStore } from './doubts.js';
 import { blocksText, type Gap } from './gap.js';
 import type { RecoveryDecision } from './plan.js';
-import { hasBlocks, type FolderAtHand } from './read-store.js';
+import { hasBlocks, type LocalStoreFolder } from './read-store.js';
 
 /** Lanes on one command line. The next recovery names the rest. */
 const MAX_LANES_NAMED = 100;
@@ -37,7 +37,7 @@ export function laneWord(lane: string): string {
 
 export async function readLaneGaps(
   lanes: readonly LaneOutcome<RecoveryDecision>[],
-  { access, stores }: { access: LaneAccess; stores: readonly FolderAtHand[] },
+  { access, stores }: { access: LaneAccess; stores: readonly LocalStoreFolder[] },
 ): Promise<LaneGap[]> {
   const gaps = lanes.flatMap(({ lane, state, result }) => {
     const gap = result?.outcome === 'plan' ? result.plan.gap : result?.outcome === 'not-needed' && result.gap;
@@ -46,7 +46,7 @@ export async function readLaneGaps(
   if (gaps.length === 0) return [];
   // A fleet publishes its settings only in the default lane.
   const ofFleet = (await readSummaries(access, DEFAULT_LANE)).filter(({ isFleet }) => isFleet);
-  return inTurns(gaps, LANES_AT_ONCE, async (gap) => {
+  return mapConcurrently(gaps, LANES_AT_ONCE, async (gap) => {
     const targets = [...(await readSummaries(access, gap.lane)), ...ofFleet]
       .filter(({ id }) => gap.runningIds.includes(id) || gap.stoppedIds.includes(id))
       .flatMap(({ settings }) => settings['backup'] ?? []);

@@ -30,21 +30,21 @@ import {
 } from '../../protocol/provenance.js';
 import { reached, serverOf, type Epoch, type Hash, type Height } from '../../protocol/types.js';
 import { firstFreeGeneration, generationsSkipped, losslessRecord } from './roster-evidence.js';
-import type { Scene } from './scene.js';
+import type { RecoveryContext } from './scene.js';
 import { hasOnlyDumps } from './unseen-blocks.js';
 
 /** A base keeps its lead over the nodes' clocks, so one clock that is far ahead must not give it a large one. */
 const MOST_AHEAD_MS = 86_400_000;
 
 /** Nodes that lost everything cannot say which generation they were of: stores and configuration can. */
-export function lastGeneration({ cluster, newest, stores }: Scene): number {
+export function lastGeneration({ cluster, newest, stores }: RecoveryContext): number {
   const kin = stores.filter((store) => familyOf(store.cluster) === familyOf(cluster));
   // A sequencer that has started on dumps names their generation, and its store may be of a later one.
   const proven = kin.map(({ provenance }) => provenance?.generation ?? 0);
   return Math.max(newest, generationOf(cluster), ...kin.map((store) => generationOf(store.cluster)), ...proven);
 }
 
-export function nextGeneration(scene: Scene): string {
+export function nextGeneration(scene: RecoveryContext): string {
   const { cluster, roster, ours, newest, restoredAtMs = 0 } = scene;
   // The cluster may have gone through later generations than its backup knows, also by an earlier restore of it.
   const dated = newest === 0 && !roster?.isVouched ? generationAt(restoredAtMs) : 0;
@@ -56,7 +56,7 @@ export function nextGeneration(scene: Scene): string {
 }
 
 /** Above every epoch that anything shows. */
-export function nextEpoch(scene: Scene): Epoch {
+export function nextEpoch(scene: RecoveryContext): Epoch {
   const { ours, stores } = scene;
   const epochs = [
     ...ours.map((node) => reached(node.view.epoch)),
@@ -66,7 +66,7 @@ export function nextEpoch(scene: Scene): Epoch {
 }
 
 export function nextConfiguration(
-  scene: Scene,
+  scene: RecoveryContext,
   next: { cluster: string; epoch: Epoch; top: { height: Height; hash: Hash } },
   abandonsGap: boolean,
 ): Configuration {
@@ -89,7 +89,7 @@ export function nextConfiguration(
  * For a recovery that has read every store on its roster, automatic or manual. A member whose blocks it drops all the
  * same can then prove a fork (protocol/fork.ts).
  */
-export function withLosslessFrom(scene: Scene, next: Configuration, cluster: string): Configuration {
+export function withLosslessFrom(scene: RecoveryContext, next: Configuration, cluster: string): Configuration {
   const last = Math.max(lastGeneration(scene), scene.roster?.least?.generation ?? 0);
   const known = [lastSettings(scene), ...configurationsIn(scene).map((text) => parseConfiguration(text))];
   const starts = known.map((one) => losslessStart(losslessSince(last, one?.settings.lossless), one?.settings ?? {}));
@@ -101,30 +101,30 @@ export function withLosslessFrom(scene: Scene, next: Configuration, cluster: str
   return { ...next, settings: { ...next.settings, losslessFrom } };
 }
 
-export function losslessRecords(scene: Scene): (string | undefined)[] {
+export function losslessRecords(scene: RecoveryContext): (string | undefined)[] {
   return configurationsIn(scene).map((text) => parseConfiguration(text)?.settings.lossless);
 }
 
 /** The newest configuration anywhere. Nodes that fell back to a dump have older settings than a store. */
-export function lastSettings(scene: Scene): Configuration | null {
+export function lastSettings(scene: RecoveryContext): Configuration | null {
   const { configuration, roster } = scene;
   const home = roster?.isOtherLane === false ? roster.home : '';
   return latestConfiguration(configuration, ...configurationsIn(scene), home);
 }
 
-function configurationsIn({ ours, stores }: Scene): string[] {
+function configurationsIn({ ours, stores }: RecoveryContext): string[] {
   return [...ours.map(({ view }) => view.config), ...stores.map(({ chain, config }) => (chain && config) ?? '')];
 }
 
 /** The nodes' clocks may have been set back. Then the stores or this machine know a later time. */
-function latestMs({ ours, stores, nowMs = 0 }: Scene): number {
+function latestMs({ ours, stores, nowMs = 0 }: RecoveryContext): number {
   const blockMs = Math.max(0, ...stores.map(({ timeMs = 0 }) => timeMs));
   const nodesMs = medianTime(ours.map(({ view }) => view.timeMs));
   return Math.floor(Math.max(blockMs, nodesMs, Math.min(nowMs, Math.max(blockMs, nodesMs) + MOST_AHEAD_MS)));
 }
 
 /** After that of every generation that anything shows, whatever the clocks say. */
-function nextTime(scene: Scene): bigint {
+function nextTime(scene: RecoveryContext): bigint {
   const { ours, stores, roster } = scene;
   const timeOf = (generation: number, config = ''): bigint =>
     generationTime(generation, parseConfiguration(config)?.settings ?? {});
@@ -140,7 +140,7 @@ function nextTime(scene: Scene): bigint {
  * The new epoch is above every known one, so a base that is not below any known base is above every known fence. Terms
  * that no node remembers need room, too.
  */
-function nextFenceBase(scene: Scene): FenceBase {
+function nextFenceBase(scene: RecoveryContext): FenceBase {
   const { ours, stores, roster, fenceAbove = 0n } = scene;
   const known = [
     ...ours.map(({ view }) => view.config),

@@ -3,8 +3,14 @@ import { recoveryExpectation, type HeadFacts, type Height } from '../../protocol
 import { isAbandoned, roomOn, type Candidate } from './choose-chain.js';
 import { doubt, type Doubt } from './doubts.js';
 import { topOf, type AnsweringNode, type Chain, type NodeEvidence } from './evidence.js';
-import { isBeingFilled, judgeNode, judgeStore, type JudgedNode, type Yardstick } from './judge-chains.js';
-import type { Scene } from './scene.js';
+import {
+  isBeingFilled,
+  compareNodeChain,
+  compareStoreChain,
+  type NodeChainComparison,
+  type ReferenceChain,
+} from './judge-chains.js';
+import type { RecoveryContext } from './scene.js';
 
 export interface NodePlan {
   id: string;
@@ -31,9 +37,9 @@ type Findings = { doubt?: Doubt | undefined; other?: Candidate | undefined };
 
 /** What becomes of each node, and what may be lost with that. `chain`: the retained range. */
 export function planNodes(
-  scene: Scene,
+  scene: RecoveryContext,
   chain: Chain,
-  { yardstick, candidates }: { yardstick: Yardstick; candidates: readonly Candidate[] },
+  { yardstick, candidates }: { yardstick: ReferenceChain; candidates: readonly Candidate[] },
 ): ({ plan: NodePlan } & Findings)[] {
   const { nodes, ours, quorum, roster } = scene;
   // A committed block is on q nodes. While fewer than q nodes lost their data, another node still shows it.
@@ -42,7 +48,7 @@ export function planNodes(
     const node = ours.find(({ id }) => id === asked.id);
     if (node === undefined) return leftOut(asked);
     const own = candidates.find(({ id, store }) => id === node.id && store === undefined);
-    const judged = judgeNode(node, own, yardstick);
+    const judged = compareNodeChain(node, own, yardstick);
     const isHarmless = isBeingFilled(node.view) && enoughRemember && judged.doubt?.kind === 'gap';
     // Filling it from its own head would overfill it.
     const isTooLow = judged.action === 'fill' && topOf(own!.chain).height < chain.floor;
@@ -69,7 +75,7 @@ function leftOut({ id, url, view, why }: NodeEvidence): { plan: NodePlan; doubt:
   };
 }
 
-function planNode(node: AnsweringNode, { action, finding }: JudgedNode, chain: Chain): NodePlan {
+function planNode(node: AnsweringNode, { action, finding }: NodeChainComparison, chain: Chain): NodePlan {
   const kept = action === 'refill' ? { ...chain, links: [] } : (node.chain as Chain);
   const head = topOf(kept);
   return {
@@ -90,8 +96,8 @@ function planNode(node: AnsweringNode, { action, finding }: JudgedNode, chain: C
 }
 
 export function findStores(
-  { stores }: Scene,
-  yardstick: Yardstick,
+  { stores }: RecoveryContext,
+  yardstick: ReferenceChain,
   candidates: readonly Candidate[],
 ): ({ found: StoreFinding } & Findings)[] {
   const ofNodes = candidates.filter(({ store }) => store === undefined);
@@ -99,7 +105,11 @@ export function findStores(
     const { id, url } = store;
     if (store.isReplaced) return { found: { id, url, finding: `${store.why}, from before the lane was re-created` } };
     const own = candidates.find((one) => one.store === store);
-    const judged = judgeStore(store, own && { ...own, isOutrankedByNodes: isAbandoned(own, ofNodes) }, yardstick);
+    const judged = compareStoreChain(
+      store,
+      own && { ...own, isOutrankedByNodes: isAbandoned(own, ofNodes) },
+      yardstick,
+    );
     return {
       found: { id, url, finding: judged.finding },
       doubt: judged.doubt && { ...judged.doubt, text: `the store of ${id} ${judged.doubt.text}` },

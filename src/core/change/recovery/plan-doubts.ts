@@ -1,12 +1,12 @@
 // The doubts of a recovery that do not come from comparing two chains (docs/PROTOCOL.md section 8). Pure.
 import { advice } from '../../errors/steps.js';
 import { factOf } from '../../format/heartbeat/presence.js';
-import { forkText, seatText } from '../../nodes/records/roster-posts.js';
+import { forkText, describeRosterStore } from '../../nodes/records/roster-posts.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, passStore, type Doubt } from './doubts.js';
 import { hashAt, type Chain } from './evidence.js';
 import { blocksText, type Gap } from './gap.js';
-import type { Scene } from './scene.js';
+import type { RecoveryContext } from './scene.js';
 
 export function abandonedBlocks({ storedHeight, head }: Gap): Doubt {
   const holder = { name: 'the abandoned chain', aboveHeight: storedHeight };
@@ -14,11 +14,11 @@ export function abandonedBlocks({ storedHeight, head }: Gap): Doubt {
 }
 
 /** The chain that the plan does not continue has acknowledged items of its own. */
-export function forkDoubts({ roster }: Scene, chain: Chain): Doubt[] {
+export function forkDoubts({ roster }: RecoveryContext, chain: Chain): Doubt[] {
   const fork = roster?.fork;
   if (fork === undefined) return [];
   const keepsStore = hashAt(chain, fork.head.height) === fork.head.hash;
-  const name = keepsStore ? `the chain of generation ${fork.generation} on the nodes` : seatText(fork.store);
+  const name = keepsStore ? `the chain of generation ${fork.generation} on the nodes` : describeRosterStore(fork.store);
   const holder = {
     name,
     ...(!keepsStore && { owner: fork.store.name }),
@@ -29,7 +29,7 @@ export function forkDoubts({ roster }: Scene, chain: Chain): Doubt[] {
 }
 
 /** Nothing shows whether a copy was taken before its sequencer stopped. */
-export function copiedStores({ roster }: Scene): Doubt[] {
+export function copiedStores({ roster }: RecoveryContext): Doubt[] {
   return (roster?.copies ?? []).map((store) =>
     doubt('unread', `only a copy of ${store} was read, not the original`, {
       holder: { name: `the original of ${store}` },
@@ -37,7 +37,7 @@ export function copiedStores({ roster }: Scene): Doubt[] {
   );
 }
 
-export function damagedJournals({ stores }: Scene): Doubt[] {
+export function damagedJournals({ stores }: RecoveryContext): Doubt[] {
   return stores
     .filter(({ isLossAccepted }) => isLossAccepted === true)
     .map(({ id }) =>
@@ -48,7 +48,7 @@ export function damagedJournals({ stores }: Scene): Doubt[] {
 }
 
 /** Sequencers that announce blocks above `height`, and whose stores could not be read. */
-export function unasked({ ours, stores }: Scene, height: Height): Doubt[] {
+export function unasked({ ours, stores }: RecoveryContext, height: Height): Doubt[] {
   const ahead = ours.flatMap(({ view }) => view.sequencers).filter((one) => one.height > height);
   return [...new Map(ahead.map((one) => [one.id, one])).values()].flatMap((record) => {
     const { id, url, height: own } = record;

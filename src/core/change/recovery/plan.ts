@@ -18,7 +18,7 @@ import { digestOfPlan } from './digest.js';
 import { doubt, riskOf, type Doubt } from './doubts.js';
 import { hashAt, topOf, type Chain, type Evidence } from './evidence.js';
 import { storesOnChain, type Gap } from './gap.js';
-import type { Yardstick } from './judge-chains.js';
+import type { ReferenceChain } from './judge-chains.js';
 import {
   lastGeneration,
   lastSettings,
@@ -45,7 +45,7 @@ import {
 } from './preconditions.js';
 import { addressWarnings, unlistedMembers } from './remembered-members.js';
 import { rosterDoubts, unreadStores } from './roster-evidence.js';
-import { sceneOf, type Scene } from './scene.js';
+import { recoveryContextOf, type RecoveryContext } from './scene.js';
 import { twoChainsOf, type TwoChains } from './two-chains.js';
 import {
   afterDumps,
@@ -115,7 +115,7 @@ type Start = Chosen & Pick<RecoveryPlan, 'emptyChain' | 'gap'>;
 
 /** `named`: the cluster's name on nodes or in the configuration. '' when every record is gone; then stores name it. */
 export function decideRecovery(evidence: Evidence, named: string): RecoveryDecision {
-  const scene = sceneOf(evidence, named);
+  const scene = recoveryContextOf(evidence, named);
   const moved = movedNode(scene);
   if (moved !== null) return moved;
   const rest = notNeeded(scene);
@@ -141,7 +141,7 @@ export function decideRecovery(evidence: Evidence, named: string): RecoveryDecis
 }
 
 /** Continues from the highest store, as if the nodes had lost their blocks. */
-function planBelowGap(scene: Scene, gap: Gap, genesis: Hash): RecoveryDecision {
+function planBelowGap(scene: RecoveryContext, gap: Gap, genesis: Hash): RecoveryDecision {
   const stores = storesOnChain(scene);
   const best = chooseChain(stores);
   const chosen = best ?? emptyStart(genesis);
@@ -154,7 +154,7 @@ function planBelowGap(scene: Scene, gap: Gap, genesis: Hash): RecoveryDecision {
   return { outcome: 'plan', plan: planOf(scene, start, candidatesOf(scene.ours, scene.stores)) };
 }
 
-function fromGenesis({ emptyChain }: Scene): Start | null {
+function fromGenesis({ emptyChain }: RecoveryContext): Start | null {
   return emptyChain === undefined ? null : { ...emptyStart(emptyChain.genesis), emptyChain };
 }
 
@@ -163,7 +163,7 @@ function emptyStart(genesis: Hash): Chosen {
 }
 
 /** A store that comes straight from a backup has no owner yet. */
-function backupHeightOf({ restoredAtMs, stores }: Scene): Height | undefined {
+function backupHeightOf({ restoredAtMs, stores }: RecoveryContext): Height | undefined {
   const heights = stores.flatMap(({ isGiven, owner, chain }) =>
     isGiven && !owner && chain ? topOf(chain).height : [],
   );
@@ -171,7 +171,7 @@ function backupHeightOf({ restoredAtMs, stores }: Scene): Height | undefined {
 }
 
 function planOf(
-  scene: Scene,
+  scene: RecoveryContext,
   { chain: whole, source, emptyChain, gap }: Start,
   candidates: readonly Candidate[],
 ): RecoveryPlan {
@@ -238,7 +238,11 @@ function planOf(
   return { ...plan, digest: digestOfPlan(plan, unreadIds) };
 }
 
-function yardstickOf(scene: Scene, chain: Chain, candidates: readonly Candidate[]): Omit<Yardstick, 'abandonsGap'> {
+function yardstickOf(
+  scene: RecoveryContext,
+  chain: Chain,
+  candidates: readonly Candidate[],
+): Omit<ReferenceChain, 'abandonsGap'> {
   const below = candidates.find(
     (one) => one.store && one.chain.floor < chain.floor && hashAt(one.chain, chain.floor) === chain.floorHash,
   );

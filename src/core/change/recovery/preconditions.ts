@@ -10,7 +10,7 @@ import { isAbandoned, outdoing, type Candidate, type Chosen } from './choose-cha
 import { blockText, topOf, type AnsweringNode } from './evidence.js';
 import { findGap, type Gap } from './gap.js';
 import { lastSettings } from './next-generation.js';
-import type { Scene } from './scene.js';
+import type { RecoveryContext } from './scene.js';
 import { whyStandIn } from './stand-ins.js';
 import { votingQuorum } from './voting-quorum.js';
 
@@ -62,7 +62,7 @@ export function impossible(code: Impossible['code'], why: string): Impossible {
   return { outcome: 'impossible', code, why };
 }
 
-export function movedNode({ nodes, ours, oldGone, configuration }: Scene): Impossible | null {
+export function movedNode({ nodes, ours, oldGone, configuration }: RecoveryContext): Impossible | null {
   const [elsewhere] = displaced(
     nodes.map((node) => ({
       ...node,
@@ -78,7 +78,7 @@ export function movedNode({ nodes, ours, oldGone, configuration }: Scene): Impos
 }
 
 /** The chain goes on, usually on other servers than these. No confirmation by an operator may start a second one. */
-export function stillLed(scene: Scene): Impossible | null {
+export function stillLed(scene: RecoveryContext): Impossible | null {
   const { cluster, stores, roster } = scene;
   const leader = stores.find(
     (store) => store.leads && (cluster === '' || familyOf(store.cluster) === familyOf(cluster)),
@@ -97,7 +97,7 @@ export function stillLed(scene: Scene): Impossible | null {
 }
 
 /** Dumps have brought back a chain that was given up. To recover it would drop all that its successor acknowledged. */
-export function replacedChain({ cluster, seen, ours, stores }: Scene): Impossible | null {
+export function replacedChain({ cluster, seen, ours, stores }: RecoveryContext): Impossible | null {
   const holders = [...stores, ...seen.map(({ id, view }) => ({ id, cluster: view.cluster }))];
   const replacedOn = ours.filter(({ view }) => view.cluster !== '');
   const names = [cluster, ...holders.map((one) => one.cluster).filter((one) => familyOf(one) === familyOf(cluster))];
@@ -110,7 +110,7 @@ export function replacedChain({ cluster, seen, ours, stores }: Scene): Impossibl
 }
 
 /** The next generation begins above every epoch, and could never come down from this one. */
-export function strayEpoch({ ours }: Scene): Impossible | null {
+export function strayEpoch({ ours }: RecoveryContext): Impossible | null {
   // A leap below the epochs that give no vote (`isNearEnd`): the first terms of the generation must not reach them.
   const most = MAX_NUMBER / 2 - MAX_EPOCH_LEAP;
   const stray = ours.find(({ view }) => reached(view.epoch) > Math.max(most, view.headEpoch + MAX_EPOCH_LEAP));
@@ -122,7 +122,7 @@ export function strayEpoch({ ours }: Scene): Impossible | null {
 }
 
 /** The marks must reach a quorum of the servers that counted. */
-export function tooManyStandIns(scene: Scene): Impossible | null {
+export function tooManyStandIns(scene: RecoveryContext): Impossible | null {
   const { ours, quorum, oldGone, configuration, announcedOn = [], homeRunsOn = [] } = scene;
   // The default lane may run on other servers than this lane did, so the stores must name the same address.
   const hearsProcess = ({ id, url }: AnsweringNode): boolean =>
@@ -140,7 +140,7 @@ export function tooManyStandIns(scene: Scene): Impossible | null {
 }
 
 /** A quorum of the newest generation is admitted: the cluster goes on by itself. */
-export function notNeeded(scene: Scene): NotNeeded | null {
+export function notNeeded(scene: RecoveryContext): NotNeeded | null {
   const { cluster, newest, ours, roster, configuration } = scene;
   if (newest <= (roster?.givenUp ?? -1)) return null;
   const current = `${familyOf(cluster)}.${newest}`;
@@ -158,7 +158,7 @@ export function notNeeded(scene: Scene): NotNeeded | null {
 }
 
 /** Too few nodes answered, or there is no cluster yet. */
-export function nothingToDecide(scene: Scene): Impossible | null {
+export function nothingToDecide(scene: RecoveryContext): Impossible | null {
   const { cluster, nodes, seen, ours, stores, quorum, emptyChain } = scene;
   const silent = nodes.flatMap(({ id, view, why }) => (view === null ? [`; ${id}: ${why}`] : [])).join('');
   if (ours.length < quorum)

@@ -18,7 +18,7 @@ import { passStore, startStore } from './doubts.js';
 import type { AnsweringNode, Evidence } from './evidence.js';
 import { gather, type Gathered, type GatherOptions } from './gather.js';
 import { decideRecovery, type RecoveryDecision } from './plan.js';
-import { hasBlocks, type FolderAtHand } from './read-store.js';
+import { hasBlocks, type LocalStoreFolder } from './read-store.js';
 import { membersOf, rememberedConfiguration } from './remembered-members.js';
 import type { LaneSearch } from './known-lanes.js';
 
@@ -129,7 +129,7 @@ function withOnlyFleetLanes({ stores, known = [] }: ProbeOptions, shown: Evidenc
   return [...stores.filter(hasOnlyFleetLanes), ...running.map(({ seat }) => ({ owner: seat.name }))];
 }
 
-function hasOnlyFleetLanes(store: FolderAtHand): boolean {
+function hasOnlyFleetLanes(store: LocalStoreFolder): boolean {
   return (
     store.registry !== undefined &&
     !hasBlocks(store, DEFAULT_LANE) &&

@@ -50,7 +50,7 @@ interface StorePayloads {
 export type StoreBlocks = Map<string, StorePayloads>;
 
 /** A store that can be read without its sequencer. */
-export interface StoreAtHand {
+export interface LocalStoreChain {
   id: string;
   /** See `StoreFolder.owner`. */
   owner?: string | undefined;
@@ -71,10 +71,10 @@ export interface StoreAtHand {
 }
 
 /** A store's directory that is read without its sequencer. */
-export interface FolderAtHand {
+export interface LocalStoreFolder {
   /** The lanes that it has a chain of; '' is the default lane. */
   lanes: readonly string[];
-  chainOf(lane: string): StoreAtHand | undefined;
+  chainOf(lane: string): LocalStoreChain | undefined;
   registry: RegistryCopy | undefined;
   /** The removed lanes. `registry` may include only those whose chain the store has. */
   tombstones?: TombstoneReader | undefined;
@@ -86,7 +86,7 @@ export interface FolderAtHand {
   restoredAtMs?: number | undefined;
 }
 
-export function hasBlocks(store: FolderAtHand, lane: string): boolean {
+export function hasBlocks(store: LocalStoreFolder, lane: string): boolean {
   const chain = store.chainOf(lane);
   return chain !== undefined && headOf(chain) > 0;
 }
@@ -193,7 +193,7 @@ async function* fetchIntactBlocks(
   }
 }
 
-function* readIntactBlocks(store: StoreAtHand, from: number, to: number): Generator<CommittedBlock> {
+function* readIntactBlocks(store: LocalStoreChain, from: number, to: number): Generator<CommittedBlock> {
   for (let next = from; next <= to; next++) {
     try {
       for (const block of store.range(next)) {
@@ -241,7 +241,7 @@ class StoreLinks {
 }
 
 /** Infinity if the head cannot be read, because the chain may end anywhere. `evidenceAtHand` reports the error. */
-export function headOf(store: StoreAtHand): number {
+export function headOf(store: LocalStoreChain): number {
   try {
     return store.head().height;
   } catch {
@@ -253,7 +253,7 @@ export function headOf(store: StoreAtHand): number {
  * The block after the lowest reported head that the nodes may retain; Infinity when there is none. A store that lags
  * could read these blocks from the nodes before they lost their data, and without `--http` it has no other source.
  */
-function neededByLaggards(store: StoreAtHand, head: number, { reported = [], retention }: StoreReading): number {
+function neededByLaggards(store: LocalStoreChain, head: number, { reported = [], retention }: StoreReading): number {
   if (retention === undefined) return Infinity;
   const lowest = Math.max((store.first?.() ?? 1) - 1, head - retention.retainBlocks);
   const heads = reported.flatMap(({ chain }) => (chain === null ? [] : topOf(chain).height));
@@ -267,12 +267,12 @@ function neededByLaggards(store: StoreAtHand, head: number, { reported = [], ret
 }
 
 /** Infinity for a block that cannot be read: it cannot help a laggard, and the blocks above it still count. */
-function bytesAt(store: StoreAtHand, height: number): number {
+function bytesAt(store: LocalStoreChain, height: number): number {
   return blockAt(store, height)?.data.byteLength ?? Infinity;
 }
 
 /** Undefined for a block that is trimmed or damaged. */
-export function blockAt(store: StoreAtHand, height: number): CommittedBlock | undefined {
+export function blockAt(store: LocalStoreChain, height: number): CommittedBlock | undefined {
   try {
     const [block] = store.range(height);
     return block?.height === height ? block : undefined;
@@ -282,8 +282,8 @@ export function blockAt(store: StoreAtHand, height: number): CommittedBlock | un
   }
 }
 
-export function evidenceAtHand(
-  store: StoreAtHand,
+export function localStoreEvidence(
+  store: LocalStoreChain,
   lowest: number,
   blocks: StoreBlocks,
   options: StoreReading,

@@ -5,7 +5,7 @@ import type { Configuration } from '../../protocol/configuration.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { topOf, type AnsweringNode, type Evidence, type NodeEvidence, type StoreEvidence } from './evidence.js';
 
-export interface Scene extends Omit<Evidence, 'remembered'> {
+export interface RecoveryContext extends Omit<Evidence, 'remembered'> {
   /** Its name as it is known so far: of any generation, '' when nobody knows it. */
   cluster: string;
   quorum: number;
@@ -22,10 +22,10 @@ export interface Scene extends Omit<Evidence, 'remembered'> {
   oldGone: readonly string[];
 }
 
-export function sceneOf(
+export function recoveryContextOf(
   { nodes: told, stores: shown, oldGone = [], remembered, ...rest }: Evidence,
   named: string,
-): Scene {
+): RecoveryContext {
   // A lane that was made anew is of a later generation than the chain that it replaced.
   const [latest] = shown
     .filter((store) => store.chain !== null)

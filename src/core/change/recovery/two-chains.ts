@@ -2,7 +2,7 @@
 // (docs/PROTOCOL.md section 8, "Ranking chains"). It decides nothing. Pure.
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { namesText } from '../../text/names-text.js';
-import { seatText } from '../../nodes/records/roster-posts.js';
+import { describeRosterStore } from '../../nodes/records/roster-posts.js';
 import type { Fork } from '../../protocol/roster.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import type { Candidate } from './choose-chain.js';
@@ -67,7 +67,7 @@ export function twoChainsOf(
   // The sequencer that has reported a fork has exited, so its store is usually not among the candidates.
   if (fork === undefined || [chain, ...others.map((one) => one.chain)].some((one) => hasBlock(one, fork.head)))
     return found;
-  const dropped = { holders: [seatText(fork.store)], sequencers: [fork.store.name], ...fork.head };
+  const dropped = { holders: [describeRosterStore(fork.store)], sequencers: [fork.store.name], ...fork.head };
   return [...found, withKept({ heightFrom: fork.height, isExact: fork.isExact }, dropped)];
 }
 

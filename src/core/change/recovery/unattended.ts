@@ -16,12 +16,12 @@ import type { Retention, StoreEvidence } from './evidence.js';
 import { headEvidence } from './known-stores.js';
 import { handToLeader } from './recover.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from './recovery.js';
-import { blockAt, type StoreAtHand, type FolderAtHand } from './read-store.js';
+import { blockAt, type LocalStoreChain, type LocalStoreFolder } from './read-store.js';
 
 const COMMAND = given('cluster recover');
 const HTTP_MS = 2000;
 
-export interface VouchedOptions extends Pick<RecoveryRequest, 'beginPhase'> {
+export interface AutomaticRecoveryOptions extends Pick<RecoveryRequest, 'beginPhase'> {
   /** Its id. */
   cluster: string;
   /** Those that this store is to recover. */
@@ -29,7 +29,7 @@ export interface VouchedOptions extends Pick<RecoveryRequest, 'beginPhase'> {
   call: Call;
   answers: ReadonlyMap<string, Answer>;
   own: Membership;
-  folder: FolderAtHand;
+  folder: LocalStoreFolder;
   access: LaneAccess;
   /** The id of this sequencer. */
   by: string;
@@ -43,7 +43,7 @@ export interface VouchedOptions extends Pick<RecoveryRequest, 'beginPhase'> {
   onDamage(lane: string, message: string): void;
 }
 
-export interface VouchedDone {
+export interface AutomaticRecoveryResult {
   recovered: string[];
   /** Lanes for which nothing was written, and why. */
   doubts: Map<string, string>;
@@ -51,7 +51,7 @@ export interface VouchedDone {
   failure: string;
 }
 
-export function headsOf(folder: FolderAtHand, lanes: readonly string[]): Map<string, Head> {
+export function headsOf(folder: LocalStoreFolder, lanes: readonly string[]): Map<string, Head> {
   return new Map(
     lanes.flatMap((lane) => {
       const chain = folder.chainOf(lane);
@@ -61,7 +61,7 @@ export function headsOf(folder: FolderAtHand, lanes: readonly string[]): Map<str
 }
 
 /** As `headsOf`, and reads each head block, because only a store that has this block can recover the lane. */
-export function checkedHeadsOf(folder: FolderAtHand, lanes: readonly string[]): Map<string, Head> {
+export function checkedHeadsOf(folder: LocalStoreFolder, lanes: readonly string[]): Map<string, Head> {
   const heads = headsOf(folder, lanes);
   for (const [lane, head] of heads)
     if (head.height > 0 && head.height < MAX_NUMBER) head.isIntact = !!blockAt(folder.chainOf(lane)!, head.height);
@@ -69,7 +69,7 @@ export function checkedHeadsOf(folder: FolderAtHand, lanes: readonly string[]): 
 }
 
 /** A damaged chain may end anywhere. As the highest it is left to its own store, whose plan names the damage. */
-function headOf(chain: StoreAtHand): Pick<Head, 'height' | 'hash' | 'provenance'> {
+function headOf(chain: LocalStoreChain): Pick<Head, 'height' | 'hash' | 'provenance'> {
   try {
     const { height, hash } = chain.head();
     return { height, hash, provenance: chain.provenance?.() };
@@ -79,9 +79,9 @@ function headOf(chain: StoreAtHand): Pick<Head, 'height' | 'hash' | 'provenance'
   }
 }
 
-export async function recoverVouched(options: VouchedOptions): Promise<VouchedDone> {
+export async function recoverAutomatically(options: AutomaticRecoveryOptions): Promise<AutomaticRecoveryResult> {
   const { lanes, access, call } = options;
-  const done: VouchedDone = { recovered: [], doubts: new Map(), failure: '' };
+  const done: AutomaticRecoveryResult = { recovered: [], doubts: new Map(), failure: '' };
   if (lanes.length === 0) return done;
   const nodes = await Promise.all(
     access.nodes.map((node) => access.openLaneNode({ cluster: '', lane: DEFAULT_LANE }, node)),
@@ -118,7 +118,7 @@ export async function recoverVouched(options: VouchedOptions): Promise<VouchedDo
  * and to a silent one, which would cost every lane its timeout.
  */
 export async function peersToAsk(
-  options: Pick<VouchedOptions, 'peers' | 'lanes' | 'http' | 'signal'>,
+  options: Pick<AutomaticRecoveryOptions, 'peers' | 'lanes' | 'http' | 'signal'>,
 ): Promise<readonly string[]> {
   const { peers, lanes, http, signal } = options;
   if (lanes.length === 1) return peers;
@@ -130,9 +130,9 @@ export async function peersToAsk(
   return (await Promise.all(kept)).flat();
 }
 
-function requestOf(options: VouchedOptions, access: RecoveryRequest['access']): RecoveryRequest {
+function requestOf(options: AutomaticRecoveryOptions, access: RecoveryRequest['access']): RecoveryRequest {
   const { cluster, lanes, call, answers, own, folder, by, peers, retention, http, random, signal } = options;
-  const copies = [...answers.values()].map(({ registry }): FolderAtHand => ({
+  const copies = [...answers.values()].map(({ registry }): LocalStoreFolder => ({
     lanes: [],
     chainOf: () => undefined,
     registry: { cluster: `${cluster}.${call.round}`, entries: [...registry] },
@@ -173,7 +173,7 @@ function requestOf(options: VouchedOptions, access: RecoveryRequest['access']): 
 }
 
 /** Hands members of an older generation to the lane's leader. One that has changed meanwhile is left for later. */
-export async function takeBack(
+export async function handOldMembersToLeader(
   found: FoundLane,
   behind: FoundLane['members'],
   access: LaneAccess,

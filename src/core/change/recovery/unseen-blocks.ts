@@ -7,14 +7,14 @@ import { beginningOf } from '../../protocol/provenance.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, READ_STORES, type Doubt } from './doubts.js';
 import { hashAt, topOf, withoutStore, type AnsweringNode } from './evidence.js';
-import type { Yardstick } from './judge-chains.js';
-import type { Scene } from './scene.js';
+import type { ReferenceChain } from './judge-chains.js';
+import type { RecoveryContext } from './scene.js';
 
 /**
  * The height above which an unread store or node may differ from the chosen chain. That is the chain's head, unless a
  * later recovery may have abandoned its end. `began` is the agreed setting of the latest known configuration.
  */
-export function riskFloorOf({ roster }: Scene, yardstick: Yardstick, began: string | undefined): Height {
+export function riskFloorOf({ roster }: RecoveryContext, yardstick: ReferenceChain, began: string | undefined): Height {
   const { chain, provenances, lastGeneration } = yardstick;
   const rosterGeneration = roster?.least?.generation ?? 0;
   const chainGeneration = Math.max(1, ...provenances.map(({ generation }) => generation));
@@ -25,12 +25,12 @@ export function riskFloorOf({ roster }: Scene, yardstick: Yardstick, began: stri
 }
 
 /** Every recovery marks a quorum, so one of the nodes that have run since their admission would show it. */
-export function knowsEveryRecovery({ nodes, ours, quorum }: Scene): boolean {
+export function knowsEveryRecovery({ nodes, ours, quorum }: RecoveryContext): boolean {
   return ours.filter(({ view }) => view.admission === 'admitted').length > nodes.length - quorum;
 }
 
 /** A recovery marks the nodes with the head of its chain, and empties them before it fills them. */
-export function interruptedRecovery({ newest, configuration }: Scene, top: Height): Doubt[] {
+export function interruptedRecovery({ newest, configuration }: RecoveryContext, top: Height): Doubt[] {
   const height = beginningOf(newest, configuration?.settings.began)?.height ?? 0;
   if (height <= top) return [];
   const text = `an earlier recovery reached block ${height}, which is on none of the nodes and stores that were read`;
@@ -38,7 +38,7 @@ export function interruptedRecovery({ newest, configuration }: Scene, top: Heigh
 }
 
 /** Dumps that were taken together agree with each other, however old they are. Only the stores have later blocks. */
-export function afterDumps(scene: Scene, top: Height): Doubt[] {
+export function afterDumps(scene: RecoveryContext, top: Height): Doubt[] {
   const dumped = dumpedNodes(scene);
   const unread = dumped.length === 0 ? undefined : describeUnread(scene, top);
   if (unread === undefined) return [];
@@ -50,7 +50,7 @@ export function afterDumps(scene: Scene, top: Height): Doubt[] {
  * The sequencers that the nodes remember, and whose stores were not read. A power cut takes the same last blocks from
  * every append-only file, so nodes that agree prove nothing about these stores.
  */
-export function unreadSequencers(scene: Scene, top: Height): Doubt[] {
+export function unreadSequencers(scene: RecoveryContext, top: Height): Doubt[] {
   const { ours, without = [], unreadProcesses = [] } = scene;
   // The record of a killed sequencer outlives it by some seconds, so only an answer shows that it runs.
   const answered = [...without, ...storeHeads(scene).map(({ owner }) => owner)];
@@ -74,7 +74,7 @@ export function unreadSequencers(scene: Scene, top: Height): Doubt[] {
 }
 
 /** Nothing but dumps was read. They may be older than a recovery, whose sequencers may still run. */
-export function hasOnlyDumps(scene: Scene): boolean {
+export function hasOnlyDumps(scene: RecoveryContext): boolean {
   const { stores, roster } = scene;
   if (dumpedNodes(scene).length === 0) return false;
   const hasNoChain = stores.every(({ chain }) => chain === null);
@@ -84,7 +84,7 @@ export function hasOnlyDumps(scene: Scene): boolean {
 }
 
 /** The ids of the nodes that restarted from dumps, if they are a quorum. */
-export function dumpedNodes({ ours, quorum }: Scene): string[] {
+export function dumpedNodes({ ours, quorum }: RecoveryContext): string[] {
   const dumped = ours.filter(isFromDump).map(({ id }) => id);
   return dumped.length < quorum ? [] : dumped;
 }
@@ -94,15 +94,15 @@ function isFromDump({ view }: AnsweringNode): boolean {
   return (view.admission === 'restarted' || view.admission === 'foreign') && view.info?.['aof_enabled'] === '0';
 }
 
-function areNodesEmpty({ ours }: Scene): boolean {
+function areNodesEmpty({ ours }: RecoveryContext): boolean {
   return ours.every(({ view }) => view.cluster === '');
 }
 
-function storeHeads({ stores }: Scene): { owner: string | undefined; height: Height }[] {
+function storeHeads({ stores }: RecoveryContext): { owner: string | undefined; height: Height }[] {
   return stores.flatMap(({ seat, owner, chain }) => (chain ? { owner: seat?.name ?? owner, ...topOf(chain) } : []));
 }
 
-function describeUnread(scene: Scene, top: Height): string | undefined {
+function describeUnread(scene: RecoveryContext, top: Height): string | undefined {
   const { without = [] } = scene;
   const heads = storeHeads(scene);
   if (heads.length + without.length === 0) return 'no store was read';
@@ -113,7 +113,7 @@ function describeUnread(scene: Scene, top: Height): string | undefined {
   return ids.length === 0 ? undefined : `not every store of ${namesText(ids)} was read`;
 }
 
-function withoutReadStore(scene: Scene, top: Height): string[] {
+function withoutReadStore(scene: RecoveryContext, top: Height): string[] {
   const { ours, without = [], fleetStoresWithout = [] } = scene;
   const known = ours.flatMap(({ view }) => [...view.sequencers, ...(view.absent ?? [])].map(({ id }) => id));
   return withoutStore(
@@ -128,7 +128,7 @@ function withoutReadStore(scene: Scene, top: Height): string[] {
 }
 
 /** A sequencer of one lane may have the id of a fleet's process, and another store. */
-function isOfFleet({ ours }: Scene, owner: string | undefined): boolean {
+function isOfFleet({ ours }: RecoveryContext, owner: string | undefined): boolean {
   return ours.some(
     ({ view }) =>
       view.sequencers.some((one) => one.id === owner && runsManyLanes(one)) ||

@@ -4,10 +4,10 @@ import { familyOf } from '../../format/chain/generation.js';
 import { incarnationNamed } from '../../protocol/configuration.js';
 import { doubt, type Doubt } from './doubts.js';
 import { hashAt, type AnsweringNode, type Chain } from './evidence.js';
-import type { Scene } from './scene.js';
+import type { RecoveryContext } from './scene.js';
 
 /** The nodes that vote in the newest generation. Empty if they are fewer than a quorum. */
-export function votingQuorum({ cluster, newest, ours, quorum, configuration }: Scene): AnsweringNode[] {
+export function votingQuorum({ cluster, newest, ours, quorum, configuration }: RecoveryContext): AnsweringNode[] {
   const voters = ours.filter(
     ({ id, view }) =>
       view.admission === 'admitted' &&
@@ -18,7 +18,7 @@ export function votingQuorum({ cluster, newest, ours, quorum, configuration }: S
 }
 
 /** A reported fork has its own doubt about the chain on the nodes. */
-export function droppedCommits(scene: Scene, chain: Chain): Doubt[] {
+export function droppedCommits(scene: RecoveryContext, chain: Chain): Doubt[] {
   const views = votingQuorum(scene).map(({ view }) => view);
   const height = views.map(({ head }) => head).sort((a, b) => b - a)[scene.quorum - 1] ?? 0;
   const isKept = views.some(({ head, headHash }) => head >= height && hashAt(chain, head) === headHash);

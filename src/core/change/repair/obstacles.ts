@@ -4,15 +4,15 @@ import type { NextStep } from '../../errors/steps.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { cutOffFromLeader, noReadmitRemedy } from '../../inspect/view/findings/remedies.js';
 
-export interface Obstacle {
+export interface RepairObstacle {
   node: string;
   kind: 'cut-off' | 'no-readmit';
   reason: string;
   next: readonly NextStep[];
 }
 
-export function findObstacles(view: ClusterView, steps: readonly { node: string; kind: string }[]): Obstacle[] {
-  return steps.flatMap(({ node, kind }): Obstacle[] => {
+export function findObstacles(view: ClusterView, steps: readonly { node: string; kind: string }[]): RepairObstacle[] {
+  return steps.flatMap(({ node, kind }): RepairObstacle[] => {
     const row = view.nodes.find(({ id }) => id === node);
     const cutOff = row && cutOffFromLeader(view, row);
     if (cutOff !== undefined) return [{ node, kind: 'cut-off', ...cutOff }];

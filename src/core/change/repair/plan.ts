@@ -14,8 +14,8 @@ import { noQuorumText } from '../../inspect/view/findings/quorum.js';
 import { isHeld, saidByAll, standstill } from '../../inspect/view/standstill.js';
 import { mark, sequencerLeads, type EvidenceNode, type RepairEvidence } from './evidence.js';
 import { streamFindings } from '../../inspect/stream/stream-findings.js';
-import { count, span } from '../../inspect/view/text/words.js';
-import { findObstacles, type Obstacle } from './obstacles.js';
+import { formatCount, formatHeightRange } from '../../inspect/view/text/words.js';
+import { findObstacles, type RepairObstacle } from './obstacles.js';
 import type { Contest, Copy } from './scan.js';
 import { refuseSilentStores, type SilentStores } from './store-copies.js';
 import { admissionText } from '../../protocol/refusals.js';
@@ -78,7 +78,7 @@ export interface RepairPlan {
   steps: RepairStep[];
   undecidable: Undecidable[];
   /** The steps that the leader cannot carry out. */
-  obstacles: Obstacle[];
+  obstacles: RepairObstacle[];
   /** The plan only copies committed blocks to nodes that lack them. It removes nothing and decides nothing. */
   copiesOnly: boolean;
   /** What `seq status` reports about the streams. */
@@ -223,8 +223,10 @@ function stepFor(
   const { goal, floor, leads } = plan;
   const view = node.view as NodeView;
   const blocksFrom = (from: Height): string =>
-    leads ? `blocks from ${from} up to the leader's newest block` : span('block', from, Math.max(from, goal.height));
-  const setAside = `its stream of ${count(view.length, 'block')} is renamed and kept for a day`;
+    leads
+      ? `blocks from ${from} up to the leader's newest block`
+      : formatHeightRange('block', from, Math.max(from, goal.height));
+  const setAside = `its stream of ${formatCount(view.length, 'block')} is renamed and kept for a day`;
   const base = { node: node.id, incarnation: view.incarnation, to: goal.height };
   const anew = {
     from: floor.height + 1,
@@ -305,7 +307,7 @@ function stepFor(
       removes: '',
       why:
         copy.nodes.length < plan.quorum
-          ? `${state} (on ${count(copy.nodes.length, 'node')}, quorum is ${plan.quorum})`
+          ? `${state} (on ${formatCount(copy.nodes.length, 'node')}, quorum is ${plan.quorum})`
           : `it was written in epoch ${copy.epoch}, before the last recovery, re-admission or resize`,
     };
   }
@@ -505,7 +507,7 @@ function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[
       by: 'nobody',
       code: 'LOCKS_HELD',
       why:
-        `the lock is free on only ${count(free.length, 'node')} (quorum is ${view.quorum})` +
+        `the lock is free on only ${formatCount(free.length, 'node')} (quorum is ${view.quorum})` +
         (held.length === 0 ? '' : `; it is held on ${held.join(', ')}`),
       next: status,
       retryable: true,

@@ -8,7 +8,7 @@ import { displaced } from '../../protocol/configuration.js';
 import { nodeMoved, requireExpectedOf } from '../../nodes/change-all.js';
 import { gatherEvidence, type EvidenceOptions, type RepairEvidence } from './evidence.js';
 import { pause } from '../../base/pause.js';
-import type { Obstacle } from './obstacles.js';
+import type { RepairObstacle } from './obstacles.js';
 import { planRepair, type Hand, type RepairPlan, type RepairWish } from './plan.js';
 import { repairByLeader, type LeaderRepairOptions } from './by-leader.js';
 import { repairByTerm, type RepairedNode, type TermOutcome } from './by-own-term.js';
@@ -105,7 +105,7 @@ async function planWithSettledLeader(options: RepairOptions): Promise<{ plan: Re
   return plannedRepair(options);
 }
 
-function leaderCannot(obstacles: readonly Obstacle[]): SeqError {
+function leaderCannot(obstacles: readonly RepairObstacle[]): SeqError {
   return new SeqError({
     code: 'REPAIR_UNFINISHED',
     message: obstacles.map(({ reason }) => reason).join('; '),

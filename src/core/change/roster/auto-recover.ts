@@ -6,23 +6,23 @@ import { factOf } from '../../format/heartbeat/presence.js';
 import { amended, EXIT, SeqError } from '../../errors/errors.js';
 import { advice, seq } from '../../errors/steps.js';
 import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import { LANES_AT_ONCE, lanesHeld } from '../../fleet/lanes-held.js';
 import {
   changeRoster,
   forgetStores,
   FORK_REMEDIES,
   headsOnNodes,
-  holding,
+  holdChange,
   isOfOtherCluster,
   readRoster,
-  switching,
+  autoRecoverChange,
   type RosterAt,
   type RosterChange,
 } from './edit-roster.js';
 import { levelOf, requireLevel } from '../../format/versions/level.js';
 import { pause } from '../../base/pause.js';
-import { absentStores, seatText, type Posts } from '../../nodes/records/roster-posts.js';
+import { absentStores, describeRosterStore, type RosterReading } from '../../nodes/records/roster-posts.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { isMember, isOn } from '../../protocol/roster.js';
 import { laneAccess } from '../../fleet/lane-access.js';
@@ -39,7 +39,7 @@ export async function rosterAt(cluster: OpenCluster): Promise<RosterAt & LaneAcc
   return { ...access, cluster: cluster.identity.cluster, nodes: await openFound(access, home) };
 }
 
-const membersIn = ({ posts, roster }: Posts) => posts.filter((post) => post.isLive && isMember(post, roster));
+const membersIn = ({ posts, roster }: RosterReading) => posts.filter((post) => post.isLive && isMember(post, roster));
 
 /** After a change: waits until the stores have it, with the hold of the command's lane. Returns warnings. */
 export async function syncStores(cluster: OpenCluster): Promise<string[]> {
@@ -62,7 +62,7 @@ export function holdingAsOn(lanes: readonly FoundLane[], { clock }: Pick<RosterA
     const { by = '', reason = '', pttlMs = 0 } = (holds.length >= quorum && holds[0]) || {};
     return { lane: found.lane, by, reason, untilMs: pttlMs > 0 ? Math.round(clock.wall() + pttlMs) : 0 };
   });
-  return holding(shown);
+  return holdChange(shown);
 }
 
 interface Switching {
@@ -97,7 +97,7 @@ export async function switchAutoRecover<Result>(
       ]
     : ['  after a quorum of nodes has restarted or lost its data, the cluster will wait for seq cluster recover'];
   // While the roster is off no store posts, so that of a running sequencer seems absent. It joins again.
-  const stopped = absent.filter(({ name }) => !running.includes(name)).map(seatText);
+  const stopped = absent.filter(({ name }) => !running.includes(name)).map(describeRosterStore);
   // A cluster that has never had a roster has no store that could recover by itself.
   const forgets = on && !isKept && (stopped.length > 0 || before.roster.switched > 0);
   const named = stopped.length > 0 ? `, including ${namesText(stopped)}` : '';
@@ -114,7 +114,7 @@ export async function switchAutoRecover<Result>(
   const what = `turn automatic recovery ${on ? 'on' : 'off'}`;
   await request.confirm({ level: 'disruptive', what, effect: [...effect, ...warnings.map((text) => `  ${text}`)] });
   if (at.clock.now() - checkedAt > STALE_MS) await inLanes(true);
-  if (!on) requireOffInStore(await changeRoster(at, switching(false)));
+  if (!on) requireOffInStore(await changeRoster(at, autoRecoverChange(false)));
   else if (!isKept)
     await forgetStores(
       at,
@@ -135,12 +135,12 @@ export async function switchAutoRecover<Result>(
   const least = await headsOnNodes(at);
   // No store has heard of the holds that began or ended while the roster was off.
   const held = holdingAsOn(isOn(before.roster) ? [] : await ownLanes(at), at);
-  await changeRoster(at, (roster) => ({ ...switching(true)(roster), ...held(roster), least }));
+  await changeRoster(at, (roster) => ({ ...autoRecoverChange(true)(roster), ...held(roster), least }));
   return { result, effect, warnings };
 }
 
 /** A member whose disk hangs is not waited for. It would recover alone, without the stores that lead later. */
-export function requireOffInStore({ posts, roster }: Posts): void {
+export function requireOffInStore({ posts, roster }: RosterReading): void {
   const members = posts.filter((post) => isMember(post, roster));
   if (members.length === 0 || members.some((post) => !isOn(post.roster))) return;
   throw new SeqError({
@@ -163,7 +163,9 @@ export function notJoined(running: readonly string[], joined: readonly (string |
 }
 
 async function ownLanes(at: RosterAt & LaneAccess): Promise<FoundLane[]> {
-  const found = await inTurns([DEFAULT_LANE, ...(await lanesHeld(at))], LANES_AT_ONCE, (lane) => findLane(at, lane));
+  const found = await mapConcurrently([DEFAULT_LANE, ...(await lanesHeld(at))], LANES_AT_ONCE, (lane) =>
+    findLane(at, lane),
+  );
   return found.filter((lane) => !isOfOtherCluster(lane, at.cluster));
 }
 

@@ -8,7 +8,13 @@ import { surveyRegistry, requireQuorum, type RegistryNodes } from '../../fleet/r
 import { clusterIdOf, generationOf } from '../../format/chain/generation.js';
 import { operatorPost, parseMembership } from '../../format/node-records/roster-text.js';
 import { pause } from '../../base/pause.js';
-import { absentStores, LIVE_MS, RosterPosts, seatText, type Posts } from '../../nodes/records/roster-posts.js';
+import {
+  absentStores,
+  STORE_LIVENESS_MS,
+  RosterHeartbeats,
+  describeRosterStore,
+  type RosterReading,
+} from '../../nodes/records/roster-posts.js';
 import { configurationText } from '../../protocol/configuration.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import {
@@ -26,10 +32,10 @@ import {
 } from '../../protocol/roster.js';
 import { MAX_NUMBER, type Height } from '../../protocol/types.js';
 import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 import { storesToForget, type KnownRoster } from '../recovery/roster-evidence.js';
-import type { FolderAtHand } from '../recovery/read-store.js';
+import type { LocalStoreFolder } from '../recovery/read-store.js';
 
 const POLL_MS = 50;
 /** A store takes a turn twice a second. While a node is silent, its turns take several node timeouts each. */
@@ -45,7 +51,7 @@ export type RosterChange = (roster: Roster) => Partial<Roster>;
 
 /** The stores that run on these nodes, in whatever cluster. Empty nodes that show one have lost their data. */
 export async function runningStores(at: Pick<RosterAt, 'nodes' | 'limitMs' | 'clock'>): Promise<Seat[]> {
-  const { posts } = await new RosterPosts('', at).exchange(at.nodes);
+  const { posts } = await new RosterHeartbeats('', at).exchange(at.nodes);
   return posts.flatMap(({ id, isLive, roster }) => (isLive && roster.stores.get(id)) || []);
 }
 
@@ -54,17 +60,21 @@ export function isOfOtherCluster(found: FoundLane, cluster: string): boolean {
   return found.cluster !== '' && clusterIdOf(found.cluster) !== clusterIdOf(cluster);
 }
 
-export function readRoster(at: RosterAt): Promise<Posts> {
-  return new RosterPosts(clusterIdOf(at.cluster), at).exchange(at.nodes);
+export function readRoster(at: RosterAt): Promise<RosterReading> {
+  return new RosterHeartbeats(clusterIdOf(at.cluster), at).exchange(at.nodes);
 }
 
 /**
  * Resolves when every member that runs has synced the change, the lane registry and the members of the default lane.
  * `founds`: stores may form a first roster. Throws OUTCOME_UNKNOWN.
  */
-export async function changeRoster(at: RosterAt, change: RosterChange, { founds = false } = {}): Promise<Posts> {
+export async function changeRoster(
+  at: RosterAt,
+  change: RosterChange,
+  { founds = false } = {},
+): Promise<RosterReading> {
   const { nodes, clock } = at;
-  const posts = new RosterPosts(clusterIdOf(at.cluster), at);
+  const posts = new RosterHeartbeats(clusterIdOf(at.cluster), at);
   let seen = await posts.exchange(nodes);
   const asked = seen.roster.asked + 1;
   const changed = (roster: Roster): Roster => merged(roster, { ...change(roster), asked });
@@ -90,15 +100,17 @@ export async function changeRoster(at: RosterAt, change: RosterChange, { founds 
 
 /** For a new cluster, before it exists: its first sequencers form the roster. */
 export async function beginRoster(at: RosterAt): Promise<void> {
-  await changeRoster(at, switching(true), { founds: true });
+  await changeRoster(at, autoRecoverChange(true), { founds: true });
 }
 
-export function switching(on: boolean): RosterChange {
+export function autoRecoverChange(on: boolean): RosterChange {
   return (roster) => ({ switched: roster.switched + (isOn(roster) === on ? 0 : 1) });
 }
 
 /** `untilMs` 0 lifts the hold. */
-export function holding(lanes: readonly { lane: string; by: string; reason: string; untilMs: number }[]): RosterChange {
+export function holdChange(
+  lanes: readonly { lane: string; by: string; reason: string; untilMs: number }[],
+): RosterChange {
   return ({ holds }) => {
     const other = lanes.filter(({ lane, untilMs }) => (holds.get(lane)?.untilMs ?? 0) !== untilMs);
     return {
@@ -119,7 +131,7 @@ export async function headsOnNodes(access: RosterAt & LaneAccess): Promise<Roste
   const open = [...requireQuorum(registry).possible.values()].filter(({ state }) => state !== 'removed');
   const { roster, posts } = await readRoster(access);
   const newestRound = Math.max(0, ...posts.map(({ round }) => round));
-  const heads = await inTurns([DEFAULT_LANE, ...open.map(({ name }) => name)], LANES_AT_ONCE, async (lane) => {
+  const heads = await mapConcurrently([DEFAULT_LANE, ...open.map(({ name }) => name)], LANES_AT_ONCE, async (lane) => {
     const found = await findLane(access, lane);
     const height = headOnNodes(found);
     // An unknown height must not lose against an earlier entry, such as that of a lane that was made anew.
@@ -166,7 +178,7 @@ export function forkWarnings(
   if (isolated.length === 0) return [];
   const isCertain = isolated.every(({ id }) => posts.some((post) => post.id === id));
   const knows = !isCertain ? 'may know' : isolated.length === 1 ? 'knows' : 'know';
-  return [`${namesText(isolated.map(seatText))} ${knows} none of the stores that remain. ${FORK_REMEDIES}`];
+  return [`${namesText(isolated.map(describeRosterStore))} ${knows} none of the stores that remain. ${FORK_REMEDIES}`];
 }
 
 export const FORK_REMEDIES =
@@ -192,7 +204,7 @@ export function forgettingWarnings(known: KnownRoster | undefined): string[] {
   const forgotten = storesToForget(known);
   if (forgotten.length === 0) return [];
   const [risk] = forkWarnings(forgotten, { roster: known, posts: known.posts ?? [] });
-  const forgets = `after this recovery, automatic recovery no longer waits for ${namesText(forgotten.map(seatText))}`;
+  const forgets = `after this recovery, automatic recovery no longer waits for ${namesText(forgotten.map(describeRosterStore))}`;
   return [
     ...(known.originals?.length ? [IF_COPIES] : []),
     risk === undefined ? forgets : `${forgets}; ${risk}. ${IF_DRILL}`,
@@ -200,7 +212,7 @@ export function forgettingWarnings(known: KnownRoster | undefined): string[] {
 }
 
 /** The stores that these identities or ids of sequencers mean. Throws for one that is unknown, or runs. */
-export function requireAbsent(seen: Posts, names: readonly string[]): (Seat & { id: string })[] {
+export function requireAbsent(seen: RosterReading, names: readonly string[]): (Seat & { id: string })[] {
   const absent = absentStores(seen);
   const isMeant = (name: string) => (seat: Seat & { id: string }) => seat.id === name || seat.name === name;
   const wrong = names.find((name) => !absent.some(isMeant(name)) && !seen.roster.gone.has(name));
@@ -217,7 +229,7 @@ export function requireAbsent(seen: Posts, names: readonly string[]): (Seat & { 
       ? ([
           'STORE_LOCKED',
           EXIT.precondition,
-          `the sequencer of ${wrong} is running or has just stopped; stop it, and wait ${LIVE_MS / 1000} s`,
+          `the sequencer of ${wrong} is running or has just stopped; stop it, and wait ${STORE_LIVENESS_MS / 1000} s`,
         ] as const)
       : (['STORE_NOT_FOUND', EXIT.notFound, `automatic recovery knows no store or sequencer named ${wrong}`] as const);
   const why =
@@ -240,7 +252,7 @@ export async function forgetStores(
   at: RosterAt & LaneAccess,
   ids: readonly string[],
   { known = {}, members }: { known?: Partial<Roster>; members?: readonly string[] } = {},
-): Promise<Posts> {
+): Promise<RosterReading> {
   const change: Partial<Roster> = { gone: new Set(ids), least: await headsOnNodes(at) };
   if (members !== undefined) {
     const { cluster, configuration } = await findLane(at, DEFAULT_LANE);
@@ -250,25 +262,29 @@ export async function forgetStores(
 }
 
 /** The posts of the cluster that the nodes name, or else the given stores. */
-export function postsForRecovery(at: RegistryNodes, cluster: string, stores: readonly FolderAtHand[]): Promise<Posts> {
+export function heartbeatsForRecovery(
+  at: RegistryNodes,
+  cluster: string,
+  stores: readonly LocalStoreFolder[],
+): Promise<RosterReading> {
   const id = idForRecovery(cluster, stores);
   const trusted = recordsIn(stores).flatMap((one) => (one.cluster === id ? one.post : []));
-  return new RosterPosts(id, at).exchange(at.nodes, undefined, { trusted });
+  return new RosterHeartbeats(id, at).exchange(at.nodes, undefined, { trusted });
 }
 
-function idForRecovery(cluster: string, stores: readonly FolderAtHand[]): string {
+function idForRecovery(cluster: string, stores: readonly LocalStoreFolder[]): string {
   return clusterIdOf(cluster) || (recordsIn(stores)[0]?.cluster ?? '');
 }
 
-function recordsIn(stores: readonly FolderAtHand[]): { cluster: string; post: Post }[] {
+function recordsIn(stores: readonly LocalStoreFolder[]): { cluster: string; post: Post }[] {
   return stores.flatMap(({ roster }) => parseMembership(roster) ?? []);
 }
 
 /** The roster that the nodes and these stores know, for a person's recovery. Undefined when there is none. */
 export function rosterForRecovery(
-  seen: Posts,
+  seen: RosterReading,
   cluster: string,
-  stores: readonly FolderAtHand[],
+  stores: readonly LocalStoreFolder[],
 ): KnownRoster | undefined {
   const id = idForRecovery(cluster, stores);
   const given = recordsIn(stores).flatMap((one) => (one.cluster === id ? one.post : []));
@@ -281,7 +297,7 @@ export function rosterForRecovery(
     .filter(([store]) => !given.some((post) => post.id === store))
     .map(([store, seat]) => ({
       id: store,
-      text: seatText({ id: store, ...seat }),
+      text: describeRosterStore({ id: store, ...seat }),
       seat,
       isRunning: !absent.has(store),
       isReplaced: present.some(([other, { host, dir }]) => other !== store && host === seat.host && dir === seat.dir),
@@ -291,7 +307,7 @@ export function rosterForRecovery(
   const isEveryMemberAway = heard.length === 0 && others.some(({ isRunning }) => !isRunning);
   const copies = recordsIn(stores.filter(({ isCopy }) => isCopy)).flatMap(({ post }) => {
     const seat = roster.stores.get(post.id);
-    return seat ? seatText({ id: post.id, ...seat }) : [];
+    return seat ? describeRosterStore({ id: post.id, ...seat }) : [];
   });
   const isCurrent = isOn(roster) && heard.length > 0;
   return {
@@ -307,7 +323,7 @@ export function rosterForRecovery(
   };
 }
 
-function originalsOf(stores: readonly FolderAtHand[], { roster, posts }: Posts): (Seat & { id: string })[] {
+function originalsOf(stores: readonly LocalStoreFolder[], { roster, posts }: RosterReading): (Seat & { id: string })[] {
   const given = stores.flatMap((store) =>
     recordsIn([store]).map(({ post }) => ({ id: post.id, isCopy: startsAsCopy(store) })),
   );
@@ -317,7 +333,7 @@ function originalsOf(stores: readonly FolderAtHand[], { roster, posts }: Posts):
 }
 
 /** A store whose journal loss was accepted is marked as a copy at its next start. */
-function startsAsCopy(store: FolderAtHand): boolean {
+function startsAsCopy(store: LocalStoreFolder): boolean {
   return store.isCopy === true || store.chainOf(store.lanes[0] ?? DEFAULT_LANE)?.isLossAccepted === true;
 }
 
@@ -362,7 +378,7 @@ export async function resolveForks(
   const home = await findLane(access, DEFAULT_LANE);
   const nodes = await openFound(access, home);
   try {
-    const posts = new RosterPosts(clusterIdOf(home.cluster), access);
+    const posts = new RosterHeartbeats(clusterIdOf(home.cluster), access);
     await posts.exchange(nodes, operatorPost(merged((await posts.exchange(nodes)).roster, change)));
   } finally {
     await Promise.all(nodes.map((node) => node.close()));

@@ -6,7 +6,7 @@ import { namesText } from '../../text/names-text.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 import { mergePresence, type SequencerRow } from '../../inspect/view/sequencers/presence.js';
 import { findLane, memberViews, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import type { Height } from '../../protocol/types.js';
 
 export interface RetiringStore {
@@ -28,7 +28,7 @@ export interface LaneCopies {
 /** Reads the default lane and these lanes. */
 export function readLaneCopies(access: LaneAccess, lanes: readonly string[]): Promise<LaneCopies[]> {
   const all = [...new Set([...lanes, DEFAULT_LANE])];
-  return inTurns(all, LANES_AT_ONCE, async (lane) => copiesIn(await findLane(access, lane)));
+  return mapConcurrently(all, LANES_AT_ONCE, async (lane) => copiesIn(await findLane(access, lane)));
 }
 
 function copiesIn(found: FoundLane): LaneCopies {

@@ -3,11 +3,11 @@
 import { isTlsFailure } from '../../net/tls-causes.js';
 
 /** The nodes refuse its password, its rights or its certificates. */
-export function saysLockedOut(why: string): boolean {
+export function isLockedOutReason(why: string): boolean {
   return /\bNO(AUTH|PERM)\b/.test(why) || isTlsFailure(why);
 }
 
 /** No node knows the members of its cluster. */
-export function saysUnconfigured(why: string): boolean {
+export function isUnconfiguredReason(why: string): boolean {
   return why.includes('--adopt-nodes');
 }

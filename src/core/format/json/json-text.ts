@@ -1,6 +1,6 @@
 // Cuts values out of JSON text without parsing them, because JSON.parse rounds whole numbers above 2^53.
 // The text must be valid JSON, except for `excessOf`, which is asked before the text is parsed.
-import { atOnce, type Interruptible } from '../../ports/interruptible.js';
+import { runToCompletion, type Interruptible } from '../../ports/interruptible.js';
 
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
@@ -16,7 +16,7 @@ const CHARACTERS_AT_ONCE = 256 * 1024;
 
 /** The elements of an array. Of an object: its names and values in turns. It stops after `most` of them. */
 export function partsOf(text: string, most = Infinity): string[] {
-  return atOnce(cutIntoParts(text, most));
+  return runToCompletion(cutIntoParts(text, most));
 }
 
 /** `partsOf` for a text that may be very long. */

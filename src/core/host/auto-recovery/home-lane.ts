@@ -20,12 +20,12 @@ import { quorumOf } from '../../protocol/quorum.js';
 import { isOn, type Roster } from '../../protocol/roster.js';
 import type { HostPorts } from '../ports.js';
 import type { StoredRegistry } from '../registry/stored-registry.js';
-import { stateOf, type LaneState } from './survey.js';
+import { laneQuorumStateOf, type LaneQuorumState } from './survey.js';
 
-export class HomeLane {
+export class RosterDefaultLane {
   access: LaneAccess;
   found: FoundLane = { lane: DEFAULT_LANE, cluster: '', configuration: null, members: [] };
-  private state: LaneState = 'unknown';
+  private state: LaneQuorumState = 'unknown';
 
   /** `cluster`: its id. */
   constructor(
@@ -39,7 +39,7 @@ export class HomeLane {
     this.access = { nodes: at, limitMs, openLaneNode, clock: ports.clock, seeksNodes };
   }
 
-  get isWhole(): boolean {
+  get hasVotingQuorum(): boolean {
     return this.state === 'whole';
   }
 
@@ -56,15 +56,15 @@ export class HomeLane {
   async follow(roster: Roster): Promise<Partial<Roster>> {
     const found = (this.found = await findLane(this.access, ''));
     const { configuration } = found;
-    this.state = stateOf(found, this.cluster, roster);
+    this.state = laneQuorumStateOf(found, this.cluster, roster);
     if (this.isOtherCluster) return {};
     // Nodes that do not count may have come back from a dump that is older than a change of the members.
-    const remembered = this.isWhole ? null : parseConfiguration(roster.home.config);
+    const remembered = this.hasVotingQuorum ? null : parseConfiguration(roster.home.config);
     const kept = latestConfiguration(configuration, remembered) === configuration ? undefined : remembered?.members;
     // An address that no leader has assigned is only a hint: this process may know the node by another name.
     const nodes = kept?.map((member) => (!member.since && found.members.find(({ id }) => id === member.id)) || member);
     this.access = { ...this.access, nodes: (nodes ?? found.members).map(({ id, url }) => ({ id, url })) };
-    if (!this.isWhole || configuration === null) return {};
+    if (!this.hasVotingQuorum || configuration === null) return {};
     const generation = generationOf(found.cluster);
     const home = { generation, ...configuration.version, config: configurationText(configuration) };
     const timesMs = memberViews(found).map(({ timeMs }) => timeMs);
@@ -74,7 +74,7 @@ export class HomeLane {
   }
 
   /** Whether these members of a lane are the servers that carry the posts. */
-  carries(members: readonly NodeAt[]): boolean {
+  isOnSameServers(members: readonly NodeAt[]): boolean {
     const { nodes } = this.access;
     return nodes.length === members.length && nodes.every(({ url }) => members.some((member) => member.url === url));
   }
@@ -89,8 +89,8 @@ export class HomeLane {
    * Brings the store's copy of the lane registry up to date. `forgotten`: a quorum counts, and none remembers it.
    * `lost`: no quorum counts, so nobody can have changed it. `unread`: the copy may lack a change.
    */
-  async keepRegistry(): Promise<'kept' | 'unread' | 'forgotten' | 'lost'> {
-    if (!this.isWhole) return this.state === 'lost' ? 'lost' : 'unread';
+  async updateStoredRegistry(): Promise<'kept' | 'unread' | 'forgotten' | 'lost'> {
+    if (!this.hasVotingQuorum) return this.state === 'lost' ? 'lost' : 'unread';
     const registry = await using(await openFound(this.access, this.found), (nodes) =>
       surveyRegistry({ ...this.access, nodes }, this.stored.scope()),
     );

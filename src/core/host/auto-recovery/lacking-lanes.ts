@@ -7,7 +7,7 @@ import { entriesOf } from '../../fleet/entries.js';
 import { lacksBlocks, leastOf, type Roster } from '../../protocol/roster.js';
 import type { RosterStore } from '../ports.js';
 
-export class LackingLanes {
+export class IncompleteLanes {
   private checked: Pick<Roster, 'least' | 'bounds' | 'gone'> | undefined;
   private lacking: readonly string[] = [];
   private nextAt = 0;

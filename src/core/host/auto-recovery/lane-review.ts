@@ -5,12 +5,12 @@ import { HOST_TIMES } from '../../timings/times.js';
 import { headOnNodes } from '../../change/roster/edit-roster.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 import { findLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import { leastOf, openForks, resolvingForks, type Roster } from '../../protocol/roster.js';
 import { MAX_NUMBER } from '../../protocol/types.js';
-import { stateOf } from './survey.js';
+import { laneQuorumStateOf } from './survey.js';
 
-export class LaneReview {
+export class RosterResolver {
   private nextAt = 0;
 
   /** `cluster`: its id. */
@@ -24,9 +24,9 @@ export class LaneReview {
     const unbounded = [...roster.least.keys()].filter((lane) => leastOf(roster, lane)?.height === MAX_NUMBER);
     const lanes = [...new Set([...unbounded, ...openForks(roster).keys()])];
     if (lanes.length === 0 || this.clock.now() < this.nextAt) return {};
-    const found = await inTurns(lanes, LANES_AT_ONCE, (lane) => findLane(access, lane));
+    const found = await mapConcurrently(lanes, LANES_AT_ONCE, (lane) => findLane(access, lane));
     this.nextAt = this.clock.now() + lanes.length * HOST_TIMES.recovery.surveyLaneMs;
-    const healthy = found.filter((one) => stateOf(one, this.cluster, roster) === 'whole');
+    const healthy = found.filter((one) => laneQuorumStateOf(one, this.cluster, roster) === 'whole');
     const { gone, switched } = roster;
     const bounds = healthy
       .filter(({ lane }) => unbounded.includes(lane))

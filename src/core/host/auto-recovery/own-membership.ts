@@ -3,7 +3,7 @@
 import { formatNewer } from '../../format/versions/newer.js';
 import { headsOf } from '../../change/recovery/unattended.js';
 import { parseInherited, parsePost, postText } from '../../format/node-records/roster-text.js';
-import { absentStores, seatText, type Posts } from '../../nodes/records/roster-posts.js';
+import { absentStores, describeRosterStore, type RosterReading } from '../../nodes/records/roster-posts.js';
 import type { Random } from '../../ports/ports.js';
 import {
   EMPTY_ROSTER,
@@ -66,7 +66,7 @@ export class OwnMembership {
   }
 
   /** Takes in what the others have posted, and `more`. True when there is something new to post. */
-  async learn(seen: Posts, more: readonly Partial<Roster>[], round: number): Promise<boolean> {
+  async learn(seen: RosterReading, more: readonly Partial<Roster>[], round: number): Promise<boolean> {
     const before = this.synced;
     const others = seen.posts.filter(({ id }) => id !== before.id);
     const roster = withSeats(more.reduce<Roster>(merged, merged(before.roster, seen.roster)), seatsIn(others));
@@ -101,13 +101,13 @@ export class OwnMembership {
   }
 
   /** For a store that has not joined: what it waits for, and what an operator can do. */
-  whyNotJoined(seen: Posts): string {
+  whyNotJoined(seen: RosterReading): string {
     const { id, roster } = this.synced;
     const absent = absentStores({ roster, posts: seen.posts }).filter((one) => one.id !== id);
     const waits = 'its store is not registered for automatic recovery yet';
     if (absent.length > 0)
       return (
-        `${waits}; start the sequencer with ${absent.map(seatText).join(', or ')}; ` +
+        `${waits}; start the sequencer with ${absent.map(describeRosterStore).join(', or ')}; ` +
         `only if that store is permanently lost, run seq store forget ${absent.map((one) => one.id).join(' ')}`
       );
     if (seen.founding || seen.posts.some((post) => isMember(post, roster))) return waits;

@@ -14,10 +14,10 @@ import { pause } from '../../base/pause.js';
 import {
   absentStores,
   forkText,
-  LIVE_MS,
-  RosterPosts,
-  seatText,
-  type Posts,
+  STORE_LIVENESS_MS,
+  RosterHeartbeats,
+  describeRosterStore,
+  type RosterReading,
 } from '../../nodes/records/roster-posts.js';
 import type { AgreedSettings } from '../../protocol/configuration.js';
 import {
@@ -37,29 +37,29 @@ import type { HostParts } from '../lane-source.js';
 import type { RosterStore } from '../ports.js';
 import { storeFromElsewhere } from '../start/store-origin.js';
 import { provenFork } from './fork-report.js';
-import { HomeLane } from './home-lane.js';
-import { LackingLanes } from './lacking-lanes.js';
-import { LaneReview } from './lane-review.js';
+import { RosterDefaultLane } from './home-lane.js';
+import { IncompleteLanes } from './lacking-lanes.js';
+import { RosterResolver } from './lane-review.js';
 import { OwnMembership } from './own-membership.js';
-import { NO_MEMBER, NO_ROSTER, Rounds } from './rounds.js';
+import { NO_MEMBER, NO_ROSTER, RecoveryRounds } from './rounds.js';
 
 const KEEP_STORE = advice('keep this store unchanged, because it may hold the only copy of acknowledged items');
 
-export class RosterKeeper {
+export class RosterSync {
   /** Its store was on no roster when the process started. */
   readonly isNewcomer: boolean;
   private readonly own: OwnMembership;
-  private readonly home: HomeLane;
-  private readonly posts: RosterPosts;
-  private readonly rounds: Rounds;
-  private readonly lacking: LackingLanes;
-  private readonly review: LaneReview;
+  private readonly home: RosterDefaultLane;
+  private readonly posts: RosterHeartbeats;
+  private readonly rounds: RecoveryRounds;
+  private readonly lacking: IncompleteLanes;
+  private readonly review: RosterResolver;
   /** The forks that this store has found. The next turn syncs and posts them. */
   private reported = EMPTY_ROSTER;
   private readonly loggedForeign = new Set<string>();
   private readonly over = new AbortController();
   private turning: Promise<void> | null = null;
-  private seen: Posts | null = null;
+  private seen: RosterReading | null = null;
   private postedAt = 0;
   /** When the last exchange that a quorum took was sent, and when it last found that it had stood still. */
   private readAt = 0;
@@ -87,12 +87,12 @@ export class RosterKeeper {
     const cluster = clusterIdOf(ports.cluster.identity.cluster);
     this.own = new OwnMembership(cluster, store, { name: settings.id, host: settings.hostname, random: ports.random });
     this.isNewcomer = this.own.isOutside;
-    this.home = new HomeLane(cluster, ports, host.stored, settings.seeksNodes);
-    this.posts = new RosterPosts(cluster, { limitMs: ports.cluster.limitMs, clock: ports.clock });
-    this.lacking = new LackingLanes(store, ports.clock);
-    this.review = new LaneReview(cluster, ports.clock);
-    const renewing = <T>(asking: Promise<T>): Promise<T> => this.renewing(asking);
-    this.rounds = new Rounds(host, { cluster, store, own: this.own, home: this.home, renewing });
+    this.home = new RosterDefaultLane(cluster, ports, host.stored, settings.seeksNodes);
+    this.posts = new RosterHeartbeats(cluster, { limitMs: ports.cluster.limitMs, clock: ports.clock });
+    this.lacking = new IncompleteLanes(store, ports.clock);
+    this.review = new RosterResolver(cluster, ports.clock);
+    const renewing = <T>(asking: Promise<T>): Promise<T> => this.withHeartbeatRenewal(asking);
+    this.rounds = new RecoveryRounds(host, { cluster, store, own: this.own, home: this.home, renewing });
   }
 
   get isActive(): boolean {
@@ -147,7 +147,7 @@ export class RosterKeeper {
     this.noteAbsence();
     if (this.own.isOutside) return 'its store is not registered for automatic recovery yet';
     // A lane on other servers may have a quorum while those of the roster have none. Its failover must go on.
-    const unread = this.unread || (this.home.carries(members) ? this.cutOff : '');
+    const unread = this.unread || (this.home.isOnSameServers(members) ? this.cutOff : '');
     if (unread !== '')
       return `it cannot confirm yet that its store is still registered for automatic recovery: ${unread}`;
     if (mayLead(this.own.now, lane, generation)) return '';
@@ -189,7 +189,7 @@ export class RosterKeeper {
   async stop(): Promise<void> {
     await this.endTurns();
     if (this.seen?.trouble !== '' || this.own.isOutside) return;
-    const last = { ...this.own.now, ...this.rounds.post, runs: this.runs(), hasStopped: true };
+    const last = { ...this.own.now, ...this.rounds.heartbeatFields, runs: this.runs(), hasStopped: true };
     // Without it the post merely grows old.
     await this.home.withNodes((nodes) => this.posts.exchange(nodes, last)).catch(() => undefined);
   }
@@ -238,24 +238,24 @@ export class RosterKeeper {
     if (own.isOutside && !(this.isAccepted && (await this.hasReasonToEnter()))) return false;
     if (own.isOutside) await own.enter();
     if (this.isAccepted) await own.updateSeat();
-    if (!this.isAccepted && this.seen === null && (await this.readBeforePosting()) === 'wait') return false;
+    if (!this.isAccepted && this.seen === null && (await this.readBeforeFirstHeartbeat()) === 'wait') return false;
     const before = own.now;
-    const posted = rounds.post;
+    const posted = rounds.heartbeatFields;
     const post = { ...before, ...posted, lacks: this.lacking.lanes(before.roster), runs: this.runs() };
     const drop = this.seen ? obsoleteHeartbeats(this.seen, before.roster) : [];
     const sentAt = this.posting();
     const exchange = home.withNodes((nodes) => this.posts.exchange(nodes, post, { drop }));
-    const seen = await this.renewing(exchange);
+    const seen = await this.withHeartbeatRenewal(exchange);
     this.reportIgnored(seen);
     if (seen.trouble === '') this.readAt = sentAt;
     else if (this.unread !== '') this.unread = seen.trouble;
-    this.cutOff = this.host.ports.clock.now() - this.readAt > LIVE_MS ? seen.trouble : '';
-    const kept = await this.renewing(home.follow(before.roster));
+    this.cutOff = this.host.ports.clock.now() - this.readAt > STORE_LIVENESS_MS ? seen.trouble : '';
+    const kept = await this.withHeartbeatRenewal(home.follow(before.roster));
     // A command waits for this number. The settings that the lanes have put are synced with the roster.
     const isAsked = seen.roster.asked > before.roster.asked;
-    const isUnread = isAsked && (await this.renewing(home.keepRegistry())) === 'unread';
+    const isUnread = isAsked && (await this.withHeartbeatRenewal(home.updateStoredRegistry())) === 'unread';
     const roster = isUnread ? { ...seen.roster, asked: before.roster.asked } : seen.roster;
-    const reviewed = await this.renewing(this.review.changes(before.roster, home.access));
+    const reviewed = await this.withHeartbeatRenewal(this.review.changes(before.roster, home.access));
     const isNews = await own.learn({ ...seen, roster }, [kept, reviewed, this.reported], this.generation);
     this.seen = seen;
     if (seen.trouble === '' && sentAt >= this.awayAt) this.unread = '';
@@ -271,7 +271,7 @@ export class RosterKeeper {
     if (isNews || seen.trouble !== '') return isNews;
     this.settle();
     await rounds.turn(seen, this.over.signal);
-    const { call, answer, lost } = rounds.post;
+    const { call, answer, lost } = rounds.heartbeatFields;
     return call !== posted.call || answer?.call !== posted.answer?.call || lost.length !== posted.lost.length;
   }
 
@@ -279,7 +279,7 @@ export class RosterKeeper {
    * A store that was forgotten, or that a later confirmation has left out, is as new to the roster as one without an
    * identity. Its heartbeat could stop a lane, so it waits until its start is accepted.
    */
-  private async readBeforePosting(): Promise<'post' | 'wait'> {
+  private async readBeforeFirstHeartbeat(): Promise<'post' | 'wait'> {
     const { now } = this.own;
     const seen = await this.home.withNodes((nodes) => this.posts.exchange(nodes, undefined, { trusted: [now] }));
     const { roster } = seen;
@@ -289,7 +289,7 @@ export class RosterKeeper {
   }
 
   /** Throws CHAIN_MISMATCH if this store is the foreign one, as when the names of its nodes lead elsewhere now. */
-  private reportIgnored({ ignored = [] }: Posts): void {
+  private reportIgnored({ ignored = [] }: RosterReading): void {
     for (const { post } of ignored) {
       const { id, roster } = post;
       const lineage = lineageOf(roster.home)!;
@@ -298,7 +298,7 @@ export class RosterKeeper {
       if (seat === undefined || this.loggedForeign.has(id)) continue;
       this.loggedForeign.add(id);
       const text =
-        `ignoring ${seatText({ id, ...seat })}, because its generation ${lineage.generation} began on other ` +
+        `ignoring ${describeRosterStore({ id, ...seat })}, because its generation ${lineage.generation} began on other ` +
         'servers; stop that sequencer, and check its node list';
       this.host.ports.log.line('warn', text, { event: 'roster', store: id });
     }
@@ -312,14 +312,15 @@ export class RosterKeeper {
     const folder = this.store.folder();
     if ([...headsOf(folder, folder.lanes).values()].some(({ height }) => height > 0)) return true;
     await this.home.follow(this.own.now.roster);
-    if (this.home.isLost) this.tellWaiting(await this.home.withNodes((nodes) => this.posts.exchange(nodes)));
-    return this.home.isWhole;
+    if (this.home.isLost) this.logRecoveryWait(await this.home.withNodes((nodes) => this.posts.exchange(nodes)));
+    return this.home.hasVotingQuorum;
   }
 
   /** A member that runs says itself what its recovery waits for. */
-  private tellWaiting(seen: Posts): void {
+  private logRecoveryWait(seen: RosterReading): void {
     if (seen.trouble !== '' || seen.posts.some(({ isLive, joined }) => isLive && joined)) return;
-    const why = absentStores(seen).map(seatText).join('; ') || (seen.roster.switched === 0 ? NO_ROSTER : NO_MEMBER);
+    const why =
+      absentStores(seen).map(describeRosterStore).join('; ') || (seen.roster.switched === 0 ? NO_ROSTER : NO_MEMBER);
     const fields = { event: 'recovery', code: 'NO_QUORUM' };
     this.host.ports.log.line('warn', `the recovery of the default lane waits: ${why}`, fields, why);
   }
@@ -337,7 +338,7 @@ export class RosterKeeper {
   /** A process that was paused returns like one that starts. */
   private noteAbsence(): void {
     const now = this.host.ports.clock.now();
-    if (this.seen !== null && now - this.postedAt > LIVE_MS) {
+    if (this.seen !== null && now - this.postedAt > STORE_LIVENESS_MS) {
       this.awayAt = now;
       if (this.own.isSyncing) this.unread = 'its disk has stalled while syncing that list';
       else this.unread ||= 'the process was paused, or could not reach the nodes';
@@ -348,7 +349,7 @@ export class RosterKeeper {
    * A silent node costs a turn its timeout several times, and more with many lanes. The others must not take this store
    * for absent meanwhile: no round would ever be completed, and no command would wait for it.
    */
-  private async renewing<T>(asking: Promise<T>): Promise<T> {
+  private async withHeartbeatRenewal<T>(asking: Promise<T>): Promise<T> {
     const { clock } = this.host.ports;
     const renewLater = (): (() => void) =>
       clock.after(Math.max(0, this.postedAt + HOST_TIMES.recovery.renewMs - clock.now()), () => {
@@ -369,7 +370,7 @@ export class RosterKeeper {
     await this.endTurns();
     const { clock, log } = this.host.ports;
     const { id } = this.own.now;
-    const others = (seen: Posts) => seen.posts.filter((post) => post.id !== id && post.isLive && post.joined);
+    const others = (seen: RosterReading) => seen.posts.filter((post) => post.id !== id && post.isLive && post.joined);
     if (this.seen === null || this.own.isOutside || others(this.seen).length === 0) return;
     const folder = this.store.folder();
     const least = [...headsOf(folder, folder.lanes)].map(([lane, { cluster, height }]) => {
@@ -398,7 +399,7 @@ export class RosterKeeper {
 }
 
 /** A foreign heartbeat must not outlive the quorum that has exposed it, or reach a reader of an earlier release. */
-function obsoleteHeartbeats({ posts, ignored = [] }: Posts, { gone, stores }: Roster): string[] {
+function obsoleteHeartbeats({ posts, ignored = [] }: RosterReading, { gone, stores }: Roster): string[] {
   const foreign = ignored.flatMap(({ post, isProven }) => (isProven && !stores.has(post.id) ? post.id : []));
   return [...posts.flatMap(({ id }) => (gone.has(id) ? id : [])), ...new Set(foreign)];
 }

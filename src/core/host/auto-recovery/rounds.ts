@@ -7,16 +7,21 @@ import { SeqError } from '../../errors/errors.js';
 import { ProgressLog } from '../../base/progress-log.js';
 import { HOST_TIMES } from '../../timings/times.js';
 import { withTombstones } from '../../ports/tombstones.js';
-import type { FolderAtHand } from '../../change/recovery/read-store.js';
+import type { LocalStoreFolder } from '../../change/recovery/read-store.js';
 import type { LaneText } from '../../protocol/types.js';
 import { findLane, memberViews, type FoundLane } from '../../nodes/discovery/find-lane.js';
 import { namesText } from '../../text/names-text.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
-import { checkedHeadsOf, headsOf, recoverVouched, takeBack } from '../../change/recovery/unattended.js';
+import {
+  checkedHeadsOf,
+  headsOf,
+  recoverAutomatically,
+  handOldMembersToLeader,
+} from '../../change/recovery/unattended.js';
 import { entriesOf } from '../../fleet/entries.js';
 import { clusterIdOf, generationOf } from '../../format/chain/generation.js';
-import { absentStores, seatText, type Posts } from '../../nodes/records/roster-posts.js';
+import { absentStores, describeRosterStore, type RosterReading } from '../../nodes/records/roster-posts.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import {
   answering,
@@ -31,9 +36,9 @@ import {
 } from '../../protocol/roster.js';
 import type { HostParts } from '../lane-source.js';
 import type { RosterStore } from '../ports.js';
-import type { HomeLane } from './home-lane.js';
+import type { RosterDefaultLane } from './home-lane.js';
 import type { OwnMembership } from './own-membership.js';
-import { generationShown, leftBehind, stateOf } from './survey.js';
+import { generationShown, membersLeftBehind, laneQuorumStateOf } from './survey.js';
 
 /** What a lane's sequencer calls a node that answers and does not count. */
 const FORGETFUL: readonly string[] = ['pristine', 'wiped', 'restarted', 'damaged', 'admitting'];
@@ -62,12 +67,12 @@ interface RoundsParts {
   cluster: string;
   store: RosterStore;
   own: OwnMembership;
-  home: HomeLane;
+  home: RosterDefaultLane;
   /** Waits for answers of the nodes, and renews the post meanwhile. */
   renewing<T>(asking: Promise<T>): Promise<T>;
 }
 
-export class Rounds {
+export class RecoveryRounds {
   private lost: string[] = [];
   /** The highest generation that a node shows of the lost lanes. */
   private shown = 0;
@@ -90,7 +95,7 @@ export class Rounds {
     private readonly parts: RoundsParts,
   ) {}
 
-  get post(): Pick<Post, 'lost' | 'call' | 'answer' | 'doubts' | 'heads' | 'failure' | 'progress'> {
+  get heartbeatFields(): Pick<Post, 'lost' | 'call' | 'answer' | 'doubts' | 'heads' | 'failure' | 'progress'> {
     const { lost, call, doubts, heads, failure } = this;
     return { lost, call, answer: this.answered, doubts, heads, failure, progress: this.progress?.latest };
   }
@@ -109,7 +114,7 @@ export class Rounds {
     await this.working;
   }
 
-  async turn(seen: Posts, over: AbortSignal): Promise<void> {
+  async turn(seen: RosterReading, over: AbortSignal): Promise<void> {
     const { own } = this.parts;
     const [first] = [...own.now.roster.stores.keys()].sort();
     const live = seen.posts.filter(({ id, isLive }) => isLive && own.now.roster.stores.has(id));
@@ -119,7 +124,7 @@ export class Rounds {
     if (this.working === null && this.share !== undefined) this.work(this.share, call, live, over);
     if (call !== undefined || this.working !== null) return void (this.surveyed.key = '');
     await this.parts.renewing(this.survey(live));
-    this.tell(seen);
+    this.logWaitReason(seen);
     if (first === own.now.id) this.callRound(live);
   }
 
@@ -189,7 +194,7 @@ export class Rounds {
     // A lane is tried again only while nothing was written for it: a generation is begun once.
     const lanes = share.answer.done ? [...this.doubts.keys()] : mine;
     const progress = (this.progress = new ProgressLog('recovery', ports));
-    const recovering = recoverVouched({
+    const recovering = recoverAutomatically({
       cluster,
       lanes,
       answers,
@@ -237,10 +242,10 @@ export class Rounds {
     const records = memberViews(home.found).map(({ cluster: its, admission, runId }) => [its, admission, runId]);
     const key = [live.length, named.length, suspects, ...records].join();
     if (key === this.surveyed.key && ports.clock.now() < this.surveyed.nextAt) return;
-    const registry = await home.keepRegistry();
+    const registry = await home.updateStoredRegistry();
     const names = [...new Set([...this.knownLanes(), ...named])];
-    const found = await inTurns(names, LANES_AT_ONCE, (lane) => findLane(home.access, lane));
-    const states = new Map(found.map((one) => [one.lane, stateOf(one, cluster, own.now.roster)]));
+    const found = await mapConcurrently(names, LANES_AT_ONCE, (lane) => findLane(home.access, lane));
+    const states = new Map(found.map((one) => [one.lane, laneQuorumStateOf(one, cluster, own.now.roster)]));
     // A recovery that was broken off at its very end has not given the nodes the list of lanes back.
     if (registry === 'forgotten' && (names.length > 1 || this.parts.store.folder().tombstones?.newest(1).length))
       states.set('', 'lost');
@@ -267,7 +272,9 @@ export class Rounds {
       whole.filter(isOutdated).map(({ lane }) => lane),
       'the lane was recovered, and continues under a new cluster id (generation)',
     );
-    await inTurns(whole, LANES_AT_ONCE, (one) => takeBack(one, leftBehind(one), home.access, ports.random));
+    await mapConcurrently(whole, LANES_AT_ONCE, (one) =>
+      handOldMembersToLeader(one, membersLeftBehind(one), home.access, ports.random),
+    );
     const { surveyMs, surveyLaneMs, calmMs } = HOST_TIMES.recovery;
     const nextAt = ports.clock.now() + (lost.length > 0 ? surveyMs : calmMs) + names.length * surveyLaneMs;
     this.surveyed = { key, nextAt, isCalm: lost.length + short.length === 0 && states.get('') !== 'unknown' };
@@ -277,8 +284,8 @@ export class Rounds {
   private suspects(): boolean {
     const { own, home, cluster } = this.parts;
     const { lanes } = this.host;
-    const state = stateOf(home.found, cluster, own.now.roster);
-    if (state === 'lost' || state === 'short' || leftBehind(home.found).length > 0) return true;
+    const state = laneQuorumStateOf(home.found, cluster, own.now.roster);
+    if (state === 'lost' || state === 'short' || membersLeftBehind(home.found).length > 0) return true;
     return (
       lanes.failed > 0 || lanes.running().some(({ lane }) => lane.isGivenUp || lacksQuorum(lane.sequencer.status()))
     );
@@ -294,14 +301,14 @@ export class Rounds {
   }
 
   /** Logs what a recovery waits for: once, and again when the reason or the lanes that wait have changed. */
-  private tell(seen: Posts): void {
+  private logWaitReason(seen: RosterReading): void {
     const { id, roster } = this.parts.own.now;
     const absent = absentStores({ roster, posts: seen.posts }).filter((one) => one.id !== id);
     const isLate = this.host.ports.clock.now() > this.lostAt + HOST_TIMES.recovery.tellMs;
     const hasMember = absent.length > 0 || seen.posts.some((post) => post.joined && roster.stores.has(post.id));
     const whyOff = roster.switched === 0 ? NO_ROSTER : 'automatic recovery is off';
     const obstacle = !isOn(roster) ? whyOff : hasMember ? '' : NO_MEMBER;
-    const reasons = obstacle !== '' ? [obstacle] : [...absent.map(seatText), ...this.doubts.values()];
+    const reasons = obstacle !== '' ? [obstacle] : [...absent.map(describeRosterStore), ...this.doubts.values()];
     const why = this.lost.length > 0 && isLate ? [...new Set(reasons)].slice(0, 5).join('; ') : '';
     const text = why && `the recovery of ${lanesText(this.lost)} waits: ${why}`;
     if (text !== '' && text !== this.told)
@@ -314,7 +321,7 @@ export class Rounds {
  * A post must stay small. The recovering store has the older removed names itself, unless it was away for long. In
  * that case the other stores write them back afterwards (registry/removal-follower.ts).
  */
-function entriesToPost({ registry, tombstones }: FolderAtHand, lanes: readonly string[]): LaneText[] {
+function entriesToPost({ registry, tombstones }: LocalStoreFolder, lanes: readonly string[]): LaneText[] {
   if (registry === undefined || tombstones === undefined) return registry?.entries ?? [];
   const entries = registry.entries.filter(({ name, text }) => tombstones.get(name)?.text !== text);
   const called = lanes.flatMap((lane) => tombstones.get(lane) ?? []);

@@ -13,10 +13,10 @@ import type { NodeView } from '../../protocol/types.js';
  * `whole`: a quorum counts, in a generation that may be led. `short`: a quorum answers, but only with a silent node
  * could a quorum count. `unknown`: too few nodes of this cluster answer for a recovery.
  */
-export type LaneState = 'whole' | 'short' | 'lost' | 'unknown';
+export type LaneQuorumState = 'whole' | 'short' | 'lost' | 'unknown';
 
 /** `cluster`: its id. */
-export function stateOf(found: FoundLane, cluster: string, roster: Roster): LaneState {
+export function laneQuorumStateOf(found: FoundLane, cluster: string, roster: Roster): LaneQuorumState {
   const { members, configuration, lane } = found;
   const quorum = quorumOf(members.length);
   const views = memberViews(found);
@@ -54,7 +54,7 @@ export function generationShown(found: FoundLane): number {
 }
 
 /** Members that were away during a recovery that lost nothing. After any other, a person looks at what they hold. */
-export function leftBehind({ members, cluster, configuration }: FoundLane): FoundLane['members'] {
+export function membersLeftBehind({ members, cluster, configuration }: FoundLane): FoundLane['members'] {
   const lossless = configuration?.settings.lossless;
   return members.filter(
     ({ reply }) =>

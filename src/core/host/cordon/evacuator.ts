@@ -6,7 +6,7 @@ import type { Cordon } from '../../format/heartbeat/cordon.js';
 import { factOf, runsManyLanes } from '../../format/heartbeat/presence.js';
 import type { Sequencer } from '../../lane/sequencer.js';
 import { recordTtl } from '../../nodes/records/announced.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import { pause } from '../../base/pause.js';
 import { backoffMs } from '../../protocol/backoff.js';
 import type { Presence } from '../../protocol/types.js';
@@ -40,7 +40,7 @@ export class Evacuator {
     const { clock, facts } = this.host.ports;
     const held = () => (facts.cordoned ? this.host.lanes.running().filter(({ lane }) => lane.sequencer.holds) : []);
     while (!signal.aborted) {
-      await inTurns(held(), MAX_CONCURRENT, async ({ name, lane }) => {
+      await mapConcurrently(held(), MAX_CONCURRENT, async ({ name, lane }) => {
         if (facts.cordoned && !signal.aborted) await this.handOver(name, lane.sequencer, facts.cordoned);
       });
       await pause(clock, HOST_TIMES.cordonPollMs + held().length * PAUSE_PER_LANE_MS, signal);

@@ -16,7 +16,7 @@ interface Round {
   items: number;
 }
 
-export class BlockTurns {
+export class BlockItemThrottle {
   private mostItems = MOST_BLOCK_ITEMS;
   /** Undefined between rounds. */
   private round: Round | undefined;

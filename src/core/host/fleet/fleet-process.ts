@@ -25,7 +25,7 @@ import { Beats, watchTickMs } from './beats.js';
 import { Mover, type MoverOptions } from './mover.js';
 import { Pace } from './pace.js';
 import { ProcessNodes, type ProcessNodesOptions } from './process-nodes.js';
-import { BlockTurns } from './block-turns.js';
+import { BlockItemThrottle } from './block-turns.js';
 import { KnownProcesses } from './known-processes.js';
 import { Start, type StartOptions } from './start.js';
 
@@ -107,7 +107,7 @@ export class FleetProcess {
     const times = sharedLaneTimes(timing);
     this.restBeats = new Beats(clock, times.restMs, HOST_TIMES.restTickMs);
     this.pace = new Pace(clock, options.busyLanes);
-    const blocks = new BlockTurns(clock, () => this.restBeats.overdueMs());
+    const blocks = new BlockItemThrottle(clock, () => this.restBeats.overdueMs());
     this.shared = {
       ...this.pace.gates,
       largeBlock: (items, run) => blocks.take(items, run),

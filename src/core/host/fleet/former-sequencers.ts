@@ -7,7 +7,7 @@ import { runsManyLanes } from '../../format/heartbeat/presence.js';
 import { BY_PROCESS } from '../../format/heartbeat/process-lane.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { findLane, memberViews, openFound, type LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 
 /** How long a move's new leader waits for the old group to stop the lane. */
 const STOP_TIMEOUT_MS = 30_000;
@@ -31,7 +31,7 @@ export class FormerSequencers {
   }
 
   async forgetStopped(access: LaneAccess): Promise<void> {
-    await inTurns([...this.moved], LANES_AT_ONCE, async ([lane, { staying, until }]) => {
+    await mapConcurrently([...this.moved], LANES_AT_ONCE, async ([lane, { staying, until }]) => {
       if (this.clock.now() > until) return this.unwatch(lane);
       const found = await findLane(access, lane);
       const views = memberViews(found);

@@ -5,7 +5,7 @@ import type { HandOver } from '../../ports/schedule.js';
 import { pause } from '../../base/pause.js';
 import type { Clock } from '../../ports/ports.js';
 import { HOST_TIMES } from '../../timings/times.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import { COMES_FIRST, isDue } from '../../fleet/placement.js';
 import type { KnownProcesses } from './known-processes.js';
 
@@ -81,7 +81,7 @@ export class Mover {
     const due = [...this.options.lanes()].filter(({ name, sequencer }) => this.dueTo(name, sequencer) !== null);
     if (this.balancing) return;
     this.balancing = true;
-    await inTurns(due, BALANCE_AT_ONCE, async ({ name, sequencer }) => {
+    await mapConcurrently(due, BALANCE_AT_ONCE, async ({ name, sequencer }) => {
       if (!over.aborted) await this.move(name, sequencer);
     });
     this.balancing = false;
@@ -107,8 +107,8 @@ export class Mover {
     };
     // The first hand-overs run cold code, here and in the successors. A small first batch keeps that delay to a few
     // lanes.
-    await inTurns(lanes.slice(0, DRAIN_FIRST), DRAIN_FIRST, hand);
-    await inTurns(lanes.slice(DRAIN_FIRST), DRAIN_AT_ONCE, hand);
+    await mapConcurrently(lanes.slice(0, DRAIN_FIRST), DRAIN_FIRST, hand);
+    await mapConcurrently(lanes.slice(DRAIN_FIRST), DRAIN_AT_ONCE, hand);
     return lanes.length > 0;
   }
 

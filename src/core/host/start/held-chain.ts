@@ -13,7 +13,7 @@ import { FLEET_STORE, type StartPorts, type StartSettings } from './ports.js';
 import { findForeignLineage } from './store-origin.js';
 import { readOwnStore, storeDirFor } from './own-store.js';
 
-export interface HeldChain {
+export interface StoredChain {
   dir: string;
   /** What it holds, as a clause. */
   text: string;
@@ -32,7 +32,7 @@ export async function storeWithChain(
   identity: ClusterIdentity,
   settings: StoreSettings,
   ports: StorePorts,
-): Promise<HeldChain | undefined> {
+): Promise<StoredChain | undefined> {
   const former = identity.cluster === '' ? settings.formerStores() : [];
   for (const dir of new Set([...namedStores(identity, settings), ...former])) {
     const held = await readHeldChain(dir, identity.lane, settings, ports);
@@ -84,7 +84,7 @@ async function readHeldChain(
   lane: string,
   settings: StoreSettings,
   { readStore, scope: { listed } }: StorePorts,
-): Promise<HeldChain | undefined> {
+): Promise<StoredChain | undefined> {
   let folder: StoreFolder | undefined;
   try {
     folder = readStore(dir);
@@ -112,7 +112,7 @@ async function readHeldChain(
 }
 
 /** A recovery from a drill's store would replace production's chain, so that step comes only with its condition. */
-export function recoveryStep({ dir, isFromElsewhere }: HeldChain): NextStep {
+export function recoveryStep({ dir, isFromElsewhere }: StoredChain): NextStep {
   const recover = seq('cluster recover', { store: dir, 'dry-run': true });
   if (!isFromElsewhere) return recover;
   return advice('check the node list, and recover only if these nodes replace those servers for good', recover);

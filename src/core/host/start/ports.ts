@@ -27,7 +27,7 @@ export interface StartSettings extends HostSettings {
 }
 
 /** A cluster as a store remembers it. */
-export interface Remembered {
+export interface RememberedCluster {
   /** `<id>.<generation>`. */
   cluster: string;
   members: readonly Member[];
@@ -49,7 +49,7 @@ export interface StartPorts<Cluster extends FoundCluster = FoundCluster> {
   /** Called at each attempt that ends in a wait. */
   onWait(obstacle: StartObstacle): void;
   /** Opens the listed nodes, or else the members of the remembered cluster under its name. */
-  openCluster(remembered?: Remembered): Promise<Cluster>;
+  openCluster(remembered?: RememberedCluster): Promise<Cluster>;
   /** Throws SeqError STORE_NOT_FOUND, STORE_FOREIGN or STORE_UNREADABLE. */
   readStore(dir: string, options?: StoreReadOptions): StoreFolder;
   /** `onHang`: the peer took the connection, and did not answer in time. */

@@ -31,8 +31,8 @@ import { levelOf, requireLevel } from '../../format/versions/level.js';
 import { checkNodeList } from './node-list.js';
 import { firstBootstrap } from './first-start.js';
 import { bootstrapJointly, canBootstrapJointly } from './joint-start.js';
-import { isStoreForeign, recoveryStep, storeWithChain, warnOfFormerChain, type HeldChain } from './held-chain.js';
-import type { Remembered, StartPorts, StartSettings } from './ports.js';
+import { isStoreForeign, recoveryStep, storeWithChain, warnOfFormerChain, type StoredChain } from './held-chain.js';
+import type { RememberedCluster, StartPorts, StartSettings } from './ports.js';
 import type { FoundCluster, OpenCluster } from '../../nodes/discovery/found-cluster.js';
 import { INIT_IF_NEW, unknownLaneSteps } from '../../nodes/discovery/unknown-lane.js';
 import { rememberedCluster } from './remembered.js';
@@ -126,7 +126,7 @@ async function mayStartFirstTerm(
 
 /** Undefined: the store is a copy, and fewer than a quorum of the members that it remembers are in the node list. */
 async function openRemembered<Cluster extends OpenCluster>(
-  remembered: Remembered,
+  remembered: RememberedCluster,
   ports: StartPorts<Cluster>,
 ): Promise<Cluster | undefined> {
   const { scope, log } = ports;
@@ -151,7 +151,7 @@ async function usable(
   settings: StartSettings,
   ports: StartPorts,
   signal: AbortSignal,
-): Promise<boolean | Remembered> {
+): Promise<boolean | RememberedCluster> {
   const { log } = ports;
   let seen = replies.flatMap(({ node, reply }): Seen[] =>
     reply.outcome === 'accepted' ? [{ port: node, view: reply.value }] : [],
@@ -318,7 +318,7 @@ const RECOVER = advice(
 );
 
 /** `held`: a store of this sequencer has blocks, so the nodes have lost their data, and must not be initialised. */
-function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
+function notInitialised(lane: string, held: StoredChain | undefined): SeqError {
   const refusal = { code: 'NOT_INITIALISED', changed: 'nothing' } as const;
   const why = 'a sequencer never initialises empty nodes by itself, because an empty node may have lost its data';
   if (held !== undefined)

@@ -8,7 +8,7 @@ import { parsePost } from '../../format/node-records/roster-text.js';
 import { parseConfiguration, type Member } from '../../protocol/configuration.js';
 import { isOn } from '../../protocol/roster.js';
 import { readOwnStore, storeDirFor } from './own-store.js';
-import { FLEET_STORE, type Remembered, type StartPorts, type StartSettings } from './ports.js';
+import { FLEET_STORE, type RememberedCluster, type StartPorts, type StartSettings } from './ports.js';
 import type { Listing } from '../../nodes/discovery/identity.js';
 
 /** Null: no store of this sequencer remembers such a cluster on these nodes, or more than one does. */
@@ -16,10 +16,10 @@ export async function rememberedCluster(
   listed: Listing,
   settings: StartSettings,
   ports: StartPorts,
-): Promise<Remembered | null> {
+): Promise<RememberedCluster | null> {
   const dirOf = (id: string): string => settings.storeDir(id, settings.lanes === '' ? listed.lane : FLEET_STORE);
   const named = clusterIdOf(listed.cluster);
-  const found: Remembered[] = [];
+  const found: RememberedCluster[] = [];
   for (const dir of new Set([dirOf(named), ...settings.formerStores()])) {
     let folder: StoreFolder | undefined;
     try {

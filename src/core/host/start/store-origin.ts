@@ -18,10 +18,10 @@ import {
   withWitnesses,
   type Lineage,
 } from '../../nodes/records/lineage.js';
-import { RosterPosts } from '../../nodes/records/roster-posts.js';
+import { RosterHeartbeats } from '../../nodes/records/roster-posts.js';
 import type { NodeView } from '../../protocol/types.js';
 import { readOwnStore, storeDirFor } from './own-store.js';
-import type { Remembered, StartPorts, StartSettings } from './ports.js';
+import type { RememberedCluster, StartPorts, StartSettings } from './ports.js';
 import { announceWait } from './wait.js';
 
 interface StoredLineage {
@@ -37,7 +37,7 @@ interface StoredLineage {
  */
 export async function checkStoreOrigin(
   cluster: OpenCluster,
-  { shown, remembered }: { shown: readonly NodeView[]; remembered: Remembered | undefined },
+  { shown, remembered }: { shown: readonly NodeView[]; remembered: RememberedCluster | undefined },
   settings: StartSettings,
   ports: StartPorts,
 ): Promise<boolean> {
@@ -58,7 +58,7 @@ export async function checkStoreOrigin(
     if (!isComparable || !beganElsewhere(lineage, servers)) continue;
     if (servers.voting) throw storeFromElsewhere(dir, lineage);
     if (stored.hasRunHere) continue;
-    const { posts } = await new RosterPosts(clusterIdOf(family), access).exchange(cluster.nodes);
+    const { posts } = await new RosterHeartbeats(clusterIdOf(family), access).exchange(cluster.nodes);
     if (!beganElsewhere(lineage, withWitnesses(servers, lineagesOf(posts)))) continue;
     const text =
       `${originText(dir, lineage)}. The listed nodes have no quorum, and this sequencer does not recover ` +

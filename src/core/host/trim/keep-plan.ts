@@ -6,7 +6,7 @@ import type { Height } from '../../protocol/types.js';
 
 export type { Bound };
 
-export interface ChainToCut {
+export interface ChainToTrim {
   store: Pick<ChainStore, 'first' | 'head' | 'header'>;
   /** No cut goes above this block. */
   neededFrom(): Height;
@@ -14,7 +14,7 @@ export interface ChainToCut {
   nowMs: number;
 }
 
-export interface Cut {
+export interface TrimPoint {
   /** The new first block. */
   first: Height;
   /** The bound asks for more than may be removed. */
@@ -35,7 +35,7 @@ const BLOCK_BYTES = 150;
 const TURN_SHARE = 0.01;
 
 /** One cut for each chain. `usedBytes`: of the whole store. */
-export function planCuts(bound: Bound, chains: readonly ChainToCut[], usedBytes: () => number): Cut[] {
+export function planTrim(bound: Bound, chains: readonly ChainToTrim[], usedBytes: () => number): TrimPoint[] {
   const step = Math.min(STEP[bound.unit], Math.ceil(bound.amount * STEP.share));
   if (bound.unit === 'bytes') return cutToSize(bound.amount, step, chains, usedBytes());
   if (bound.unit === 'blocks') return chains.map((chain) => cutToCount(bound.amount, step, chain));
@@ -47,23 +47,23 @@ export function planCuts(bound: Bound, chains: readonly ChainToCut[], usedBytes:
 }
 
 /** An estimate from three blocks. */
-function bytesFrom({ store }: ChainToCut, first: Height): number {
+function bytesFrom({ store }: ChainToTrim, first: Height): number {
   const { height } = store.head();
   const sizes = [first, Math.floor((first + height) / 2), height].map((at) => store.header(at)?.size ?? 0);
   return (height - first + 1) * (Math.max(...sizes) + BLOCK_BYTES);
 }
 
 /** The share of a count or an age by which a lane grows between two trims. */
-export function stepShare({ unit, amount }: Bound): number {
+export function trimStepFraction({ unit, amount }: Bound): number {
   return Math.min(STEP[unit] / amount, STEP.share);
 }
 
-const uncut = ({ store }: ChainToCut): Cut => ({ first: store.first(), isHeld: false, isOver: false });
-const timeOf = ({ store }: ChainToCut, height: Height): number => store.header(height)?.timestamp ?? Infinity;
-const highestCut = (chain: ChainToCut): Height =>
+const uncut = ({ store }: ChainToTrim): TrimPoint => ({ first: store.first(), isHeld: false, isOver: false });
+const timeOf = ({ store }: ChainToTrim, height: Height): number => store.header(height)?.timestamp ?? Infinity;
+const highestCut = (chain: ChainToTrim): Height =>
   Math.max(chain.store.first(), Math.min(chain.neededFrom(), chain.store.head().height));
 
-function cutToCount(blocks: number, step: number, chain: ChainToCut): Cut {
+function cutToCount(blocks: number, step: number, chain: ChainToTrim): TrimPoint {
   const { height } = chain.store.head();
   const wanted = height - blocks + 1;
   if (wanted - chain.store.first() < step) return uncut(chain);
@@ -71,7 +71,7 @@ function cutToCount(blocks: number, step: number, chain: ChainToCut): Cut {
   return { first, isHeld: first < wanted, isOver: height - first + 1 > blocks * TOLERANCE };
 }
 
-function cutToAge(ms: number, step: number, chain: ChainToCut): Cut {
+function cutToAge(ms: number, step: number, chain: ChainToTrim): TrimPoint {
   const cutoff = chain.nowMs - ms;
   if (timeOf(chain, chain.store.first()) > cutoff - step) return uncut(chain);
   let low = chain.store.first();
@@ -86,7 +86,7 @@ function cutToAge(ms: number, step: number, chain: ChainToCut): Cut {
   return { first: low, isHeld: timeOf(chain, low) < cutoff, isOver };
 }
 
-function cutToSize(bytes: number, step: number, chains: readonly ChainToCut[], used: number): Cut[] {
+function cutToSize(bytes: number, step: number, chains: readonly ChainToTrim[], used: number): TrimPoint[] {
   if (used <= bytes) return chains.map(uncut);
   const lanes = chains.map((chain) => ({ chain, first: chain.store.first(), highest: highestCut(chain) }));
   const newest = Math.max(...chains.map(({ store }) => store.head().timestamp));

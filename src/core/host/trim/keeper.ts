@@ -9,24 +9,24 @@ import { groupOfStore, runsElsewhere } from '../../fleet/old-copies.js';
 import type { HostFacts } from '../../format/heartbeat/presence.js';
 import type { Sequencer } from '../../lane/sequencer.js';
 import type { Height } from '../../protocol/types.js';
-import { planCuts, type Bound, type ChainToCut, type Cut } from './keep-plan.js';
-import { NEEDS, type Need, type NeededBlocks } from './needed-blocks.js';
+import { planTrim, type Bound, type ChainToTrim, type TrimPoint } from './keep-plan.js';
+import { KEEP_REASONS, type LowestNeededBlock, type NeededBlocks } from './needed-blocks.js';
 import type { HostLog } from '../../ports/log.js';
 
-export interface KeptLane {
+export interface TrimmableLane {
   name: string;
   store: ChainStore;
   needed: Pick<NeededBlocks, 'lowest' | 'isStale' | 'askNodes'>;
   sequencer?: Pick<Sequencer, 'uncopiedTail' | 'snapshots'>;
 }
 
-export interface KeeperOptions {
+export interface StoreTrimmerOptions {
   bound: Bound;
   clock: Clock;
   log: Pick<HostLog, 'line'>;
   /** It sets `overBound` and `overBoundBy`. */
   facts: HostFacts;
-  lanes(): KeptLane[];
+  lanes(): TrimmableLane[];
   /** Every lane that will run here has been opened. Until then, the first ones would pay for the size of all. */
   hasAllLanes(): boolean;
   /** Lanes of the store that do not run here. They count for its size, and are never trimmed. */
@@ -52,15 +52,15 @@ interface Seen {
   wasAsked?: true;
 }
 
-function hasUncopied({ sequencer }: KeptLane): boolean {
+function hasUncopied({ sequencer }: TrimmableLane): boolean {
   return (sequencer?.uncopiedTail?.blocks ?? 0) > 0;
 }
 
-function lastingNeed(lane: KeptLane): Need {
+function lastingNeed(lane: TrimmableLane): LowestNeededBlock {
   return lane.needed.lowest({ withoutUncopied: hasUncopied(lane) });
 }
 
-export class Keeper {
+export class StoreTrimmer {
   private readonly seen = new WeakMap<ChainStore, Seen>();
   private cancel = (): void => undefined;
   private state: 'waiting' | 'trimming' | 'stopped' = 'stopped';
@@ -68,7 +68,7 @@ export class Keeper {
   private asking = 0;
   private overSince: number | null = null;
 
-  constructor(private readonly options: KeeperOptions) {}
+  constructor(private readonly options: StoreTrimmerOptions) {}
 
   start(): void {
     this.wait(HOST_TIMES.keepMs);
@@ -115,13 +115,13 @@ export class Keeper {
       neededFrom: () => needed.lowest().from,
       nowMs: this.nowOf(store),
     }));
-    const cuts = planCuts(bound, chains, usedBytes);
+    const cuts = planTrim(bound, chains, usedBytes);
     const held = lanes.filter((_, at) => cuts[at]!.isHeld);
     const waiting = held.filter(({ needed }) => needed.isStale && needed.lowest().by === 'nodes');
     this.askNodes(waiting);
     // Otherwise the lanes that were asked first would lose new blocks while others keep old ones.
     if (bound.unit === 'bytes' && waiting.some(({ store }) => !this.seen.get(store)!.wasAsked)) return;
-    this.judge(lanes, held.some(hasUncopied) ? this.planWithoutUncopied(lanes, chains, cuts) : cuts);
+    this.reportOverBound(lanes, held.some(hasUncopied) ? this.planWithoutUncopied(lanes, chains, cuts) : cuts);
     // All lanes of one round share a transaction.
     const trims = lanes.flatMap(({ store }, at) =>
       cuts[at]!.first > store.first() ? store.trim(cuts[at]!.first) : [],
@@ -133,10 +133,14 @@ export class Keeper {
    * Blocks that wait on the nodes for a second copy also stay in the leader's store. They may exceed a count or an age
    * without a warning. A size protects the disk, so the nodes give them up when nothing else can be deleted.
    */
-  private planWithoutUncopied(lanes: readonly KeptLane[], chains: readonly ChainToCut[], cuts: readonly Cut[]): Cut[] {
+  private planWithoutUncopied(
+    lanes: readonly TrimmableLane[],
+    chains: readonly ChainToTrim[],
+    cuts: readonly TrimPoint[],
+  ): TrimPoint[] {
     const { bound, usedBytes } = this.options;
     const unbound = lanes.map((lane, at) => ({ ...chains[at]!, neededFrom: () => lastingNeed(lane).from }));
-    const wanted = planCuts(bound, unbound, usedBytes);
+    const wanted = planTrim(bound, unbound, usedBytes);
     if (bound.unit === 'bytes' && cuts.every(({ isHeld }) => isHeld))
       lanes.forEach(({ sequencer }, at) => {
         if (wanted[at]!.first > cuts[at]!.first) sequencer?.uncopiedTail?.yieldTo(wanted[at]!.first);
@@ -158,7 +162,7 @@ export class Keeper {
   }
 
   /** For lanes whose cut the nodes' floor holds back. A lane without new blocks is asked rarely. */
-  private askNodes(held: readonly KeptLane[]): void {
+  private askNodes(held: readonly TrimmableLane[]): void {
     const now = this.options.clock.now();
     const due = held
       .map(({ store, needed }) => ({ needed, seen: this.seen.get(store)! }))
@@ -178,7 +182,7 @@ export class Keeper {
   }
 
   /** Says once that the bound is exceeded, when that lasts, and again when the reason changes or it is kept. */
-  private judge(lanes: readonly KeptLane[], cuts: readonly Cut[]): void {
+  private reportOverBound(lanes: readonly TrimmableLane[], cuts: readonly TrimPoint[]): void {
     const { bound, clock, facts, log } = this.options;
     const over = lanes
       .map((lane, at) => ({ ...lane, ...cuts[at]!, blocks: lane.store.head().height - cuts[at]!.first }))
@@ -199,7 +203,7 @@ export class Keeper {
     const cause = by === 'child' && over.sequencer?.snapshots?.keptForRollbackFrom === from ? 'rollback' : by;
     const dormant = bound.unit === 'bytes' ? this.describeDormant() : '';
     // It has no numbers that change: every lane announces a new text.
-    const text = `more than --keep ${bound.text}; old blocks cannot be deleted, because ${NEEDS[cause]}${dormant}`;
+    const text = `more than --keep ${bound.text}; old blocks cannot be deleted, because ${KEEP_REASONS[cause]}${dormant}`;
     if (text === facts.overBound) return;
     facts.overBound = text;
     facts.overBoundBy = cause;

@@ -8,7 +8,7 @@ import { parseConfiguration } from '../../protocol/configuration.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import type { Height, NodeView } from '../../protocol/types.js';
 
-export const NEEDS = {
+export const KEEP_REASONS = {
   keys: 'their idempotency keys are still in the de-duplication window (--dedup-window, --dedup-items)',
   child:
     'the child process needs them for replay (it has no recent snapshot, or it may have to fall back ' +
@@ -19,9 +19,9 @@ export const NEEDS = {
 } as const;
 
 /** The lowest block that must stay, and who needs it. */
-export interface Need {
+export interface LowestNeededBlock {
   from: Height;
-  by: keyof typeof NEEDS;
+  by: keyof typeof KEEP_REASONS;
 }
 
 type Lane = Pick<SequencerOptions, 'store' | 'producer' | 'backup' | 'limits' | 'nodes' | 'clock' | 'timing'>;
@@ -36,9 +36,9 @@ export class NeededBlocks {
   ) {}
 
   /** `withoutUncopied`: as if the nodes retained only the ordinary range. */
-  lowest({ withoutUncopied = false } = {}): Need {
+  lowest({ withoutUncopied = false } = {}): LowestNeededBlock {
     const { store, producer, backup } = this.lane;
-    const needs: Need[] = [
+    const needs: LowestNeededBlock[] = [
       { by: 'keys', from: store.keysFrom() },
       { by: 'child', from: neededBy(producer) },
       { by: 'backup', from: backup ? backup.savedTo() + 1 : Infinity },

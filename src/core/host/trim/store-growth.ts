@@ -3,7 +3,7 @@
 import type { ChainStore, Clock, SequencerStatus } from '../../ports/ports.js';
 import { HOST_TIMES } from '../../timings/times.js';
 import type { HostFacts } from '../../format/heartbeat/presence.js';
-import { stepShare, type Bound } from './keep-plan.js';
+import { trimStepFraction, type Bound } from './keep-plan.js';
 
 export interface GrowthOptions {
   bound: Bound | undefined;
@@ -39,7 +39,7 @@ export function watchGrowth(options: GrowthOptions): () => void {
     facts.storeBytes = bytes;
     facts.storeBytesPerDay = perMs === undefined ? undefined : Math.round(perMs * DAY_MS);
     facts.keep = options.bound?.text;
-    facts.storeLimitBytes = limitOf(
+    facts.storeLimitBytes = projectedStoreBytes(
       options.bound,
       lanes.map(({ store }) => store),
       { bytes, grownBytes: bytes - oldest.bytes, perMs: perMs ?? 0 },
@@ -58,7 +58,7 @@ interface Growth {
 }
 
 /** The size at which the store stops growing, if the lanes go on as in the last hour. Undefined: it is not known. */
-export function limitOf(
+export function projectedStoreBytes(
   bound: Bound | undefined,
   stores: readonly Pick<ChainStore, 'head' | 'first' | 'header'>[],
   { bytes, grownBytes, perMs }: Growth,
@@ -73,7 +73,7 @@ export function limitOf(
   const held = Math.max(0, ...spans);
   if (held === 0) return undefined;
   const scaled = bytes * Math.max(1, bound.amount / held);
-  const steps = 2 * stepShare(bound);
+  const steps = 2 * trimStepFraction(bound);
   const isTrimming = held >= bound.amount * (1 - steps);
   // While old blocks go, the store grows by what the new ones are larger, until all of them are new.
   if (bound.unit === 'ms') return Math.round(Math.max(scaled, (isTrimming ? bytes : 0) + perMs * bound.amount));

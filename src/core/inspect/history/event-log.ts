@@ -4,7 +4,7 @@ import { findingKey, openFindings, READ_EVENT_LOG, readEventRecords } from '../.
 import { subjectFields, type EventRecord } from '../../format/node-records/event-record.js';
 import { askAll } from '../../nodes/ask-all.js';
 import type { NodeCall } from '../../protocol/types.js';
-import type { ReadLane } from '../survey/survey.js';
+import type { InspectedLane } from '../survey/survey.js';
 import type { ClusterFinding } from '../view/planner/cluster-report.js';
 
 interface ReadOptions {
@@ -15,7 +15,7 @@ interface ReadOptions {
 /** Each lane costs a request to every node. */
 const MAX_DATED_LANES = 4;
 
-export function answeringNodes({ nodes, probes }: ReadLane): NodePort[] {
+export function answeringNodes({ nodes, probes }: InspectedLane): NodePort[] {
   return nodes.filter((node) => probes.some(({ id, reply }) => id === node.id && reply.outcome === 'accepted'));
 }
 
@@ -30,7 +30,7 @@ export async function readLog(
 }
 
 /** The events of the lane `name`, from the servers of the lane `via`. */
-export async function readEvents(via: ReadLane, name: string, options: ReadOptions): Promise<EventRecord[]> {
+export async function readEvents(via: InspectedLane, name: string, options: ReadOptions): Promise<EventRecord[]> {
   const isOwn = name === via.name;
   const nodes = answeringNodes(via).flatMap((node) => (isOwn ? node : (node.inLane?.(name) ?? [])));
   try {
@@ -43,7 +43,7 @@ export async function readEvents(via: ReadLane, name: string, options: ReadOptio
 /** Sets the age of each finding whose beginning is in the event log, which outlives the restart of a sequencer. */
 export async function addRecordedAges(
   findings: readonly ClusterFinding[],
-  via: ReadLane,
+  via: InspectedLane,
   options: ReadOptions,
 ): Promise<void> {
   if (findings.length === 0) return;

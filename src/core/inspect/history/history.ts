@@ -1,7 +1,7 @@
 // Reads what `seq history` shows: the terms of a lane (term-timeline.ts), its events, and the operators' changes from
 // the audit records (docs/PROTOCOL.md section 2).
 import type { Epoch, Height } from '../../protocol/types.js';
-import { readLane, type LaneOptions, type LaneSet, type ReadLane } from '../survey/survey.js';
+import { readLane, type LaneOptions, type LaneSet, type InspectedLane } from '../survey/survey.js';
 import { judgeWhole, laneVerdict } from '../survey/whole.js';
 import type { ListedLane } from '../survey/reader.js';
 import { overallVerdict, reportForLane, reportForPattern } from '../survey/scoped-report.js';
@@ -126,7 +126,7 @@ function incidentsOf(history: History): History {
 
 /** The timeline that `seq watch` starts with. It costs three reads per node, however long the stream is. */
 export async function readRecentTimeline(
-  lane: ReadLane,
+  lane: InspectedLane,
   options: Pick<LaneHistoryOptions, 'clock' | 'limitMs' | 'clean' | 'isOneOfMany'>,
 ): Promise<TimelineEntry[]> {
   const window = { since: options.clock.wall() - RECENT_TIMELINE.ageMs, until: Infinity };
@@ -134,7 +134,7 @@ export async function readRecentTimeline(
   return (await historyOf(lane, { ...options, ...recent })).timeline;
 }
 
-async function historyOf(lane: ReadLane & Partial<ListedLane>, options: LaneHistoryOptions): Promise<History> {
+async function historyOf(lane: InspectedLane & Partial<ListedLane>, options: LaneHistoryOptions): Promise<History> {
   const { view, probes } = lane;
   const { limit, window = ALL_TIME, recordsOnly = false, isOneOfMany = false } = options;
   const range = heldRange(probes);

@@ -3,7 +3,7 @@ import { duration } from '../../text/duration.js';
 import type { LaneEntry } from '../../fleet/entries.js';
 import type { EventRecord } from '../../format/node-records/event-record.js';
 import { factOf } from '../../format/heartbeat/presence.js';
-import type { ReadLane } from '../survey/survey.js';
+import type { InspectedLane } from '../survey/survey.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { Term } from './term-timeline.js';
 import type { TimelineEntry } from './timeline.js';
@@ -29,7 +29,7 @@ export function inferOutages(
     view,
     probes,
     entry,
-  }: Pick<ReadLane, 'view' | 'probes'> & { entry?: Pick<LaneEntry, 'version' | 'atMs' | 'group'> },
+  }: Pick<InspectedLane, 'view' | 'probes'> & { entry?: Pick<LaneEntry, 'version' | 'atMs' | 'group'> },
   terms: readonly Term[],
   events: readonly EventRecord[],
 ): TimelineEntry[] {

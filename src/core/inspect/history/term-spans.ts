@@ -5,7 +5,7 @@ import type { TermRecord } from '../../format/node-records/term-record.js';
 import type { Height } from '../../protocol/types.js';
 import { heldRange, readChunks, type ChunkOptions } from '../stream/chunks.js';
 import { rowsOf } from '../stream/matrix.js';
-import type { ReadLane } from '../survey/survey.js';
+import type { InspectedLane } from '../survey/survey.js';
 import { highestHole, TermTimeline, type Span } from './term-timeline.js';
 import { epochOfBlock, TermOwners } from './terms.js';
 
@@ -21,7 +21,11 @@ interface SpanOptions extends Pick<ChunkOptions, 'expectedCluster' | 'limitMs' |
  * Returns the spans in ascending order. The newest block usually proves that the records cover every height on the
  * nodes. Only otherwise are the whole streams read, which may have hundreds of megabytes.
  */
-export async function readSpans(lane: ReadLane, records: readonly TermRecord[], options: SpanOptions): Promise<Span[]> {
+export async function readSpans(
+  lane: InspectedLane,
+  records: readonly TermRecord[],
+  options: SpanOptions,
+): Promise<Span[]> {
   const range = options.recordsOnly ? null : heldRange(lane.probes);
   const head = lane.view.committed?.height ?? 0;
   if (range !== null && head > range.from) {
@@ -43,7 +47,7 @@ function areRecorded(all: readonly Span[], from: Height, to: Height): boolean {
 }
 
 async function inferSpans(
-  { nodes, view, probes }: ReadLane,
+  { nodes, view, probes }: InspectedLane,
   records: readonly TermRecord[],
   range: HeightRange | null,
   options: SpanOptions,

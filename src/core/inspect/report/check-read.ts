@@ -3,18 +3,18 @@
 import { readChunks, settledRange } from '../stream/chunks.js';
 import { rowsOf, type MatrixRow } from '../stream/matrix.js';
 import { readStrays } from '../stream/strays.js';
-import type { Coverage, LaneSet, Outside, ReadLane, Survey } from '../survey/survey.js';
+import type { Coverage, LaneSet, OutsideFindings, InspectedLane, Survey } from '../survey/survey.js';
 import { countsText, judgeWhole, laneVerdict, worstFirst, type LaneVerdict, type Whole } from '../survey/whole.js';
 import { metric, type CheckAnswer, type CheckName, type Thresholds } from '../view/check-answer.js';
 import { saidByAll } from '../view/standstill.js';
 import { isReportedBy, judgeCheck, withFinding, worstOf } from './check.js';
 import { withServiceFindings } from '../view/service.js';
 import type { ClusterView } from '../view/cluster-view.js';
-import { isWorse, judgementOf } from '../../errors/verdicts.js';
+import { isWorse, assessmentOf } from '../../errors/verdicts.js';
 import { reportForLane, reportForPattern, type ScopedReport } from '../survey/scoped-report.js';
 import { laneFindings } from '../view/planner/cluster-report.js';
 import { findingText } from '../view/text/report-text.js';
-import { count } from '../view/text/words.js';
+import { formatCount } from '../view/text/words.js';
 
 export interface CheckRequest {
   checks: readonly CheckName[];
@@ -29,7 +29,7 @@ export interface Checked extends Pick<Survey<unknown>, 'only' | 'silent'> {
   whole: Whole;
   /** The lanes that are not OK, worst first. */
   troubled: LaneVerdict[];
-  outside: Outside | null;
+  outside: OutsideFindings | null;
   /** Why the named lane cannot commit, if none of the checks that were run reports it. */
   unreported: string[];
 }
@@ -64,7 +64,7 @@ export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Ch
     return answerForLanes(check, judgeWhole(each, doubt), report, coverage);
   });
   const leaderless = checks.includes('leader') ? 0 : lanes.filter((lane) => lane.isLeaderless).length;
-  const where = only === null ? ` in ${count(leaderless, 'lane')}` : '';
+  const where = only === null ? ` in ${formatCount(leaderless, 'lane')}` : '';
   // The verdict of a single check covers only its subject, but a bare OK would hide an outage from a person.
   if (leaderless > 0)
     for (const answer of answers) answer.reason += `; there is no leader${where}, which this check does not cover`;
@@ -93,7 +93,7 @@ function answerForLanes(check: CheckName, whole: Whole, { counted }: ScopedRepor
     lane === null ? check === 'leader' : coverage === 'all' && isReportedBy(check, code),
   );
   if (found === undefined || isWorse(whole, found)) return { check, verdict, reason, reasonCode, next, metrics };
-  return { check, ...judgementOf(found), reason: `${countsText(counts)}; ${findingText(found)}`, metrics };
+  return { check, ...assessmentOf(found), reason: `${countsText(counts)}; ${findingText(found)}`, metrics };
 }
 
 /** Without a quorum, every check fails and says why. */
@@ -101,7 +101,7 @@ function isLeaderless({ leader, findings }: ClusterView): boolean {
   return leader === null && findings.some(({ code }) => code === 'NO_LEADER' || code === 'LOCK_STUCK');
 }
 
-async function checkLane(set: LaneSet, lane: ReadLane, request: CheckRequest): Promise<CheckAnswer[]> {
+async function checkLane(set: LaneSet, lane: InspectedLane, request: CheckRequest): Promise<CheckAnswer[]> {
   const { nodes, view, probes } = lane;
   const { checks, depth, limits } = request;
   const reading = { ...set.options, nodes, probes };

@@ -5,11 +5,11 @@ import { distinct, seq } from '../../errors/steps.js';
 import {
   VERDICT_RANK,
   isWorse,
-  judgementOf,
+  assessmentOf,
   ok,
   type Finding,
   type Impact,
-  type Judgement,
+  type Assessment,
 } from '../../errors/verdicts.js';
 import { marginText, restartSafety } from '../view/nodes/restart-safety.js';
 import type { ClusterView } from '../view/cluster-view.js';
@@ -30,7 +30,7 @@ import {
 import { epochsOf } from '../view/nodes/epochs.js';
 import { LOCKS_ONLY } from '../view/findings/facts.js';
 import { noQuorumText } from '../view/findings/quorum.js';
-import { count, verb } from '../view/text/words.js';
+import { formatCount, verb } from '../view/text/words.js';
 import type { Stray } from '../stream/strays.js';
 import { streamFindings } from '../stream/stream-findings.js';
 import { MatrixSummary, type MatrixRow } from '../stream/matrix.js';
@@ -56,7 +56,7 @@ export function isReportedBy(check: CheckName, code: string): boolean {
 export function withFinding(answer: CheckAnswer, found: (Finding & { impact?: Impact }) | undefined): CheckAnswer {
   if (found === undefined) return answer;
   const isMoreUrgent = isWorse(found, answer) || (answer.verdict === 'WARN' && found.impact === 'callers');
-  return isMoreUrgent ? { ...answer, ...judgementOf(found) } : answer;
+  return isMoreUrgent ? { ...answer, ...assessmentOf(found) } : answer;
 }
 
 export function judgeCheck(check: CheckName, seen: Seen, limits: Thresholds): CheckAnswer {
@@ -66,7 +66,7 @@ export function judgeCheck(check: CheckName, seen: Seen, limits: Thresholds): Ch
   if (spoken === undefined || isWorse(answer, spoken)) return { check, ...answer };
   // Of two answers that say "unknown", the one from `seq status` names the next step.
   if (spoken.verdict === answer.verdict && answer.verdict !== 'UNKNOWN') return { check, ...answer };
-  return { check, ...answer, ...judgementOf(spoken) };
+  return { check, ...answer, ...assessmentOf(spoken) };
 }
 
 function votersOf(view: ClusterView): number {
@@ -74,7 +74,7 @@ function votersOf(view: ClusterView): number {
 }
 
 /** Undefined while a quorum can vote. Without a quorum no height and no epoch is proven, so every check fails. */
-function noQuorum(view: ClusterView): Judgement | undefined {
+function noQuorum(view: ClusterView): Assessment | undefined {
   if (votersOf(view) >= view.quorum) return undefined;
   const codes = ['LANE_REMOVED', 'WRONG_CLUSTER', 'CLUSTER_MIXED', 'NOT_INITIALISED', 'NO_QUORUM', 'NODE_DENIED'];
   const reason = noQuorumText(view);
@@ -96,7 +96,7 @@ function leader({ view }: Seen): Answer {
   );
   const { id = '', epoch: at = 0 } = view.leader ?? {};
   const judged =
-    noQuorum(view) ?? (found ? judgementOf(found) : ok(view.locksOnly ? LOCKS_ONLY : `${id} leads in epoch ${at}`));
+    noQuorum(view) ?? (found ? assessmentOf(found) : ok(view.locksOnly ? LOCKS_ONLY : `${id} leads in epoch ${at}`));
   return { ...judged, metrics: leaderMetrics(view.leader) };
 }
 
@@ -165,7 +165,7 @@ function stream({ view, rows, strays }: Seen): Answer {
     told.verdict === 'WARN' && ['PENDING', 'UNDER_REPLICATED', 'NODE_DOWN', 'ORPHAN'].includes(told.reasonCode);
   if (told.verdict !== 'OK' && !harmless) return { ...told, metrics };
   return {
-    ...(found ?? ok(`height ${height} is committed; no fault in the newest ${count(rows.length, 'height')}`)),
+    ...(found ?? ok(`height ${height} is committed; no fault in the newest ${formatCount(rows.length, 'height')}`)),
     metrics,
   };
 }
@@ -179,8 +179,10 @@ function lag({ view }: Seen, limits: Thresholds): Answer {
   const metrics = lags.map((one) => metric(`${one.what}_lag`, one.lag, { of: one.id, warn, crit }));
   const worst = worstLag(lags, limits);
   const closing = worst.verdict === 'CRIT' ? undefined : findingOf(view, 'RETENTION_LOST', 'RETENTION_CLOSING');
-  const behind = lags.filter((one) => one.lag >= warn).map((one) => `${one.id} is ${count(one.lag, 'block')} behind`);
-  const slight = `${worst.id} is ${count(worst.lag, 'block')} behind (the warning threshold is ${warn})`;
+  const behind = lags
+    .filter((one) => one.lag >= warn)
+    .map((one) => `${one.id} is ${formatCount(one.lag, 'block')} behind`);
+  const slight = `${worst.id} is ${formatCount(worst.lag, 'block')} behind (the warning threshold is ${warn})`;
   const reason = behind.join(', ') || (worst.lag === 0 ? 'no node or sequencer is behind' : slight);
   const next = streamFindings(view, [worst.id])[0]?.next ?? [seq('status', { o: 'wide' })];
   const own = graded(worst.verdict, { reason, reasonCode: 'NODE_LAGGING', next });

@@ -9,7 +9,7 @@ import type { Overview } from '../survey/overview.js';
 import type { ScopedReport } from '../survey/scoped-report.js';
 import { addHoldTimes } from '../survey/read-work.js';
 import type { ClusterReading, Scope } from '../survey/scope.js';
-import type { ReadLane } from '../survey/survey.js';
+import type { InspectedLane } from '../survey/survey.js';
 import { mergePresence, type SequencerRow } from '../view/sequencers/presence.js';
 import { addRecordedAges, answeringNodes } from '../history/event-log.js';
 
@@ -48,7 +48,10 @@ async function readFleet(scope: Scope, { own, others, isPattern }: ClusterReadin
   return survey && report ? { survey, report } : undefined;
 }
 
-async function readProcesses(lane: ReadLane, options: Omit<LaneNodes, 'nodes'>): Promise<SequencerRow[] | undefined> {
+async function readProcesses(
+  lane: InspectedLane,
+  options: Omit<LaneNodes, 'nodes'>,
+): Promise<SequencerRow[] | undefined> {
   const ids = lane.view.sequencers.flatMap(({ id, lanes }) => (lanes === 'many' ? id : []));
   if (lane.name === DEFAULT_LANE || ids.length === 0) return undefined;
   const views = await readViews({ ...options, nodes: answeringNodes(lane) }, DEFAULT_LANE);

@@ -3,13 +3,13 @@
 // copies. Verdicts come from the ledger and are never guesses.
 import { distinct, seq } from '../../errors/steps.js';
 import type { Clock, NodePort } from '../../ports/ports.js';
-import { ok, type Judgement } from '../../errors/verdicts.js';
+import { ok, type Assessment } from '../../errors/verdicts.js';
 import { describeVerdict } from '../../protocol/describe.js';
 import { readLedger, type HeightVerdict, type VerdictKind } from '../../protocol/ledger.js';
 import { sequencerOf, type Entry, type Epoch, type Hash, type Height } from '../../protocol/types.js';
 import { refuseNoAnswer } from '../view/nodes/no-answer.js';
 import type { ClusterView, ReasonCode } from '../view/cluster-view.js';
-import { count } from '../view/text/words.js';
+import { formatCount } from '../view/text/words.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectWithProbes } from '../view/inspect.js';
 import { readChunks, settledRange, type Chunk } from './chunks.js';
@@ -258,13 +258,13 @@ export class MatrixSummary {
   }
 
   /** `only`: the nodes that are shown. */
-  verdict(view: ClusterView, strays: readonly Stray[], only?: Iterable<string>): Judgement<MatrixCode | 'EMPTY'> {
+  verdict(view: ClusterView, strays: readonly Stray[], only?: Iterable<string>): Assessment<MatrixCode | 'EMPTY'> {
     const { worst } = this;
     if (strays.length > 0 && (worst?.rank ?? 0) <= 3)
       return { verdict: 'WARN', reason: straysText(strays), reasonCode: 'STRAY', next: [seq('stream verify')] };
     if (this.rows === 0)
       return { verdict: 'OK', reason: 'no node holds a block in this range', reasonCode: 'EMPTY', next: [] };
-    if (worst === null) return ok(`the nodes agree at the ${count(this.rows, 'height')} inspected`);
+    if (worst === null) return ok(`the nodes agree at the ${formatCount(this.rows, 'height')} inspected`);
     const { rank, row, code: reasonCode } = worst;
     const verdict = rank >= 5 ? 'CRIT' : rank === 4 ? 'UNKNOWN' : 'WARN';
     // The heads do not show damage further down, so `seq status` has no finding for it.

@@ -2,7 +2,7 @@
 // entry for each height, correct hashes, and epochs and times in order (I3, I5, I6). It gets entries in ascending
 // order, piece by piece, and keeps only the last one. Pure.
 import type { DamagedEntry, Entry, Height, NodeView } from '../../protocol/types.js';
-import { span } from '../view/text/words.js';
+import { formatHeightRange } from '../view/text/words.js';
 import { admissionText } from '../../protocol/refusals.js';
 
 export type ViolationCode =
@@ -115,7 +115,7 @@ export class NodeProof {
         this.found(
           entry.height - 1,
           'HOLE',
-          `no block at ${span('height', expected, entry.height - 1)}, although the node has trimmed only ` +
+          `no block at ${formatHeightRange('height', expected, entry.height - 1)}, although the node has trimmed only ` +
             `up to height ${view.floor}`,
           expected,
         );
@@ -147,7 +147,7 @@ export class NodeProof {
         this.found(
           entry.height - 1,
           'HOLE',
-          `no block at ${span('height', last.height + 1, entry.height - 1)}`,
+          `no block at ${formatHeightRange('height', last.height + 1, entry.height - 1)}`,
           last.height + 1,
         );
       return;

@@ -1,7 +1,7 @@
 // The overview of many lanes: a row for each lane, sequencer and node (`seq status --lanes`, `lane ls`, `watch`).
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { seq } from '../../errors/steps.js';
-import { findingsOf, type Judgement, ok } from '../../errors/verdicts.js';
+import { findingsOf, type Assessment, ok } from '../../errors/verdicts.js';
 import { whyNewerEntry, type LaneEntry } from '../../fleet/entries.js';
 import type { FleetMember } from '../../fleet/processes.js';
 import { laneFindings, type ClusterReport, type LaneFindings } from '../view/planner/cluster-report.js';
@@ -15,13 +15,13 @@ import { findDelays, longestDelays, type Delay } from '../view/sequencers/delays
 import { isMinCommitted } from '../view/nodes/write-refusal.js';
 import { laneLoad } from '../view/sequencers/lane-load.js';
 import { restartRisk } from '../view/nodes/restart-safety.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import type { LaneList, ListedLane } from './reader.js';
 import type { Coverage, LaneSet } from './survey.js';
 import { judgeWhole, worstFirst } from './whole.js';
 import type { LaneVerdict, Whole } from './whole.js';
 import type { ReportedSettings } from '../view/lane-settings.js';
-import { withReplacedChain } from '../view/sequencers/power-cut.js';
+import { nodesWithReplacedChain } from '../view/sequencers/power-cut.js';
 import { withServiceFindings } from '../view/service.js';
 import { reportForPattern } from './scoped-report.js';
 import { answeringNodes } from '../history/event-log.js';
@@ -133,7 +133,7 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
     );
     // A listed lane that the nodes have lost has its settings in the stores.
     const isManual = !lane.isListed || (lane.view.cluster !== '' && !lane.view.autoRecover);
-    if (row.state === 'open' && (isManual || withReplacedChain(lane.view).length > 0)) manual.push(row.name);
+    if (row.state === 'open' && (isManual || nodesWithReplacedChain(lane.view).length > 0)) manual.push(row.name);
     if (row.state === 'open' && lane.isListed) layouts.push(...layoutOf(row.name, viewsOf(lane)));
     answering.set(row.name, answeringNodes(lane));
     for (const { url, state } of view.nodes) if (state === 'DOWN') silentUrls.add(url);
@@ -212,7 +212,7 @@ function rowOf({ entry: { name, state, by, atMs, place, group, movingFrom }, vie
   };
 }
 
-function judgeNewer(lane: string): Judgement {
+function judgeNewer(lane: string): Assessment {
   return {
     verdict: 'WARN',
     reasonCode: 'FORMAT_NEWER',
@@ -221,7 +221,7 @@ function judgeNewer(lane: string): Judgement {
   };
 }
 
-function judgeClosed({ leader }: ClusterView): Judgement {
+function judgeClosed({ leader }: ClusterView): Assessment {
   if (leader === null) return ok('the lane is closed and needs no leader');
   const reason = `the lane is closed, but ${leader.id} still leads it`;
   return { verdict: 'WARN', reasonCode: 'LANE_IN_USE', reason, next: [seq('explain', 'LANE_IN_USE')] };
@@ -239,7 +239,7 @@ async function measureRates({ options }: LaneSet, heads: readonly Head[], rateMs
   const last = heads.at(-1);
   if (last === undefined) return;
   await pause(clock, Math.max(0, (heads[0]!.at + last.at) / 2 + rateMs - clock.now()), signal);
-  await inTurns(heads, HEADS_AT_ONCE, async ({ row, node, height, at }) => {
+  await mapConcurrently(heads, HEADS_AT_ONCE, async ({ row, node, height, at }) => {
     if (signal?.aborted) return;
     const reply = await node.call({ script: 'read_lease' }, limitMs);
     if (reply.outcome === 'accepted') row.rate = rateOf(reply.value.head - height, clock.now() - at);

@@ -15,16 +15,16 @@ import { isOn } from '../../protocol/roster.js';
 import { hasLostQuorum, inspectWithProbes } from '../view/inspect.js';
 import { configurationAmong } from '../../nodes/discovery/membership.js';
 import type { LaneEntry } from '../../fleet/entries.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 import { hasNoMembers, isHalfAdded, SCAN_INCOMPLETE, unlistedLanes } from '../../fleet/lanes-held.js';
 import { findLane, openFound, type LaneAccess, type NodeAt } from '../../nodes/discovery/find-lane.js';
 import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
 import { PROCESS_LANE } from '../../format/heartbeat/process-lane.js';
 import { requireQuorum, surveyRegistry, type RegistryNodes } from '../../fleet/registry.js';
 import { HangingServers } from './hanging.js';
-import type { LaneSet, ReadLane, Survey } from './survey.js';
+import type { LaneSet, InspectedLane, Survey } from './survey.js';
 import { processFindings } from './scoped-report.js';
-import { RosterPosts, type Posts } from '../../nodes/records/roster-posts.js';
+import { RosterHeartbeats, type RosterReading } from '../../nodes/records/roster-posts.js';
 import type { SettingsSummary } from '../../format/node-records/settings-summary.js';
 import { readFleetSummaries } from '../../nodes/records/summaries.js';
 import { readStartFacts } from '../view/sequencers/start-facts.js';
@@ -50,7 +50,7 @@ export interface LaneList extends Pick<Survey<unknown>, 'silent' | 'doubt'> {
   entries: LaneEntry[];
 }
 
-export interface ListedLane extends ReadLane {
+export interface ListedLane extends InspectedLane {
   entry: LaneEntry;
   /** False: `cluster init --lane` has made it. */
   isListed: boolean;
@@ -76,7 +76,7 @@ export class LaneReader {
   private members: Promise<FleetMember[]> | undefined;
   private defaultViews: Promise<NodeView[]> | undefined;
   private summaries: Promise<SettingsSummary[]> | undefined;
-  private roster: Promise<Posts> | undefined;
+  private roster: Promise<RosterReading> | undefined;
   /** A fault has outlasted its grace period in this reading. It may affect too many lanes to wait for each. */
   private hasLastingFault = false;
   private cluster: string;
@@ -217,7 +217,7 @@ export class LaneReader {
     this.members = undefined;
     this.defaultViews = undefined;
     this.hasLastingFault = false;
-    return inTurns(entries, atOnce, async (entry) => {
+    return mapConcurrently(entries, atOnce, async (entry) => {
       this.options.signal.throwIfAborted();
       const lane = await this.read(entry);
       if (!isChangingHands(lane)) return take(lane);
@@ -270,9 +270,9 @@ export class LaneReader {
     return this.summaries;
   }
 
-  private readonly readRoster = (): Promise<Posts> => {
+  private readonly readRoster = (): Promise<RosterReading> => {
     const { options, cluster, hanging } = this;
-    this.roster ??= new RosterPosts(clusterIdOf(cluster), options).exchange(
+    this.roster ??= new RosterHeartbeats(clusterIdOf(cluster), options).exchange(
       options.openLane(DEFAULT_LANE, '').map(hanging.guard),
     );
     return this.roster;
@@ -293,12 +293,12 @@ export class LaneReader {
 }
 
 /** While a fleet is balanced or drained, some lane is between two leaders at every moment. That is no alarm. */
-function isChangingHands({ view, probes }: ReadLane): boolean {
+function isChangingHands({ view, probes }: InspectedLane): boolean {
   return view.verdict !== 'OK' && probes.some(({ reply }) => reply.outcome === 'accepted' && reply.value.handover);
 }
 
 /** As a rule a lane stands on the servers of the default lane, and one reading is enough. */
-function hasTheseMembers({ probes, view }: ReadLane): boolean {
+function hasTheseMembers({ probes, view }: InspectedLane): boolean {
   if (view.answered === 0 || view.nodes.every(({ admitted }) => admitted)) return true;
   const members = configurationAmong(probes)?.members ?? [];
   const isAsked = ({ id, url }: NodeAt): boolean => probes.some((probe) => probe.id === id && probe.url === url);

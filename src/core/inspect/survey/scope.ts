@@ -6,7 +6,7 @@ import { isWorse, type Finding, type Verdict } from '../../errors/verdicts.js';
 import { isScanPartial, MOST_KEYS_JUDGED, SCAN_INCOMPLETE } from '../../fleet/lanes-held.js';
 import type { Overview } from './overview.js';
 import { oneLane, readLane } from './survey.js';
-import type { Coverage, LaneOptions, LaneSet, Outside, ReadLane } from './survey.js';
+import type { Coverage, LaneOptions, LaneSet, OutsideFindings, InspectedLane } from './survey.js';
 import { isLate } from '../../protocol/no-answer.js';
 import { aborted } from '../../base/pause.js';
 import { tellAll } from '../../nodes/ask-all.js';
@@ -20,14 +20,14 @@ import { findingText } from '../view/text/report-text.js';
 import { withServiceFindings } from '../view/service.js';
 import { reportForLane, reportForPattern, type ScopedReport } from './scoped-report.js';
 
-export interface OtherLanes extends Outside {
+export interface OtherLanes extends OutsideFindings {
   /** Null: there was no time to read them. */
   survey: Overview | null;
 }
 
 export interface ClusterReading {
   /** The lane of the settings, which is the default lane with `--lanes`. Its view has the service findings. */
-  own: ReadLane;
+  own: InspectedLane;
   /** Null when there are no other lanes, or when they are outside the scope. */
   others: OtherLanes | null;
   /** Whether `--lanes` has selected the other lanes. */
@@ -109,7 +109,7 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     return this.readOthersInTime(verdict, 'all', sequencers);
   }
 
-  private async readListed(fleet: Fleet, listing: Listing, ownLane: Promise<ReadLane>): Promise<Overview> {
+  private async readListed(fleet: Fleet, listing: Listing, ownLane: Promise<InspectedLane>): Promise<Overview> {
     const { overviewOf } = await import('./overview.js');
     // With a hanging node, two readings in a row could outlast the command.
     if (![...this.cluster.views.values()].some(isLate)) fleet.reader.hosts = (await ownLane).view.sequencers;
@@ -202,7 +202,7 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
 }
 
 /** For `check all` and `doctor`, which look deeper into the default lane than into the others. */
-export function onlyDefaultLane(outside: Outside | null, { findings, counted }: ScopedReport): string[] {
+export function uncheckedLaneWarnings(outside: OutsideFindings | null, { findings, counted }: ScopedReport): string[] {
   if (outside === null || counted.some(({ lane }) => lane !== DEFAULT_LANE)) return [];
   if ('survey' in outside && outside.survey === null)
     return ["the other lanes of this cluster were not read in time; --lanes '*' checks them"];

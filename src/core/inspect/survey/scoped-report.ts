@@ -1,7 +1,7 @@
 // The cluster report as a command presents it: which findings decide the verdict for the lanes that were asked about.
 // Pure.
 import { distinct, seq } from '../../errors/steps.js';
-import { findingsOf, judgementOf, ok, type Judgement, type Verdict } from '../../errors/verdicts.js';
+import { findingsOf, assessmentOf, ok, type Assessment, type Verdict } from '../../errors/verdicts.js';
 import type { FleetMember } from '../../fleet/processes.js';
 import type { StartFacts } from '../../format/node-records/start-report.js';
 import { buildReport, laneFindings } from '../view/planner/cluster-report.js';
@@ -19,7 +19,7 @@ import { reasonText } from '../view/text/statements.js';
 export interface ScopedReport extends Omit<ClusterReport, 'verdict'> {
   /** The findings that count for the verdict and the exit code. The others are shown too. */
   counted: ClusterFinding[];
-  headline: Judgement;
+  headline: Assessment;
   /** What the reason of the headline is joined from. */
   clauses: string[];
   /** What precedes the worst finding in the headline. */
@@ -49,7 +49,7 @@ export function scopeReport(report: Omit<ClusterReport, 'verdict'>, scope: Repor
     : [describeFrozen(unfinished), healthy].flat();
   const isElsewhere = ownLane !== undefined && findings.length > 0 && first?.lane !== ownLane;
   const next = distinct([...(first?.next ?? []), ...(isElsewhere ? [seq('status', { lanes: '*' })] : [])]);
-  const headline = { ...(first ? judgementOf(first) : ok('')), reason: clauses.join('; '), next };
+  const headline = { ...(first ? assessmentOf(first) : ok('')), reason: clauses.join('; '), next };
   return { findings, notices, unfinished, counted, headline, clauses, summary, healthy: [healthy].flat() };
 }
 

@@ -12,7 +12,7 @@ import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectWithProbes, type InspectOptions } from '../view/inspect.js';
 import type { LaneFindings } from '../view/planner/cluster-report.js';
 
-export interface ReadLane {
+export interface InspectedLane {
   /** '' for the default lane. */
   name: string;
   /** The members of this lane, and their answers. */
@@ -25,7 +25,7 @@ export interface Survey<Seen> {
   /** What the command made of each lane. */
   lanes: Seen[];
   /** The lane itself, where one lane was named. The answer then speaks of that lane, and does not count lanes. */
-  only: ReadLane | null;
+  only: InspectedLane | null;
   /** Nodes that did not show the list of lanes. */
   silent: readonly { node: string; why: string }[];
   /** Why lanes may be missing: fewer than a quorum showed the list. */
@@ -33,7 +33,7 @@ export interface Survey<Seen> {
 }
 
 /** What is known outside the lanes of a set: of the processes that run them, or of the other lanes of the cluster. */
-export interface Outside {
+export interface OutsideFindings {
   sources: LaneFindings[];
   /** Only for a set of the lanes that match a pattern. */
   processes?: FleetMember[];
@@ -43,13 +43,13 @@ export interface Outside {
 /** Which findings count for a verdict. The default is `all`, which includes the service findings. */
 export type Coverage = 'availability' | 'all';
 
-export interface LaneSet<Lane extends ReadLane = ReadLane> {
+export interface LaneSet<Lane extends InspectedLane = InspectedLane> {
   /** For a command that asks the nodes of a lane for more. */
   options: Pick<InspectOptions, 'limitMs' | 'clock' | 'expectedCluster'> & { signal?: AbortSignal };
   /** `judge` also gets the number of lanes. At most `atOnce` lanes are in memory. Throws when aborted. */
   survey<Seen>(judge: (lane: Lane, total: number) => Seen | Promise<Seen>, atOnce?: number): Promise<Survey<Seen>>;
   /** `own`: the verdict on the lanes of the set. Null when there is nothing to report. */
-  outside(own: Verdict, coverage?: Coverage): Promise<Outside | null>;
+  outside(own: Verdict, coverage?: Coverage): Promise<OutsideFindings | null>;
 }
 
 export interface LaneOptions extends InspectOptions {
@@ -58,7 +58,7 @@ export interface LaneOptions extends InspectOptions {
   signal?: AbortSignal;
 }
 
-export async function readLane(options: LaneOptions): Promise<ReadLane> {
+export async function readLane(options: LaneOptions): Promise<InspectedLane> {
   const { nodes, strangers } = options;
   const { view, probes } = await inspectWithProbes({ ...options, nodes: [...nodes, ...strangers] });
   const isMember = ({ id }: NodeProbe): boolean => nodes.some((node) => node.id === id);

@@ -3,10 +3,10 @@
 import { inLane, seq } from '../../errors/steps.js';
 import type { LoadSummary } from '../../ports/load.js';
 import type { SeqError } from '../../errors/errors.js';
-import { type Verdict, VERDICT_RANK, ok, type Judgement } from '../../errors/verdicts.js';
+import { type Verdict, VERDICT_RANK, ok, type Assessment } from '../../errors/verdicts.js';
 import type { FleetMember } from '../../fleet/processes.js';
 
-export interface LaneVerdict extends Judgement {
+export interface LaneVerdict extends Assessment {
   name: string;
   load?: Pick<LoadSummary, 'childPercent'> | null;
 }
@@ -16,14 +16,14 @@ export interface Trouble extends LaneVerdict {
   lanes: number;
 }
 
-export interface Whole extends Judgement {
+export interface Whole extends Assessment {
   counts: Record<Verdict, number>;
   /** Worst first. */
   troubles: Trouble[];
 }
 
 /** Copies the four fields, so that nothing else of a lane is kept in memory. */
-export function laneVerdict(name: string, { verdict, reasonCode, reason, next }: Judgement): LaneVerdict {
+export function laneVerdict(name: string, { verdict, reasonCode, reason, next }: Assessment): LaneVerdict {
   return { name, verdict, reasonCode, reason, next: inLane(name, next) };
 }
 
@@ -48,7 +48,7 @@ export function judgeWhole(lanes: readonly LaneVerdict[], doubt: SeqError | null
 }
 
 /** A draining process takes no lane and tells callers to go elsewhere. Null when none drains. */
-export function judgeDrains(processes: readonly Pick<FleetMember, 'id' | 'draining'>[]): Judgement | null {
+export function judgeDrains(processes: readonly Pick<FleetMember, 'id' | 'draining'>[]): Assessment | null {
   const ids = processes.flatMap(({ id, draining }) => (draining ? [id] : []));
   if (ids.length === 0) return null;
   const told = `${ids.join(', ')} ${ids.length === 1 ? 'is' : 'are'} draining`;

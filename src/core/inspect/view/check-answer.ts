@@ -1,6 +1,6 @@
 // What the checks of our own protocol (report/check.ts) and of the fuel dialect (fuel/check.ts) share: names, limits,
 // the form of an answer, and the rules that turn a number into a verdict. Pure.
-import { judgementOf, ok, type Finding, type Judgement, type Verdict } from '../../errors/verdicts.js';
+import { assessmentOf, ok, type Finding, type Assessment, type Verdict } from '../../errors/verdicts.js';
 
 export type CheckName = 'leader' | 'quorum' | 'epoch' | 'stream' | 'lag' | 'nodes';
 export const CHECKS: readonly CheckName[] = ['leader', 'quorum', 'epoch', 'stream', 'lag', 'nodes'];
@@ -16,7 +16,7 @@ export interface Metric {
   crit: number | null;
 }
 
-export interface Answer extends Judgement {
+export interface Answer extends Assessment {
   metrics: Metric[];
 }
 
@@ -37,7 +37,7 @@ export interface Thresholds {
 }
 
 /** What the shared rules need of a view, in either dialect. */
-interface View extends Pick<Judgement, 'next'> {
+interface View extends Pick<Assessment, 'next'> {
   findings: readonly Finding[];
   margin: number;
   nodes: readonly { id: string; state: string; note: string; rttMs: number | null }[];
@@ -48,9 +48,9 @@ export function metric(name: string, value: number, more: Partial<Metric> = {}):
 }
 
 /** The worst finding of the view with one of these codes, unchanged. */
-export function findingOf({ findings }: Pick<View, 'findings'>, ...codes: string[]): Judgement | undefined {
+export function findingOf({ findings }: Pick<View, 'findings'>, ...codes: string[]): Assessment | undefined {
   const found = findings.find(({ code }) => codes.includes(code));
-  return found && judgementOf(found);
+  return found && assessmentOf(found);
 }
 
 export function leaderMetrics(leader: { epoch: number | bigint | null; ttlMs: number } | null): Metric[] {
@@ -89,7 +89,7 @@ export function nodesAnswer(view: View, { nodesWarn, nodesCrit }: Thresholds, al
 }
 
 /** An OK keeps the reason, and has neither a code nor a next step. */
-export function graded(verdict: Verdict, otherwise: Omit<Judgement, 'verdict'>): Judgement {
+export function graded(verdict: Verdict, otherwise: Omit<Assessment, 'verdict'>): Assessment {
   return verdict === 'OK' ? ok(otherwise.reason) : { verdict, ...otherwise };
 }
 

@@ -1,8 +1,8 @@
 // What is known of one cluster after its nodes were asked: each node's answer, the row per node, the leader, the
 // findings and the verdict. This file has only types. model.ts computes them, verdict.ts judges them.
-import type { Posts } from '../../nodes/records/roster-posts.js';
+import type { RosterReading } from '../../nodes/records/roster-posts.js';
 import type { NextStep } from '../../errors/steps.js';
-import type { Finding as AnyFinding, Impact, Judgement, Subject } from '../../errors/verdicts.js';
+import type { Finding as AnyFinding, Impact, Assessment, Subject } from '../../errors/verdicts.js';
 import type { SequencerRelease } from '../../format/versions/skew.js';
 import type { AdmissionState, Epoch, Hash, Height, Owner, RefusalReason, Step } from '../../protocol/types.js';
 import type { AbsentSequencer, SequencerRow, SignOfLife } from './sequencers/presence.js';
@@ -12,7 +12,7 @@ import type { CordonMarks, ReportedCordon } from './sequencers/cordons.js';
 import type { ReportedWindow } from './dedup-window.js';
 import type { ReportedFreeze } from './freeze.js';
 import type { FaultId } from './text/fault-id.js';
-import type { PowerCut } from './sequencers/power-cut.js';
+import type { AutoRecoveryOutlook } from './sequencers/power-cut.js';
 import type { MissingService } from '../../fleet/move-needs.js';
 import type { SettingsSummary } from '../../format/node-records/settings-summary.js';
 import type { StartFacts } from '../../format/node-records/start-report.js';
@@ -152,7 +152,7 @@ export interface LeaderRow {
 }
 
 /** What the rules make of the facts. The verdict covers availability only (service.ts). */
-export interface Diagnosis extends Judgement<ReasonCode> {
+export interface Diagnosis extends Assessment<ReasonCode> {
   /** All findings, worst first. The first one is the verdict's. Empty when the verdict is OK. */
   findings: Finding[];
   /** The absent sequencers that have failed, and of which no finding tells. */
@@ -199,7 +199,7 @@ export interface ClusterView extends Diagnosis {
   /** Whether the lane has automatic recovery turned on. */
   autoRecover: boolean;
   /** As far as this lane and the roster of stores say. */
-  powerCut: PowerCut;
+  powerCut: AutoRecoveryOutlook;
   /** The format level, and the release of each sequencer. Absent while no node is admitted. */
   format?: { level: number; sequencers: SequencerRelease[] };
 }
@@ -248,9 +248,9 @@ export interface SummarizeOptions {
   /** The commands that start the cluster's sequencers again, when they are known. */
   startSequencers?: (id?: string) => NextStep[];
   /** The posts of the stores, in a cluster that may have automatic recovery. */
-  roster?: Posts | undefined;
+  roster?: RosterReading | undefined;
   /** The same, for one of many lanes. It only describes absent sequencers; the default lane reports on the stores. */
-  sharedRoster?: Posts;
+  sharedRoster?: RosterReading;
   /** The running processes of the fleet whose pattern fits the lane. Read only where nobody is seen to lead it. */
   fitting?: readonly string[];
   /** The lane's group, the processes that run the lane, and whether another group could. Read only on a fault. */

@@ -11,16 +11,16 @@ import { highestAnnounced, type Announced } from '../../nodes/records/announced.
 import { admittedViews } from '../../nodes/probe.js';
 import type { Height, NodeReply, NodeView } from '../../protocol/types.js';
 import { clusterIdOf } from '../../format/chain/generation.js';
-import { RosterPosts, type Posts } from '../../nodes/records/roster-posts.js';
+import { RosterHeartbeats, type RosterReading } from '../../nodes/records/roster-posts.js';
 import { newest } from '../../protocol/configuration.js';
 import { commonCluster, markForeign } from '../../nodes/discovery/cluster-name.js';
 import { membershipOf } from '../../nodes/discovery/membership.js';
-import { findDistantLeader, hasCommittedSince } from './sequencers/distant-leader.js';
+import { findLeaderReportingQuorum, hasCommittedSince } from './sequencers/distant-leader.js';
 import { fleetFacts, type SurveyedLane } from './fleet-facts.js';
 import { findForks, hasDivergence } from './nodes/forks.js';
 import { gracePeriodMs, mayBeInFlight } from './nodes/in-flight.js';
 import { summarize } from './model.js';
-import { otherAtHead } from './nodes/node-row.js';
+import { committedBlockIfDiverged } from './nodes/node-row.js';
 import type { ClusterView, SummarizeOptions } from './cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { proveCommitted } from './nodes/proof.js';
@@ -51,7 +51,7 @@ export interface InspectOptions extends SummarizeOptions, SurveyedLane {
   /** Gives a brief answer its INFO, from a reading that many lanes share. If that fails, so does the answer. */
   infoOf?: (node: NodePort) => Promise<NodeReply<NodeView>>;
   /** Reads the roster once for many lanes. Called only for a lane that lacks its quorum or a sequencer. */
-  readSharedRoster?: () => Promise<Posts>;
+  readSharedRoster?: () => Promise<RosterReading>;
   askSequencer?: AskSequencer | undefined;
 }
 
@@ -156,7 +156,7 @@ async function watchLeader(
   const deadline = Math.max(startedAt + Math.min(maxWatchMs, MAX_WATCH_MS), clock.now() + WATCH_POLL_MS);
   let probes = first;
   let view = before;
-  while (findDistantLeader(view) && !hasCommittedSince(before, view) && clock.now() < deadline) {
+  while (findLeaderReportingQuorum(view) && !hasCommittedSince(before, view) && clock.now() < deadline) {
     await pause(clock, WATCH_POLL_MS);
     probes = await probeAgain(probes, options);
     view = summarize(probes, options);
@@ -165,7 +165,10 @@ async function watchLeader(
 }
 
 /** Only where the setting is on, or may be lost with the nodes' data. Of many lanes, only the default one asks. */
-export async function postsBeside(probes: readonly NodeProbe[], options: InspectOptions): Promise<Posts | undefined> {
+export async function postsBeside(
+  probes: readonly NodeProbe[],
+  options: InspectOptions,
+): Promise<RosterReading | undefined> {
   if (options.brief && options.nodes[0]?.lane) return undefined;
   const views = probes.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value : []));
   const configuration = newest(...views.map(({ config }) => config));
@@ -175,7 +178,7 @@ export async function postsBeside(probes: readonly NodeProbe[], options: Inspect
   );
   if (!isPossible || nodes.length === 0 || nodes[0]!.recordedRttMs !== undefined) return undefined;
   const cluster = options.expectedCluster || commonCluster(probes.map(({ reply }) => reply));
-  return new RosterPosts(clusterIdOf(cluster), options).exchange(nodes);
+  return new RosterHeartbeats(clusterIdOf(cluster), options).exchange(nodes);
 }
 
 /** The highest block that a sequencer has announced to q of these nodes. */
@@ -306,7 +309,7 @@ async function addChainAtHeads(
       const readFrom = (port: NodePort) =>
         bounded(port.read({ from: head, to: head, limit: 1, data: false }, limitMs), limitMs, clock);
       const compared = { ...probe, chainAtHead: await readFrom(node) };
-      if (probe.reply.outcome !== 'accepted' || !otherAtHead(compared, probe.reply.value)) return compared;
+      if (probe.reply.outcome !== 'accepted' || !committedBlockIfDiverged(compared, probe.reply.value)) return compared;
       // The parent of its own head tells an orphan from a second chain (I5).
       return { ...compared, headEntry: await readFrom(nodes.find(({ id }) => id === probe.id)!) };
     }),

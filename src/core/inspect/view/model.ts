@@ -24,12 +24,12 @@ import { otherLeaderOf } from './sequencers/other-leader.js';
 import { leaseTiming, whyStuck } from './sequencers/lease.js';
 import { absentSequencers, mergePresence, withWaiting, type SequencerRow } from './sequencers/presence.js';
 import { connectionProblem } from './nodes/leader-view.js';
-import { isForeign, nodeRow, otherAtHead, strangerRow } from './nodes/node-row.js';
+import { isForeign, nodeRow, committedBlockIfDiverged, nonMemberRow } from './nodes/node-row.js';
 import { proveCommitted, withForks, type Pending } from './nodes/proof.js';
 import { withSummaries } from './sequencers/summaries.js';
 import { judge } from './verdict.js';
 import { canVote } from './nodes/write-refusal.js';
-import { powerCutOf, withReplacedChain } from './sequencers/power-cut.js';
+import { predictAutoRecovery, nodesWithReplacedChain } from './sequencers/power-cut.js';
 import { startFactsIn, withForeignStores } from './sequencers/start-facts.js';
 
 export function summarize(probed: readonly NodeProbe[], options: SummarizeOptions = {}): ClusterView {
@@ -51,7 +51,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
         facts: a.view,
         shown: configuration && shownBy(a.view),
         headEntry: headEntryOf(a.probe.headEntry, a.view),
-        chainEntry: otherAtHead(a.probe, a.view),
+        chainEntry: committedBlockIfDiverged(a.probe, a.view),
       })),
     configured,
   );
@@ -124,7 +124,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     nodes: [
       ...rows,
       ...strangers.map((o) =>
-        strangerRow(o, options.expectedCluster, configuration?.members.map(({ id }) => id) ?? []),
+        nonMemberRow(o, options.expectedCluster, configuration?.members.map(({ id }) => id) ?? []),
       ),
     ],
     sequencers,
@@ -144,13 +144,13 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     ),
     cordons: reportCordons({ sequencers, absent }, marksIn(own.map((a) => a.view)), options.fleetCordons),
     autoRecover: configuration?.settings.autoRecover === true,
-    powerCut: powerCutOf({
+    powerCut: predictAutoRecovery({
       lane: options.lane ?? DEFAULT_LANE,
       isAgreed: configuration?.settings.autoRecover,
       isAnswered: answers.length >= quorum,
       isKnown: own.some(({ view }) => view.cluster !== ''),
       wasRemoved: options.wasRemoved,
-      foreign: withReplacedChain({ cluster, nodes: rows }),
+      foreign: nodesWithReplacedChain({ cluster, nodes: rows }),
       seen: options.roster,
       nowMs: Math.max(0, ...answers.map(({ view }) => view.timeMs)),
     }),

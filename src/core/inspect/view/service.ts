@@ -1,6 +1,6 @@
 // A view's own verdict covers availability, which is what `wait`, the single checks and every change decide by.
 // Reports for people and pagers add the findings about the service that callers get. Pure.
-import { judgementOf, VERDICT_RANK, type Impact } from '../../errors/verdicts.js';
+import { assessmentOf, VERDICT_RANK, type Impact } from '../../errors/verdicts.js';
 import type { ClusterView, Finding } from './cluster-view.js';
 
 type Ranked = Pick<Finding, 'verdict' | 'impact'>;
@@ -20,5 +20,5 @@ export function withServiceFindings(view: ClusterView): ClusterView {
   if (view.serviceFindings === undefined && view.findings.length < 2) return view;
   const { serviceFindings = [], ...rest } = view;
   const findings = [...view.findings, ...serviceFindings].sort(byUrgency);
-  return { ...rest, findings, ...(findings[0] !== view.findings[0] && judgementOf(findings[0]!)) };
+  return { ...rest, findings, ...(findings[0] !== view.findings[0] && assessmentOf(findings[0]!)) };
 }

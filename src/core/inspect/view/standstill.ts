@@ -1,7 +1,7 @@
 // Finds what keeps a lane from committing until an operator acts. Commands that examine only the streams or the epochs
 // add it to their verdict, because a healthy part is misleading while no sequencer can lead. Pure.
 import { distinct } from '../../errors/steps.js';
-import { isWorse, type Judgement } from '../../errors/verdicts.js';
+import { isWorse, type Assessment } from '../../errors/verdicts.js';
 import type { ClusterView, Finding, ReasonCode } from './cluster-view.js';
 import { canLead } from './sequencers/why-unable.js';
 import { canVote } from './nodes/write-refusal.js';
@@ -41,7 +41,7 @@ export function saidByAll(view: ClusterView): Finding | null {
  * Combines a command's own result with the finding of `saidByAll`. The worse of the two sets the verdict, so fixing the
  * command's own subject can never make the verdict worse. The reason starts with a fault, never with good news.
  */
-export function withStandstill(own: Judgement, standing: Finding | null): Judgement {
+export function withStandstill(own: Assessment, standing: Finding | null): Assessment {
   if (standing === null) return own;
   const { verdict, code, reason, next } = standing;
   // `seq repair` works without a leader. Every other standstill has to end before the command's own steps can work.

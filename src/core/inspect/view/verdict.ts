@@ -1,7 +1,7 @@
 // The state of a cluster: one word, one sentence, one stable code, and the next command. Pure. CRIT: the cluster does
 // not write, or an invariant is broken. WARN: it writes, but it needs an operator. UNKNOWN: too few nodes answered.
 // Findings are listed worst first, and planner/ decides their steps. docs/PROTOCOL.md sections 8 and 9.
-import { judgeFindings } from '../../errors/verdicts.js';
+import { assessFindings } from '../../errors/verdicts.js';
 import type { ClusterView, Diagnosis, Finding, Notice, SummarizeOptions } from './cluster-view.js';
 import { clusterFindings, isClusterMissing } from './findings/cluster.js';
 import { LOCKS_ONLY, type Facts } from './findings/facts.js';
@@ -17,11 +17,11 @@ export function judge(facts: Facts, options: SummarizeOptions): Diagnosis {
   const told = new Set(observations.flatMap(({ toldAbsent = [] }) => toldAbsent.map(({ id }) => id)));
   const untoldFailures = facts.absent.filter(({ id, lastWord }) => lastWord !== undefined && !told.has(id));
   const { availability, service, notices } = planByKind(observations, { facts, options });
-  const judgement = judgeFindings(availability, healthyClauses(facts).join('; '));
+  const judgement = assessFindings(availability, healthyClauses(facts).join('; '));
   // Without a leader nothing repairs the nodes, so the plan has those steps too.
   const repairs = availability.map(({ next }) => next.filter((step) => stageOf(step) === 'repair'));
   const next = planSteps(judgement.next, judgement.reasonCode === 'NO_LEADER' ? repairs : []);
-  const serviceFindings = service.length === 0 ? undefined : judgeFindings(service, '').findings;
+  const serviceFindings = service.length === 0 ? undefined : assessFindings(service, '').findings;
   return { untoldFailures, serviceFindings, notices, ...judgement, next };
 }
 

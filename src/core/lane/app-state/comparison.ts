@@ -16,7 +16,7 @@ export interface Peer {
   agreesAt: Height;
 }
 
-export class Comparison {
+export class DigestComparison {
   peers: ReadonlyMap<string, Peer> = new Map();
 
   constructor(
@@ -41,7 +41,7 @@ export class Comparison {
   }
 
   /** `voteless`: the replicas whose digests do not count. */
-  judge(dispute: Dispute | null, ledLast: boolean, voteless: readonly string[] = []): Dispute | null {
+  evaluateDispute(dispute: Dispute | null, ledLast: boolean, voteless: readonly string[] = []): Dispute | null {
     const heights = this.asked(dispute);
     const { id, trail } = this;
     const own = { openedAt: trail.openedAt, prints: [], digests: this.digestsAt(heights) };

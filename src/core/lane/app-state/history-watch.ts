@@ -162,7 +162,7 @@ export class HistoryWatch {
   /** The child's state includes this block. */
   reached(height: Height): void {
     this.reachedUpTo = height;
-    this.judgeSkipped();
+    this.checkSkipped();
     const { landmark, last } = this;
     if (landmark?.isDue !== true || height < landmark.height) return;
     landmark.isDue = false;
@@ -290,7 +290,7 @@ export class HistoryWatch {
       this.adopt(shared);
       this.found(shared);
     }
-    this.judgeSkipped();
+    this.checkSkipped();
   }
 
   /** This state differs from the history that another replica has recorded, where this store has none. */
@@ -331,7 +331,7 @@ export class HistoryWatch {
    * A build without timers skips the empty blocks in which another build has changed its state. Only a leader's record
    * decides that: this store's record of an empty block may be that of a standby's build which was taken back.
    */
-  private judgeSkipped(): void {
+  private checkSkipped(): void {
     const { last, reachedUpTo } = this;
     const { digest, version } = last.applied;
     if (reachedUpTo <= last.height || digest === undefined || this.rewrite !== undefined) return;

@@ -3,11 +3,11 @@
 // results. Replicas of one version, and those that name none, are left to the vote. Pure.
 import type { Rewrite } from '../../ports/state-history.js';
 import type { Height } from '../../protocol/types.js';
-import type { Comparison, Peer } from './comparison.js';
+import type { DigestComparison, Peer } from './comparison.js';
 
 /** This replica, and the versions that the children of the others have named. */
 export interface Builds {
-  comparison: Comparison;
+  comparison: DigestComparison;
   agreed: Height;
   version: string | undefined;
   versions: ReadonlyMap<string, string | undefined>;
@@ -50,7 +50,7 @@ export function contradiction({ comparison, agreed, version, versions }: Builds)
 }
 
 /** The highest block after which another replica has this state, and stands for it. */
-export function vouchedUpTo({ peers }: Comparison): Height {
+export function vouchedUpTo({ peers }: DigestComparison): Height {
   const vouched = [...peers.values()].map(({ record, differsAt, agreesAt }) =>
     differsAt === Infinity && record.proven === true ? Math.min(agreesAt, record.agreed ?? 0) : 0,
   );

@@ -13,7 +13,7 @@ import { admittedViews, askMembers, leaderOf, type Members, type ProbeResult } f
 import { isOpen, mayLead, type Dispute } from '../../protocol/divergence.js';
 import type { Height, Presence } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
-import { Comparison } from './comparison.js';
+import { DigestComparison } from './comparison.js';
 import { DigestTrail } from './digest-trail.js';
 import { HistoryWatch } from './history-watch.js';
 import { contradiction, newcomers, rivals, vouchedUpTo, type Builds } from './peer-history.js';
@@ -38,7 +38,7 @@ export class StateWatch {
   /** As of the last reading of the presence records. */
   rank: ReplicaRank = { index: 0, count: 1 };
   private current: Dispute | null = null;
-  private comparison: Comparison;
+  private comparison: DigestComparison;
   private ledLast: boolean;
   private started = false;
   /** A sequencer of another version runs. */
@@ -101,7 +101,7 @@ export class StateWatch {
     this.started = true;
     if (this.history?.rewrite !== undefined) this.standingChanged();
     if (this.current === null) return;
-    this.tell(this.current);
+    this.emitDispute(this.current);
     this.standingChanged();
     this.readWithin(this.options.timing.pollMs);
   }
@@ -192,7 +192,7 @@ export class StateWatch {
     history?.seen({ head, hasLeader: leader !== null, rewrites, carried }, this.version);
     if (!this.isActive) return;
     comparison.take(others.records);
-    this.judge(others, this.ledLast ? this.version : others.children.get(leader?.id ?? '')?.version);
+    this.evaluateReplicas(others, this.ledLast ? this.version : others.children.get(leader?.id ?? '')?.version);
     const news = comparison.news(this.current);
     if (news !== this.lastNews) {
       this.calmReadings = 0;
@@ -203,7 +203,7 @@ export class StateWatch {
   }
 
   /** `leading`: the version of the leader's child. */
-  private judge({ records, children }: Others, leading: string | undefined): void {
+  private evaluateReplicas({ records, children }: Others, leading: string | undefined): void {
     const { comparison, history } = this;
     const builds: Builds = {
       comparison,
@@ -214,7 +214,7 @@ export class StateWatch {
     history?.vouchedFor(vouchedUpTo(comparison));
     if (history?.obstacle !== undefined) return;
     const voteless = newcomers(builds);
-    const dispute = comparison.judge(this.current, this.ledLast, [...voteless, ...rivals(builds, leading)]);
+    const dispute = comparison.evaluateDispute(this.current, this.ledLast, [...voteless, ...rivals(builds, leading)]);
     const rewrite = dispute?.standing === 'outvoted' ? undefined : contradiction(builds);
     if (rewrite !== undefined) history?.contradicts(rewrite);
     if (history?.obstacle !== undefined) return;
@@ -247,9 +247,9 @@ export class StateWatch {
     return this.comparison.trail.newest !== undefined || this.current !== null;
   }
 
-  private newComparison(openedAt: Height): Comparison {
+  private newComparison(openedAt: Height): DigestComparison {
     const { id, schedule, random } = this.options;
-    return new Comparison(id, new DigestTrail(random.hex(4), openedAt, KEPT_PER_TRACED * schedule.tracedBlocks));
+    return new DigestComparison(id, new DigestTrail(random.hex(4), openedAt, KEPT_PER_TRACED * schedule.tracedBlocks));
   }
 
   /** Readings follow each other quickly while a difference is narrowed down, and ever more slowly afterwards. */
@@ -301,11 +301,11 @@ export class StateWatch {
     this.current = dispute;
     this.keep(dispute);
     this.history?.disputed(dispute);
-    this.tell(dispute);
+    this.emitDispute(dispute);
     if (dispute?.standing !== before?.standing || dispute?.height !== before?.height) this.standingChanged();
   }
 
-  private tell(dispute: Dispute | null): void {
+  private emitDispute(dispute: Dispute | null): void {
     const { emit } = this.options;
     if (dispute === null || dispute.standing === 'trusted')
       return emit({

@@ -10,7 +10,7 @@ const MOST_BLOCKS = 6;
 /** The gathered blocks are at most this share of those that the nodes retain. */
 const RETAINED_SHARE = 1 / 4;
 
-export class Gathering {
+export class ReadBatcher {
   private pause: { over: Promise<void>; end(): void } | null = null;
   /** The last read that brought new blocks, and the time between two blocks until then. */
   private last = { at: -Infinity, height: 0, intervalMs: Infinity };

@@ -9,7 +9,7 @@ import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 import { parseConfiguration, type Configuration } from '../../protocol/configuration.js';
 import type { Block, EntriesRead, Entry, Epoch, Hash, Height, NodeView } from '../../protocol/types.js';
 import { forgetUpTo, unseenNode, type FollowedNode } from './followed-node.js';
-import { Gathering } from './gathering.js';
+import { ReadBatcher } from './gathering.js';
 import { PayloadSource, type ProbedHead } from './payload-source.js';
 import { ProvenBlocks, type ProvenBlocksOptions } from './proven-blocks.js';
 
@@ -47,7 +47,7 @@ interface Probes {
 export class NodeTails {
   active = false;
   views: FollowedNode[] = [];
-  readonly gathering: Gathering;
+  readonly gathering: ReadBatcher;
   readonly source: PayloadSource;
   readonly proven: ProvenBlocks;
   private life = 0;
@@ -56,7 +56,7 @@ export class NodeTails {
     private readonly options: NodeTailsOptions,
     private readonly probes: Probes,
   ) {
-    this.gathering = new Gathering(options.clock);
+    this.gathering = new ReadBatcher(options.clock);
     this.source = new PayloadSource(() => options.head().height);
     this.proven = new ProvenBlocks(options, this);
   }

@@ -7,14 +7,14 @@ const LEASE_LOSSES: readonly TermEndCode[] = ['LEASE_EXPIRED', 'FENCED', 'RENEWA
 /** A timer ends the term at its lease deadline. A timer that is later than this proves that the process did not run. */
 const MAX_TIMER_DELAY_MS = 250;
 
-export interface EndContext {
+export interface LeaseLossContext {
   nodeProblems: readonly NodeProblem[];
   /** How long after its lease deadline the term ended. */
   overdueMs: number;
 }
 
 /** '' when the leader knows no more than the reason of the end says. */
-export function endDetail(code: TermEndCode, { nodeProblems, overdueMs }: EndContext): string {
+export function describeLeaseLoss(code: TermEndCode, { nodeProblems, overdueMs }: LeaseLossContext): string {
   if (!LEASE_LOSSES.includes(code)) return '';
   const nodesByProblem = new Map<string, string[]>();
   for (const problem of nodeProblems) {

@@ -2,9 +2,9 @@
 import type { Item, SubmitOutcome } from '../../ports/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 
-export type Answer = (outcome: SubmitOutcome) => void;
+export type OutcomeCallback = (outcome: SubmitOutcome) => void;
 
-export interface Entry {
+export interface InboxEntry {
   item: Item;
   size: number;
   arrivedAt: number;
@@ -14,21 +14,21 @@ export interface Entry {
   submission: number;
   /** The epoch of the term that took it. */
   epoch: Epoch;
-  answer: Answer;
+  answer: OutcomeCallback;
   /** Submissions of the same key and bytes that came while this one waited. They get the same answer. */
-  joined: Answer[] | undefined;
+  joined: OutcomeCallback[] | undefined;
   answered: boolean;
 }
 
-export function notLeader(why: string): SubmitOutcome {
+export function notLeaderRefusal(why: string): SubmitOutcome {
   return { outcome: 'refused', reason: 'not-leader', why };
 }
 
-export function byProducer(why: string): SubmitOutcome {
+export function producerRefusal(why: string): SubmitOutcome {
   return { outcome: 'refused', reason: 'by-producer', why };
 }
 
-export function conflict(key: string, where: string): SubmitOutcome {
+export function keyConflictRefusal(key: string, where: string): SubmitOutcome {
   return {
     outcome: 'refused',
     reason: 'key-conflict',

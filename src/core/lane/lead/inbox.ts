@@ -6,10 +6,16 @@ import { invariant } from '../../errors/errors.js';
 import type { BatchOrder, CommittedBlock, Item, SubmitOutcome } from '../../ports/ports.js';
 import { MOST_BLOCK_ITEMS } from '../../ports/schedule.js';
 import type { Epoch, Hash, Height } from '../../protocol/types.js';
-import { byProducer, conflict, notLeader, type Answer, type Entry } from './inbox-entry.js';
-import { Proposals } from './proposals.js';
-import type { QueueTime } from './queue-time.js';
-import { Receipts, type Closed, type InboxTerm, type ReceiptOptions } from './receipts.js';
+import {
+  producerRefusal,
+  keyConflictRefusal,
+  notLeaderRefusal,
+  type OutcomeCallback,
+  type InboxEntry,
+} from './inbox-entry.js';
+import { PendingProposals } from './proposals.js';
+import type { QueueTimeLimit } from './queue-time.js';
+import { Receipts, type InboxClosedReason, type InboxLeadershipState, type ReceiptOptions } from './receipts.js';
 
 export interface InboxOptions extends ReceiptOptions {
   /** Most items that wait for an answer, proposed ones included. */
@@ -20,7 +26,7 @@ export interface InboxOptions extends ReceiptOptions {
   /** Why the producer takes an item in no block; null when it may. */
   refusal?(item: Item): string | null;
   /** Absent: the queue is bounded only by count and bytes. */
-  queueTime?: QueueTime;
+  queueTime?: QueueTimeLimit;
   /** A refusal for lack of room suggests this delay. */
   retryAfterMs: number;
 }
@@ -48,9 +54,9 @@ const SAMPLED_ARRIVALS = 9;
 export class Inbox {
   /** When a submission last came through another process. */
   lastForwardedAt = -Infinity;
-  private queue: Entry[] = [];
-  private readonly proposals: Proposals;
-  private readonly byKey = new Map<string, Entry>();
+  private queue: InboxEntry[] = [];
+  private readonly proposals: PendingProposals;
+  private readonly byKey = new Map<string, InboxEntry>();
   private readonly receipts: Receipts;
   /** The names of batches whose items this term has all taken, and that no other batch has followed yet. */
   private readonly batches = new Set<string>();
@@ -58,7 +64,7 @@ export class Inbox {
   private count = 0;
   private bytes = 0;
   private queueBytes = 0;
-  private readonly term: InboxTerm = {
+  private readonly term: InboxLeadershipState = {
     epoch: 0,
     fence: undefined,
     closed: { reason: 'not-leader', why: 'this sequencer is not the leader' },
@@ -75,7 +81,7 @@ export class Inbox {
 
   constructor(private readonly options: InboxOptions) {
     this.receipts = new Receipts(options, this.term);
-    this.proposals = new Proposals(options, this.receipts, (entry, outcome) => this.finish(entry, outcome));
+    this.proposals = new PendingProposals(options, this.receipts, (entry, outcome) => this.finish(entry, outcome));
   }
 
   /** A term begins to lead. The inbox accepts items from now on. */
@@ -151,7 +157,7 @@ export class Inbox {
     }
     if (order?.after !== undefined && !this.batches.delete(order.after))
       return Promise.resolve(
-        items.map(() => notLeader('the current leader has not accepted the batch that must precede this one')),
+        items.map(() => notLeaderRefusal('the current leader has not accepted the batch that must precede this one')),
       );
     return new Promise((resolve) => {
       const outcomes = new Array<SubmitOutcome>(items.length);
@@ -166,7 +172,7 @@ export class Inbox {
       let refusalOfNew = ifNotFound ?? this.frozenRefusal?.() ?? this.options.queueTime?.check(before, this.queueBytes);
       let isWhole = this.term.closed === null;
       items.forEach((item, at) => {
-        const answer: Answer = (outcome) => {
+        const answer: OutcomeCallback = (outcome) => {
           outcomes[at] = outcome;
           if ((open -= 1) === 0) resolve(outcomes);
         };
@@ -176,7 +182,8 @@ export class Inbox {
         if (typeof taken === 'string' || taken === refusalOfNew || taken.outcome === 'unknown') isWhole = false;
         if (order?.stopsAtSetAside && typeof taken !== 'string' && isSetAside(taken)) {
           refusalOfNew =
-            ifNotFound ?? notLeader('an earlier item of this request is set aside, and the request has stop=set-aside');
+            ifNotFound ??
+            notLeaderRefusal('an earlier item of this request is set aside, and the request has stop=set-aside');
           isWhole = false;
         }
         if (taken !== 'waits-for-earlier-term') answer(taken === 'full' ? this.busy() : taken);
@@ -284,7 +291,7 @@ export class Inbox {
     this.shut({ reason: 'stopping', why });
   }
 
-  private shut(closed: Closed): void {
+  private shut(closed: InboxClosedReason): void {
     // Stopping is final. A term that ends later does not change the reason.
     if (this.term.closed?.reason !== 'stopping') this.term.closed = closed;
     this.term.epoch = 0;
@@ -307,13 +314,14 @@ export class Inbox {
     item: Item,
     head: Height,
     now: number,
-    answer: Answer,
+    answer: OutcomeCallback,
     refusalOfNew: SubmitOutcome | undefined,
   ): SubmitOutcome | 'waits' | 'waits-for-earlier-term' | 'full' {
     if (item.key !== undefined) {
       const waiting = this.byKey.get(item.key);
       if (waiting !== undefined) {
-        if (Buffer.compare(waiting.item.data, item.data) !== 0) return conflict(item.key, 'is already queued');
+        if (Buffer.compare(waiting.item.data, item.data) !== 0)
+          return keyConflictRefusal(item.key, 'is already queued');
         (waiting.joined ??= []).push(answer);
         return waiting.epoch === this.term.epoch ? 'waits' : 'waits-for-earlier-term';
       }
@@ -326,7 +334,7 @@ export class Inbox {
     }
     if (this.term.closed !== null) return { outcome: 'refused', ...this.term.closed };
     const reason = this.proposals.findRefusal(item);
-    if (reason !== undefined) return byProducer(reason);
+    if (reason !== undefined) return producerRefusal(reason);
     const aside = this.checkSetAside(item);
     if (aside !== undefined) return aside;
     const size = encodedItemSize(item);
@@ -339,7 +347,7 @@ export class Inbox {
     }
     if (refusalOfNew !== undefined) return refusalOfNew;
     if (this.count >= this.options.maxItems || this.bytes + size > this.options.maxBytes) return 'full';
-    const entry: Entry = {
+    const entry: InboxEntry = {
       item,
       size,
       arrivedAt: now,
@@ -363,7 +371,7 @@ export class Inbox {
     return why === null ? undefined : { outcome: 'refused', reason: 'set-aside', why };
   }
 
-  private finish(entry: Entry, outcome: SubmitOutcome): void {
+  private finish(entry: InboxEntry, outcome: SubmitOutcome): void {
     if (entry.answered) return;
     entry.answered = true;
     this.count--;
@@ -386,7 +394,7 @@ export class Inbox {
   }
 }
 
-function sampleArrivals(queue: readonly Entry[], taken: number): number[] {
+function sampleArrivals(queue: readonly InboxEntry[], taken: number): number[] {
   const samples = Math.min(taken, SAMPLED_ARRIVALS);
   const step = (taken - 1) / Math.max(1, samples - 1);
   const arrivals: number[] = [];

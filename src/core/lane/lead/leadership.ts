@@ -18,7 +18,7 @@ import type { Membership } from './membership.js';
 import type { BlockBuilder } from './block-builder.js';
 import type { Renewals } from './term-renewal.js';
 import type { Inbox } from './inbox.js';
-import { endDetail } from './end-detail.js';
+import { describeLeaseLoss } from './end-detail.js';
 import { LinkRates } from './link-rates.js';
 import { TermDriver, type TermHooks } from './term-driver.js';
 import type { Retention } from './retention.js';
@@ -232,7 +232,7 @@ export class Leadership {
   private async release(driver: TermDriver, end: TermEnd): Promise<void> {
     const released = driver.release(this.handover);
     const overdueMs = this.options.clock.now() - driver.state.leaseDeadline;
-    const detail = endDetail(end.code, { nodeProblems: driver.nodeProblems(), overdueMs });
+    const detail = describeLeaseLoss(end.code, { nodeProblems: driver.nodeProblems(), overdueMs });
     await Promise.all([released, this.parts.terms.ended(end, detail)]);
   }
 

@@ -2,30 +2,30 @@
 // or `unknown` when their term has ended and that takes too long.
 import type { CommittedBlock, Item, SubmitOutcome } from '../../ports/ports.js';
 import type { Epoch, Hash, Height } from '../../protocol/types.js';
-import { byProducer, notLeader, type Entry } from './inbox-entry.js';
+import { producerRefusal, notLeaderRefusal, type InboxEntry } from './inbox-entry.js';
 import type { ReceiptOptions, Receipts } from './receipts.js';
-import { Refusals } from './refusals.js';
+import { RefusalCache } from './refusals.js';
 
 interface Proposal {
   height: Height;
   hash: Hash;
   /** The epoch of the term that made the block. */
   epoch: Epoch;
-  entries: Entry[];
+  entries: InboxEntry[];
   /** Items that the producer has left out of the block. Its reasons hold only if the block is committed. */
-  refused: { entry: Entry; why: string }[];
+  refused: { entry: InboxEntry; why: string }[];
   cancelTimer: () => void;
 }
 
-export class Proposals {
+export class PendingProposals {
   private proposals: Proposal[] = [];
   /** Made at the first refusal: most lanes never have one. */
-  private refusals: Refusals | undefined;
+  private refusals: RefusalCache | undefined;
 
   constructor(
     private readonly options: ReceiptOptions,
     private readonly receipts: Receipts,
-    private readonly finish: (entry: Entry, outcome: SubmitOutcome) => void,
+    private readonly finish: (entry: InboxEntry, outcome: SubmitOutcome) => void,
   ) {}
 
   /** When the oldest item without an answer arrived, or Infinity. */
@@ -43,7 +43,7 @@ export class Proposals {
   add(
     block: { height: Height; hash: Hash },
     epoch: Epoch,
-    entries: Entry[],
+    entries: InboxEntry[],
     refused?: ReadonlyMap<number, string>,
   ): void {
     this.proposals.push({
@@ -64,7 +64,7 @@ export class Proposals {
     for (const proposal of decided) {
       proposal.cancelTimer();
       const there = proposal.height === block.height ? block : this.options.store.header(proposal.height);
-      const fate = (entry: Entry, index: number): SubmitOutcome => {
+      const fate = (entry: InboxEntry, index: number): SubmitOutcome => {
         if (there === undefined)
           return { outcome: 'unknown', why: `the store has no block at height ${proposal.height}` };
         if (there.hash === proposal.hash)
@@ -73,13 +73,17 @@ export class Proposals {
             index,
             epoch: Math.max(there.epoch, proposal.epoch),
           });
-        return this.receipts.findFirst(entry) ?? notLeader(`another block was committed at height ${proposal.height}`);
+        return (
+          this.receipts.findFirst(entry) ?? notLeaderRefusal(`another block was committed at height ${proposal.height}`)
+        );
       };
       proposal.entries.forEach((entry, index) => this.finish(entry, fate(entry, index)));
       for (const { entry, why } of proposal.refused) {
         const holds = there?.hash === proposal.hash;
-        if (holds) (this.refusals ??= new Refusals(this.options.clock)).keep(entry.item, why);
-        const outcome = holds ? byProducer(why) : notLeader(`another block was committed at height ${proposal.height}`);
+        if (holds) (this.refusals ??= new RefusalCache(this.options.clock)).keep(entry.item, why);
+        const outcome = holds
+          ? producerRefusal(why)
+          : notLeaderRefusal(`another block was committed at height ${proposal.height}`);
         this.finish(entry, this.receipts.findFirst(entry) ?? outcome);
       }
     }
@@ -115,6 +119,6 @@ export class Proposals {
   }
 }
 
-function waitingFor({ entries, refused }: Proposal): Entry[] {
+function waitingFor({ entries, refused }: Proposal): InboxEntry[] {
   return [...entries, ...refused.map(({ entry }) => entry)];
 }

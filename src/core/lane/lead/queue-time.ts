@@ -12,7 +12,7 @@ interface Amount {
   bytes: number;
 }
 
-export class QueueTime {
+export class QueueTimeLimit {
   /** The consecutive full blocks, each with the time until the next block. */
   private fullBlocks: (Amount & { ms: number })[] = [];
   private lastFull: (Amount & { at: number }) | undefined;

@@ -3,7 +3,7 @@
 import type { ChainStore, Clock, Item, Receipt, SubmitOutcome } from '../../ports/ports.js';
 import { itemDigest } from '../../format/chain/items.js';
 import type { Epoch, Height } from '../../protocol/types.js';
-import { conflict, type Entry } from './inbox-entry.js';
+import { keyConflictRefusal, type InboxEntry } from './inbox-entry.js';
 
 export interface ReceiptOptions {
   store: Pick<ChainStore, 'head' | 'header' | 'receipt' | 'receiptSoon'>;
@@ -12,14 +12,14 @@ export interface ReceiptOptions {
   unknownAfterMs: number;
 }
 
-export type Closed = { reason: 'not-leader' | 'stopping'; why: string };
+export type InboxClosedReason = { reason: 'not-leader' | 'stopping'; why: string };
 
-export interface InboxTerm {
+export interface InboxLeadershipState {
   /** The epoch of the term that leads here. 0: none does. */
   epoch: Epoch;
   /** The fence of the last term that led here. A receipt that is given after that term's end still has it. */
   fence: string | undefined;
-  closed: Closed | null;
+  closed: InboxClosedReason | null;
 }
 
 export class Receipts {
@@ -31,7 +31,7 @@ export class Receipts {
 
   constructor(
     private readonly options: ReceiptOptions,
-    private readonly term: Readonly<InboxTerm>,
+    private readonly term: Readonly<InboxLeadershipState>,
   ) {
     this.settledHeight = options.store.head().height;
   }
@@ -78,7 +78,7 @@ export class Receipts {
       };
     if (receipt === 'unproven')
       return { outcome: 'unknown', why: "this store's record of the key is damaged and is being repaired" };
-    if (receipt.digest !== itemDigest(item.data)) return conflict(item.key!, `is in block ${receipt.height}`);
+    if (receipt.digest !== itemDigest(item.data)) return keyConflictRefusal(item.key!, `is in block ${receipt.height}`);
     const outcome: SubmitOutcome = { outcome: 'committed', receipt: this.stamp(receipt), duplicate: true };
     // A leader always knows its epoch. A receipt without one is no fencing token.
     if (outcome.receipt.epoch === 0 && this.term.closed !== null) return { outcome: 'refused', ...this.term.closed };
@@ -107,7 +107,7 @@ export class Receipts {
   }
 
   /** The outcome of an item in a committed block of this inbox. */
-  issue(entry: Entry, place: Receipt): SubmitOutcome {
+  issue(entry: InboxEntry, place: Receipt): SubmitOutcome {
     const here = this.stamp(place);
     // A term's own blocks hold no key twice. Only another block since the item came can have its key, too.
     const first = entry.newAt < this.foreignHeight ? this.findFirst(entry) : null;
@@ -118,7 +118,7 @@ export class Receipts {
   }
 
   /** The first receipt that the chain has for this very item, if any. */
-  findFirst(entry: Entry): Extract<SubmitOutcome, { outcome: 'committed' }> | null {
+  findFirst(entry: InboxEntry): Extract<SubmitOutcome, { outcome: 'committed' }> | null {
     const found = entry.item.key === undefined ? undefined : this.options.store.receipt(entry.item.key);
     if (
       found === undefined ||

@@ -9,7 +9,7 @@ const MOST_BYTES = 4 * 1024 * 1024;
 /** What an entry costs beside its key and its reason. */
 const ENTRY_BYTES = 200;
 
-export class Refusals {
+export class RefusalCache {
   /** The oldest first. */
   private readonly byKey = new Map<string, { digest: string; why: string; until: number }>();
   private bytes = 0;

@@ -87,7 +87,7 @@ export function requireCluster(cluster: FoundCluster): void {
 }
 
 /** For commands that judge the cluster: its members, and the listed nodes that are not members. */
-export function everyNamed({ nodes, strangers }: Pick<FoundCluster, 'nodes' | 'strangers'>): NodePort[] {
+export function membersAndListedNodes({ nodes, strangers }: Pick<FoundCluster, 'nodes' | 'strangers'>): NodePort[] {
   return [...nodes, ...strangers.map(({ port }) => port)];
 }
 

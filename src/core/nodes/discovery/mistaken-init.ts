@@ -15,7 +15,7 @@ import { quorumOf } from '../../protocol/quorum.js';
 import type { NodeView } from '../../protocol/types.js';
 import { askAll, type AskOptions } from '../ask-all.js';
 import { commonCluster } from './cluster-name.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/in-turns.js';
 
 const LANES_AT_ONCE = 16;
 
@@ -105,7 +105,7 @@ async function readListedLanes(at: LaneNodes, cluster: string): Promise<Pick<Mis
   const lists = scans.flatMap((scan) => (scan.outcome === 'accepted' ? [scan.value.listed] : []));
   const lanes = [...new Set(lists.flat().map(({ name }) => name))].filter(isLaneName);
   let usage: ClusterUsage = scans.length > 0 && lists.length < quorumOf(scans.length) ? 'unknown' : 'unused';
-  await inTurns(lanes, LANES_AT_ONCE, async (lane) => {
+  await mapConcurrently(lanes, LANES_AT_ONCE, async (lane) => {
     if (usage === 'used') return;
     const views = await readViews(at, lane);
     usage = combine(usage, laneUsage(views, cluster, at.nodes.length));

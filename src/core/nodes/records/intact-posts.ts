@@ -16,7 +16,7 @@ const READ_ONLY = { script: 'post_roster', id: '', digest: '', text: '', drop: [
  * node must not count for a quorum while one of its heartbeats may be intact and unread.
  * `known` has the digests that the call listed, whose heartbeats arrive without their text.
  */
-export async function verifyPosts(
+export async function verifyHeartbeats(
   node: NodePort,
   reply: PostsReply,
   known: readonly string[],

@@ -19,7 +19,7 @@ export async function readLocks(
 }
 
 /** Returns how many nodes have learnt something. */
-export async function keepLocks(nodes: readonly NodePort[], options: AskOptions): Promise<number> {
+export async function vouchForLocks(nodes: readonly NodePort[], options: AskOptions): Promise<number> {
   const agreed = await readLocks(nodes, NO_NAME, options);
   const replies = await askAll(
     agreed === null ? [] : vouchers(agreed),

@@ -9,7 +9,7 @@ const FILE_FLAGS = [...GUARDS, 'http-key'];
 const OMITTED: readonly string[] = ['id', 'store', 'child', ...NUMERIC_SETTINGS.map(({ flag }) => flag)];
 
 /** File names and the child's command are never published, so they are blanks. */
-export function retypedStart({ id, host, settings, storeDeleted }: PublishedSummary, store: string): AdviceStep {
+export function reconstructStart({ id, host, settings, storeDeleted }: PublishedSummary, store: string): AdviceStep {
   const known = Object.entries(settings)
     .filter(([name]) => !OMITTED.includes(name))
     .map(([name, text]) => [name, flagValue(name, text)] as const);

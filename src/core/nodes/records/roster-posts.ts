@@ -19,19 +19,19 @@ import {
 import { askAll } from '../ask-all.js';
 import { rejectIfDenied } from '../denied-write.js';
 import { ForeignHeartbeats } from './foreign-heartbeats.js';
-import { verifyPosts } from './intact-posts.js';
+import { verifyHeartbeats } from './intact-posts.js';
 
 /** A store runs when it has renewed its post within this time. */
-export const LIVE_MS = 3000;
+export const STORE_LIVENESS_MS = 3000;
 
-export interface SeenPost extends Post {
+export interface SeenHeartbeat extends Post {
   isLive: boolean;
   ageMs: number;
 }
 
-export interface Posts {
+export interface RosterReading {
   /** The newest post of each store of the cluster, and that of the operators. */
-  posts: SeenPost[];
+  posts: SeenHeartbeat[];
   /** All rosters in one. */
   roster: Roster;
   /** Why fewer than q nodes have taken the post or answered, or why not all posts can be read. '' when all is well. */
@@ -50,7 +50,7 @@ interface ExchangeOptions {
   trusted?: readonly Membership[];
 }
 
-export class RosterPosts {
+export class RosterHeartbeats {
   /** By digest. Null: a post that is damaged, or of another cluster. */
   private known = new Map<string, Post | 'newer' | null>();
   /** The digest of the own post that each node has shown last. */
@@ -71,7 +71,7 @@ export class RosterPosts {
     nodes: readonly NodePort[],
     own?: Membership | Post,
     { drop = [], founds = false, trusted = [] }: ExchangeOptions = {},
-  ): Promise<Posts> {
+  ): Promise<RosterReading> {
     const { cluster, known, shown, asking } = this;
     const text = own === undefined ? '' : postText(cluster, own);
     const digest = postDigest(text);
@@ -83,7 +83,9 @@ export class RosterPosts {
         asking.limitMs,
       );
     const received = await askAll(nodes, send, asking);
-    const replies = await Promise.all(nodes.map((node, at) => verifyPosts(node, received[at]!, call.known, asking)));
+    const replies = await Promise.all(
+      nodes.map((node, at) => verifyHeartbeats(node, received[at]!, call.known, asking)),
+    );
     // A sequencer keeps trying, because an operator can grant the right while it runs.
     if (own?.id === OPERATOR) rejectIfDenied(replies);
     const heartbeats: { post: Post; ageMs: number }[] = [];
@@ -110,10 +112,10 @@ export class RosterPosts {
     const all = read.filter((one) => one !== null && one !== 'newer');
     const originOf = await this.foreign.check(nodes, all, own ? [own, ...trusted] : trusted);
     const local = new Set(all.filter((post) => originOf(post) === 'local'));
-    const newest = new Map<string, SeenPost>();
+    const newest = new Map<string, SeenHeartbeat>();
     for (const { post, ageMs } of heartbeats)
       if (local.has(post) && ageMs < (newest.get(post.id)?.ageMs ?? Infinity))
-        newest.set(post.id, { ...post, ageMs, isLive: ageMs < LIVE_MS && post.id !== OPERATOR });
+        newest.set(post.id, { ...post, ageMs, isLive: ageMs < STORE_LIVENESS_MS && post.id !== OPERATOR });
     const posts = [...newest.values()];
     const union = [...local].reduce((roster, post) => merged(roster, post.roster), EMPTY_ROSTER);
     return {
@@ -144,7 +146,7 @@ export class RosterPosts {
 }
 
 /** The stores of the roster that do not run. */
-export function absentStores({ roster, posts }: Pick<Posts, 'roster' | 'posts'>): (Seat & { id: string })[] {
+export function absentStores({ roster, posts }: Pick<RosterReading, 'roster' | 'posts'>): (Seat & { id: string })[] {
   const live = new Set(posts.flatMap(({ id, isLive }) => (isLive ? id : [])));
   return [...roster.stores].flatMap(([id, seat]) => (live.has(id) ? [] : { id, ...seat }));
 }
@@ -152,11 +154,11 @@ export function absentStores({ roster, posts }: Pick<Posts, 'roster' | 'posts'>)
 export function forkText({ generation, height, isExact, store, head }: Fork): string {
   return (
     `from height ${height}${isExact ? '' : ' or lower'}, the nodes (recovered as generation ` +
-    `${generation} from stores that had been forgotten) differ from ${seatText(store)}, which ends ` +
+    `${generation} from stores that had been forgotten) differ from ${describeRosterStore(store)}, which ends ` +
     `at block ${head.height} (${head.hash.slice(0, 8)})`
   );
 }
 
-export function seatText({ id, name, host, dir }: Seat & { id: string }): string {
+export function describeRosterStore({ id, name, host, dir }: Seat & { id: string }): string {
   return `store ${id} of ${name} (${host}:${dir})`;
 }

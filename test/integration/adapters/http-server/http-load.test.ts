@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Pace, Rest } from '../../../../src/adapters/http-server/limits/pace.js';
+import { TimeSlicer, EventLoopCooldown } from '../../../../src/adapters/http-server/limits/pace.js';
 import { withResults } from '../../../../src/adapters/http-server/submit/submit-results.js';
 import { encodeItems } from '../../../../src/core/format/chain/items.js';
 import { SlowLink, startTcpProxy } from '../../../../src/lab/tcp-proxy.js';
@@ -81,7 +81,7 @@ test('load: requests want the results of two blocks, mixed and repeated → each
   };
   const places = Array.from({ length: 4000 }, (_, at) => ({ height: 1 + (at % 2), index: at % 1000 }));
   const receipts = places.map(({ height, index }) => `{"height":${height},"index":${index},"epoch":1}\n`).join('');
-  const pace = new Pace(0, new Rest());
+  const pace = new TimeSlicer(0, new EventLoopCooldown());
   const ask = () =>
     withResults(
       receipts,
@@ -96,7 +96,7 @@ test('load: requests want the results of two blocks, mixed and repeated → each
 });
 
 test('pace: three workers that never wait → they take turns, and the event loop turns between them', async () => {
-  const pace = new Pace(0, new Rest());
+  const pace = new TimeSlicer(0, new EventLoopCooldown());
   const order: string[] = [];
   let isOver = false;
   const turn = (): void => {
@@ -116,7 +116,7 @@ test('pace: three workers that never wait → they take turns, and the event loo
 });
 
 test('pace: work in steps → the event loop turns between them, and nobody overtakes it', async () => {
-  const pace = new Pace(0, new Rest());
+  const pace = new TimeSlicer(0, new EventLoopCooldown());
   const order: string[] = [];
   function* steps() {
     for (const step of ['a', 'b']) {
@@ -134,7 +134,7 @@ test('pace: work in steps → the event loop turns between them, and nobody over
 test('load: a large batch → it is parsed in steps, and taken whole', async () => {
   const api = new FakeSequencer();
   const { url } = await serveLanes(api);
-  const inSteps = vi.spyOn(Pace.prototype, 'inSteps');
+  const inSteps = vi.spyOn(TimeSlicer.prototype, 'inSteps');
   onTestFinished(() => inSteps.mockRestore());
   const texts = Array.from({ length: 2500 }, (_, at) => String(at));
   const body = texts.map((data) => JSON.stringify({ data })).join('\n');
@@ -147,12 +147,12 @@ test('load: a large batch → it is parsed in steps, and taken whole', async () 
 test('pace: a turn of the event loop was long → work of any kind rests half as long', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] });
   onTestFinished(() => void vi.useRealTimers());
-  const rest = new Rest();
-  expect(new Pace(5, rest).turn()).toBeUndefined();
+  const rest = new EventLoopCooldown();
+  expect(new TimeSlicer(5, rest).turn()).toBeUndefined();
   vi.advanceTimersByTime(600);
   await new Promise(setImmediate);
   const worked = vi.fn();
-  const next = new Pace(5, rest).turn()!.then(worked);
+  const next = new TimeSlicer(5, rest).turn()!.then(worked);
   await vi.advanceTimersByTimeAsync(280);
   for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
   expect(worked).not.toHaveBeenCalled();
@@ -163,7 +163,7 @@ test('pace: a turn of the event loop was long → work of any kind rests half as
 test('pace: a turn of the event loop was long → the next work waits until the loop is free', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] });
   onTestFinished(() => void vi.useRealTimers());
-  const pace = new Pace(5, new Rest());
+  const pace = new TimeSlicer(5, new EventLoopCooldown());
   const worked = vi.fn();
   expect(pace.turn()).toBeUndefined();
   vi.advanceTimersByTime(300);
@@ -183,7 +183,7 @@ test.each([
 ])('load: a body of one chunk for each byte → it takes turns, and %s', async (_, path, status) => {
   const api = new FakeSequencer();
   const { port } = await serveLanes(api);
-  const turns = vi.spyOn(Pace.prototype, 'turn');
+  const turns = vi.spyOn(TimeSlicer.prototype, 'turn');
   onTestFinished(() => turns.mockRestore());
   const text = '0123456789'.repeat(5000);
   const head = `POST ${path} HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n`;

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { httpCall, type HttpAnswer } from '../../../../src/core/net/http-call.js';
-import { Agents } from '../../../../src/core/net/http-pool.js';
+import { ConnectionPool } from '../../../../src/core/net/http-pool.js';
 import { makeAuthority, makeCertificate } from '../../../support/network/certificates.js';
 import { startLab, type Lab } from '../../../support/lab.js';
 import { eventually } from '../../../support/patience.js';
@@ -80,7 +80,7 @@ test('run: password, token and certificate are replaced under load → 0 failed 
   let sent = 0;
   const failures: string[] = [];
   const epochs = new Set<number>();
-  const agents = new Agents({ ca: readFileSync(file('ca.crt')) });
+  const agents = new ConnectionPool({ ca: readFileSync(file('ca.crt')) });
   const put = (url: string, key: string): Promise<HttpAnswer> =>
     httpCall({
       url,

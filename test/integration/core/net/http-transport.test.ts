@@ -4,7 +4,7 @@ import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { httpCall, type HttpCall } from '../../../../src/core/net/http-call.js';
 import { MalformedResponse, ResponseParser } from '../../../../src/core/net/http-parser.js';
-import { Agents } from '../../../../src/core/net/http-pool.js';
+import { ConnectionPool } from '../../../../src/core/net/http-pool.js';
 import { HttpStream } from '../../../../src/core/net/http-stream.js';
 import { until } from '../../../support/patience.js';
 
@@ -34,7 +34,7 @@ async function serve(respond: (socket: Socket, count: number) => unknown) {
     socket.on('data', (bytes) => bytes.includes('HTTP/1.1') && respond(socket, requests.push(bytes.toString())));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const agents = new Agents({}, 1);
+  const agents = new ConnectionPool({}, 1);
   onTestFinished(() => {
     server.close();
     for (const socket of sockets) socket.destroy();

@@ -7,7 +7,7 @@ import { RequestParameters } from '../../../../src/adapters/http-server/request-
 import { parseChildLine, readChildLine } from '../../../../src/core/child/child-messages.js';
 import { readInTurns } from '../../../../src/adapters/child/output-turns.js';
 import { shownCommand, shownSpawnError } from '../../../../src/adapters/child/shown-command.js';
-import { Pace, Rest } from '../../../../src/adapters/http-server/limits/pace.js';
+import { TimeSlicer, EventLoopCooldown } from '../../../../src/adapters/http-server/limits/pace.js';
 import { withResults } from '../../../../src/adapters/http-server/submit/submit-results.js';
 import type { SequencerApi } from '../../../../src/core/ports/ports.js';
 import { hashResults } from '../../../../src/core/format/chain/state-history.js';
@@ -113,7 +113,7 @@ test.each([
     });
     const api = { machine: { results: async () => [{ unknown: 'y', code: own }] } } as unknown as SequencerApi;
     const { resultCode, askAgain } = JSON.parse(
-      await withResults(line, api, parametersOf(query), new Pace(10, new Rest()), 0),
+      await withResults(line, api, parametersOf(query), new TimeSlicer(10, new EventLoopCooldown()), 0),
     );
     expect([resultCode, askAgain]).toEqual(right);
   },
@@ -126,7 +126,7 @@ test('results: repeated keys of two blocks in turns → each block is visited on
     asked.push(some);
     return some.map(({ height, index }) => ({ json: `"${height}:${index}"` }));
   };
-  const pace = new Pace(10, new Rest());
+  const pace = new TimeSlicer(10, new EventLoopCooldown());
   const turn = vi.spyOn(pace, 'turn');
   const receipts = places.map((place) => JSON.stringify({ ...place, epoch: 1 })).join('\n');
   const api = { machine: { results } } as unknown as SequencerApi;

@@ -5,10 +5,10 @@ import { parseBound } from '../../../../src/cli/support/flags/units.js';
 import type { NodePort, Producer } from '../../../../src/core/ports/ports.js';
 import type { BackedBlocks } from '../../../../src/core/ports/trimmed.js';
 import type { HostFacts } from '../../../../src/core/format/heartbeat/presence.js';
-import { planCuts } from '../../../../src/core/host/trim/keep-plan.js';
-import { Keeper, type KeeperOptions } from '../../../../src/core/host/trim/keeper.js';
+import { planTrim } from '../../../../src/core/host/trim/keep-plan.js';
+import { StoreTrimmer, type StoreTrimmerOptions } from '../../../../src/core/host/trim/keeper.js';
 import { NeededBlocks } from '../../../../src/core/host/trim/needed-blocks.js';
-import { limitOf } from '../../../../src/core/host/trim/store-growth.js';
+import { projectedStoreBytes } from '../../../../src/core/host/trim/store-growth.js';
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../../../src/core/timings/config.js';
 import { configurationText, DEFAULT_AGREED } from '../../../../src/core/protocol/configuration.js';
 import { ChainMaker, keyed } from '../../../support/blocks.js';
@@ -52,7 +52,7 @@ describe('the plan', () => {
     ['20s', 95, 9000, 95, true, false],
   ])('keep %s of 100 blocks, needed from %i, at %i s → first %i', async (bound, from, now, first, isHeld, isOver) => {
     const chain = { store: await storeOf(100), neededFrom: () => from, nowMs: 1000 * now };
-    expect(planCuts(parseBound(bound), [chain], () => 0)).toEqual([{ first, isHeld, isOver }]);
+    expect(planTrim(parseBound(bound), [chain], () => 0)).toEqual([{ first, isHeld, isOver }]);
   });
 
   test.each([
@@ -62,7 +62,7 @@ describe('the plan', () => {
     [0.125, 13, false],
   ])('keep an age: 50 old blocks of %f MiB must stay in a store of %i MiB → over: %s', async (size, used, isOver) => {
     const chain = { store: await storeOf(100, { bytes: size * MIB }), neededFrom: () => 50, nowMs: 100_000 };
-    expect(planCuts(parseBound('20s'), [chain], () => used * MIB)).toEqual([{ first: 50, isHeld: true, isOver }]);
+    expect(planTrim(parseBound('20s'), [chain], () => used * MIB)).toEqual([{ first: 50, isHeld: true, isOver }]);
   });
 
   const BLOCK = 2 ** 15;
@@ -77,7 +77,7 @@ describe('the plan', () => {
       { store: old, neededFrom: () => from, nowMs: 0 },
       { store: young, neededFrom: () => 100, nowMs: 0 },
     ];
-    const cuts = planCuts(parseBound('4MiB'), chains, () => 200 * (BLOCK + 150));
+    const cuts = planTrim(parseBound('4MiB'), chains, () => 200 * (BLOCK + 150));
     expect([cuts.map(({ first }) => first), cuts[0]!.isOver]).toEqual([firsts, isOver]);
   });
 });
@@ -94,7 +94,7 @@ test.each([
   ['100', 500, undefined],
 ])('keep %s, grown by %i bytes → the store stops at %s', async (bound, grownBytes, limit) => {
   const growth = { bytes: 1000, grownBytes, perMs: grownBytes / 10_000 };
-  expect(limitOf(parseBound(bound), [await storeOf(100)], growth)).toBe(limit);
+  expect(projectedStoreBytes(parseBound(bound), [await storeOf(100)], growth)).toBe(limit);
 });
 
 describe('the keeper', () => {
@@ -112,7 +112,7 @@ describe('the keeper', () => {
   const FREE: World = { floors: [95, 95, 95], keepItems: 1, retainBlocks: 5, producer: {}, savedTo: undefined };
 
   /** Keeps 10 of 100 blocks. */
-  async function keeping(world: World, more: Partial<KeeperOptions> = {}) {
+  async function keeping(world: World, more: Partial<StoreTrimmerOptions> = {}) {
     const clock = new ManualClock();
     const store = await storeOf(100, world);
     const nodes = members.map(({ id }, at) => ({
@@ -129,7 +129,7 @@ describe('the keeper', () => {
     const lanes = [{ name: '', store, needed: new NeededBlocks(lane, () => ({ config })), sequencer }];
     const facts: HostFacts = {};
     const lines: string[] = [];
-    new Keeper({
+    new StoreTrimmer({
       clock,
       facts,
       bound: parseBound('10'),

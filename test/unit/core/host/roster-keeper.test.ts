@@ -1,8 +1,8 @@
 // What a store posts and allows while it cannot read the default lane. The test plays that lane and the other posts.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { postText } from '../../../../src/core/format/node-records/roster-text.js';
-import { RosterKeeper } from '../../../../src/core/host/auto-recovery/roster-keeper.js';
-import { LIVE_MS } from '../../../../src/core/nodes/records/roster-posts.js';
+import { RosterSync } from '../../../../src/core/host/auto-recovery/roster-keeper.js';
+import { STORE_LIVENESS_MS } from '../../../../src/core/nodes/records/roster-posts.js';
 import { EMPTY_ROSTER } from '../../../../src/core/protocol/roster.js';
 import { SimClock } from '../../../sim/sim-clock.js';
 
@@ -52,7 +52,7 @@ async function member(onNodes = {}) {
   };
   const ports = { clock, random: { hex: () => 'new' }, cluster: { identity: { cluster: 'c.1' } }, log: { line() {} } };
   const lanes = { running: () => [], restart: () => undefined };
-  const keeper = new RosterKeeper(
+  const keeper = new RosterSync(
     { ports, lanes, settings: { lanes: '*' }, server: () => undefined } as never,
     store as never,
   );
@@ -80,7 +80,7 @@ test.each([
   async (url, why) => {
     const { keeper, pass } = await member();
     world.trouble = 'r1: no answer; r2: no answer';
-    await pass(2 * LIVE_MS);
+    await pass(2 * STORE_LIVENESS_MS);
     expect(keeper.whyBarred('x', 1, { autoRecover: true } as never, [{ id: 'r1', url }])).toMatch(why);
   },
 );

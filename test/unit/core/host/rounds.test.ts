@@ -1,17 +1,17 @@
 // One store's part in a round of automatic recovery. The plan of a lane is played by the test.
 import { expect, test, vi } from 'vitest';
-import { recoverVouched } from '../../../../src/core/change/recovery/unattended.js';
-import { Rounds } from '../../../../src/core/host/auto-recovery/rounds.js';
-import { stateOf } from '../../../../src/core/host/auto-recovery/survey.js';
+import { recoverAutomatically } from '../../../../src/core/change/recovery/unattended.js';
+import { RecoveryRounds } from '../../../../src/core/host/auto-recovery/rounds.js';
+import { laneQuorumStateOf } from '../../../../src/core/host/auto-recovery/survey.js';
 import { EMPTY_ROSTER } from '../../../../src/core/protocol/roster.js';
 
 vi.mock(import('../../../../src/core/change/recovery/unattended.js'), async (original) => ({
   ...(await original()),
-  recoverVouched: vi.fn(),
+  recoverAutomatically: vi.fn(),
 }));
 vi.mock(import('../../../../src/core/host/auto-recovery/survey.js'), async (original) => ({
   ...(await original()),
-  stateOf: vi.fn(),
+  laneQuorumStateOf: vi.fn(),
 }));
 vi.mock(import('../../../../src/core/nodes/discovery/find-lane.js'), async (original) => ({
   ...(await original()),
@@ -37,13 +37,13 @@ function called() {
     stopGivenUp: () => new Promise((resolve) => setImmediate(() => resolve((height = 8)))),
   };
   const store = { folder: () => ({ chainOf: () => chain }) };
-  const rounds = new Rounds(host as never, { cluster: 'c', own, store, home: {} } as never);
+  const rounds = new RecoveryRounds(host as never, { cluster: 'c', own, store, home: {} } as never);
   const answer = { call: CALL.id, joined: true, heads: new Map(), registry: [], done: true };
   const turn = async (ofA = {}) => {
     const usual = { isLive: true, lost: [''], round: 2 };
     const posts = [
       { ...usual, id: 'a', call: CALL, answer, ...ofA },
-      { ...usual, id: 'b', answer: rounds.post.answer },
+      { ...usual, id: 'b', answer: rounds.heartbeatFields.answer },
     ];
     await rounds.turn({ posts } as never, NEVER);
     await rounds.ended();
@@ -54,7 +54,7 @@ function called() {
 test('round: a block is synced while the lane stops → the answer has it', async () => {
   const { rounds, turn } = called();
   await turn();
-  expect(rounds.post.answer?.heads.get('')).toMatchObject({ height: 8, hash: 'hash-8' });
+  expect(rounds.heartbeatFields.answer?.heads.get('')).toMatchObject({ height: 8, hash: 'hash-8' });
 });
 
 test.each([
@@ -64,14 +64,18 @@ test.each([
 ])(
   'round: its plan has a doubt, and %s → the doubt lasts only as long as its cause',
   async (_, stores, heads, left) => {
-    vi.mocked(recoverVouched).mockResolvedValue({ recovered: [], doubts: new Map([['', 'a doubt']]), failure: '' });
+    vi.mocked(recoverAutomatically).mockResolvedValue({
+      recovered: [],
+      doubts: new Map([['', 'a doubt']]),
+      failure: '',
+    });
     const { rounds, own, turn } = called();
     await turn();
     await turn();
-    expect([...rounds.post.doubts.values()]).toEqual(['a doubt']);
+    expect([...rounds.heartbeatFields.doubts.values()]).toEqual(['a doubt']);
     own.now = { ...own.now, roster: { ...own.now.roster, stores: seats(...stores) } };
     await turn({ heads });
-    expect(rounds.post.doubts.size).toBe(left);
+    expect(rounds.heartbeatFields.doubts.size).toBe(left);
   },
 );
 
@@ -84,7 +88,7 @@ test('waiting: one of two lanes is back, and the other waits for the same reason
     lanes: { failed: 1, get: () => undefined, restart: () => undefined },
     turns: { soon: () => undefined },
   };
-  const rounds = new Rounds(
+  const rounds = new RecoveryRounds(
     host as never,
     {
       cluster: 'c',
@@ -95,7 +99,7 @@ test('waiting: one of two lanes is back, and the other waits for the same reason
     } as never,
   );
   for (const lost of [['', 't'], ['', 't'], ['', 't'], ['t'], ['t']]) {
-    vi.mocked(stateOf).mockImplementation(({ lane }) => (lost.includes(lane) ? 'lost' : 'whole'));
+    vi.mocked(laneQuorumStateOf).mockImplementation(({ lane }) => (lost.includes(lane) ? 'lost' : 'whole'));
     now += 60_000;
     await rounds.turn({ posts: [] } as never, NEVER);
   }

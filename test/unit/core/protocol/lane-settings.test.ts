@@ -1,6 +1,6 @@
 // The table of lane settings: the stored text of the releases, and every path that a numeric setting takes.
 import { expect, test } from 'vitest';
-import { agreedGiven } from '../../../../src/cli/run/agreed-given.js';
+import { readGivenAgreedSettings } from '../../../../src/cli/run/agreed-given.js';
 import { declarationOf } from '../../../../src/cli/support/flags/settings-table.js';
 import { formatSettingValue } from '../../../../src/core/text/setting-text.js';
 import { changeOfRequest } from '../../../../src/core/nodes/records/requests.js';
@@ -76,7 +76,7 @@ test.each([
 
 test.each(['run', 'cluster init', 'cluster set'])('%s with a value out of range → its own help is next', (command) => {
   const sources = { flags: { 'max-block-bytes': 1 }, env: {}, config: null, configPath: '', context: null };
-  expect(() => agreedGiven(command, sources)).toThrow(
+  expect(() => readGivenAgreedSettings(command, sources)).toThrow(
     expect.objectContaining({ code: 'BAD_BLOCK_SIZE', steps: [expect.objectContaining({ command })] }),
   );
 });

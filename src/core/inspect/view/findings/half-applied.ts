@@ -2,7 +2,7 @@
 // interrupted between the two leaves it on in the lanes only, and then nothing recovers a power cut. Pure.
 import { DEFAULT_LANE } from '../../../text/default-lane.js';
 import { advice, seq, type NextStep } from '../../../errors/steps.js';
-import type { Posts } from '../../../nodes/records/roster-posts.js';
+import type { RosterReading } from '../../../nodes/records/roster-posts.js';
 import { isMember, isOn } from '../../../protocol/roster.js';
 import { observed, type Declarations, type Topic } from './topic.js';
 
@@ -30,12 +30,12 @@ function switchTo(value: 'on' | 'off'): NextStep {
 }
 
 /** Nodes that have lost the roster show it as never switched, so that counts only if a registered store says so. */
-function isOffInStores({ roster, posts, trouble }: Posts): boolean {
+function isOffInStores({ roster, posts, trouble }: RosterReading): boolean {
   if (trouble !== '' || isOn(roster)) return false;
   return roster.switched > 0 || posts.some((post) => post.isLive && isMember(post, roster));
 }
 
-export const HALF_APPLIED: Topic<typeof FINDINGS> = {
+export const PARTIAL_AUTO_RECOVER: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
   rule: ({ facts, options: { roster } }) =>
     facts.autoRecover && roster !== undefined && isOffInStores(roster)

@@ -11,7 +11,7 @@ import { letWrite, whyNoWrites } from '../nodes/write-refusal.js';
 import { describeNodeProblem } from '../../../format/heartbeat/node-problems.js';
 import { activeLeader, leaderProblem } from '../nodes/leader-view.js';
 import { isInConflict } from '../nodes/node-row.js';
-import { count } from '../text/words.js';
+import { formatCount } from '../text/words.js';
 import {
   idsOf,
   isAtClientLimit,
@@ -296,7 +296,7 @@ function withCause(facts: Facts, n: NodeRow, found: Observation | null): Observa
 function faultOf({ admitted, firstDivergentHeight, lag }: NodeRow): string {
   if (!admitted) return 'is not admitted';
   if (firstDivergentHeight !== null) return `diverged at height ${firstDivergentHeight}`;
-  return lag ? `is ${count(lag, 'block')} behind` : 'is not part of the lease';
+  return lag ? `is ${formatCount(lag, 'block')} behind` : 'is not part of the lease';
 }
 
 /** The record of an unfinished re-admission does not keep its cause. */
@@ -335,7 +335,7 @@ function admittedFinding(facts: Facts, n: NodeRow, blocker: Observation | undefi
   if ((n.lag ?? 0) > 0) {
     const { progress, next } =
       quarantineRemedy(facts, n) ?? remedyFor(facts, blocker, { now: 'is backfilling it', later: 'will backfill it' });
-    return observed('NODE_LAGGING', [`${id} is ${count(n.lag!, 'block')} behind`, progress], [id], next);
+    return observed('NODE_LAGGING', [`${id} is ${formatCount(n.lag!, 'block')} behind`, progress], [id], next);
   }
   if (leader !== null && (n.epoch ?? 0) > leader.epoch) {
     const reason = [`${id} rejects the leader's writes`, `${note}, so ${leader.id} has to start a new term`];

@@ -4,7 +4,7 @@ import { IF_MEMBERS_CHANGED } from '../../../errors/remedies.js';
 import { advice, type NextStep } from '../../../errors/steps.js';
 import { isNearEnd } from '../../../protocol/types.js';
 import type { NodeRow, Statement, SummarizeOptions } from '../cluster-view.js';
-import { findDistantLeader } from '../sequencers/distant-leader.js';
+import { findLeaderReportingQuorum } from '../sequencers/distant-leader.js';
 import { deleteEpoch } from '../nodes/epochs.js';
 import { deniedNext, locksUsOut } from '../nodes/no-answer.js';
 import { mention } from '../text/statements.js';
@@ -136,7 +136,7 @@ function tooFewWrite(facts: Facts, options: SummarizeOptions): Observation | nul
 }
 
 function quorumDenied(denied: readonly NodeRow[], facts: Facts, options: SummarizeOptions): Observation {
-  const leader = findDistantLeader(facts);
+  const leader = findLeaderReportingQuorum(facts);
   const alive = facts.sequencers.filter((one) => one.alive);
   const ids = idsOf(denied);
   const describes = nodeFaults(denied);

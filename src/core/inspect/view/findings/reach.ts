@@ -3,7 +3,7 @@ import { shellWord } from '../../../errors/step-lines.js';
 import { advice, shellLine } from '../../../errors/steps.js';
 import { describeNodeProblem } from '../../../format/heartbeat/node-problems.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
-import { findDistantLeader } from '../sequencers/distant-leader.js';
+import { findLeaderReportingQuorum } from '../sequencers/distant-leader.js';
 import { locksUsOut } from '../nodes/no-answer.js';
 import { canVote } from '../nodes/write-refusal.js';
 import { idsOf, isAtClientLimit, letIn, list, members, nodeFaults, type Facts } from './facts.js';
@@ -52,7 +52,7 @@ export function nodesUnreached(facts: Facts, options: SummarizeOptions): Observa
   const nodes = members(facts);
   const unreached = nodes.filter((node) => node.state === 'DOWN' || locksUsOut(node));
   const missing = facts.quorum - nodes.filter(canVote).length;
-  const leader = findDistantLeader(facts);
+  const leader = findLeaderReportingQuorum(facts);
   const running = unreached.filter((node) => isAtClientLimit(node) || locksUsOut(node));
   const isUndisputed = running.length >= missing && !facts.sequencers.some(({ alive }) => alive);
   if (unreached.length < missing || (leader === undefined && !isUndisputed)) return null;

@@ -11,7 +11,7 @@ import { FAILOVERS } from './flapping.js';
 import { FORK } from './fork.js';
 import { FREEZE } from './freeze.js';
 import { GROUPS } from './groups.js';
-import { HALF_APPLIED } from './half-applied.js';
+import { PARTIAL_AUTO_RECOVER } from './half-applied.js';
 import { HOST_SETTINGS } from './host-settings.js';
 import { LEADER } from './leader.js';
 import { LINKS } from './links.js';
@@ -46,7 +46,7 @@ export const TOPICS = [
   FREEZE,
   GROUPS,
   CREDENTIALS,
-  HALF_APPLIED,
+  PARTIAL_AUTO_RECOVER,
   HOST_SETTINGS,
   COPIES,
   SHORT_WINDOW,

@@ -3,12 +3,17 @@ import { DEFAULT_LANE } from '../../../text/default-lane.js';
 import { startMembers } from '../../../errors/remedies.js';
 import { advice, essential, manual, redis, restartRunning, seq, type NextStep } from '../../../errors/steps.js';
 import { HOST_TIMES } from '../../../timings/times.js';
-import { absentStores, LIVE_MS, seatText, type Posts } from '../../../nodes/records/roster-posts.js';
+import {
+  absentStores,
+  STORE_LIVENESS_MS,
+  describeRosterStore,
+  type RosterReading,
+} from '../../../nodes/records/roster-posts.js';
 import { parseConfiguration, type Member } from '../../../protocol/configuration.js';
 import { quorumOf } from '../../../protocol/quorum.js';
 import { isMember, isOn, openForks, type Seat } from '../../../protocol/roster.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
-import { LATE_MS } from '../sequencers/power-cut.js';
+import { LATE_HEARTBEAT_MS } from '../sequencers/power-cut.js';
 import { hasLostWrites, idsOf, isSilent, list, members, nodeFaults, startStopped, type Facts } from './facts.js';
 import { verb } from '../text/words.js';
 import { observed, type Declarations, type Observation, type Reason, type Topic } from './topic.js';
@@ -64,12 +69,12 @@ const IF_IT_LASTS = advice(
   RECOVER_ALL,
 );
 
-function isToldLost({ posts }: Posts, lane: string): boolean {
+function isToldLost({ posts }: RosterReading, lane: string): boolean {
   return posts.some(({ isLive, lost }) => isLive && lost.includes(lane));
 }
 
 /** Undefined unless the sequencers would recover this lane by themselves. */
-function coveringRoster({ lane, cluster }: Facts, { roster: seen }: SummarizeOptions): Posts | undefined {
+function coveringRoster({ lane, cluster }: Facts, { roster: seen }: SummarizeOptions): RosterReading | undefined {
   if (seen === undefined || !isOn(seen.roster) || seen.roster.stores.size === 0) return undefined;
   // No automatic recovery follows a fork.
   if (openForks(seen.roster).has(lane)) return undefined;
@@ -122,7 +127,7 @@ export function recoveryFinding(
   const absent = absentStores(seen);
   if (absent.length > 0) {
     const mayBeCopy = atOtherAddresses(nodes, seen).length === nodes.length;
-    const reason = [lost, `the recovery waits for ${list(absent.map(seatText))}`, mayBeCopy && IF_COPY];
+    const reason = [lost, `the recovery waits for ${list(absent.map(describeRosterStore))}`, mayBeCopy && IF_COPY];
     const starts = absent.map((seat) => giveSecondStore(seat, seen) ?? bringBack(seat, seen));
     return found(reason, [...revivals, ...starts, IF_STORE_LOST, RECOVER_ALL]);
   }
@@ -139,10 +144,13 @@ export function recoveryFinding(
   }
   // Posts that came back with a dump are young for a moment, although their sequencers may have ended. Whether they
   // have is known within seconds, and nobody should wait a minute for a recovery that cannot begin.
-  const late = absentStores({ roster: seen.roster, posts: seen.posts.filter(({ ageMs }) => ageMs <= LATE_MS) });
+  const late = absentStores({
+    roster: seen.roster,
+    posts: seen.posts.filter(({ ageMs }) => ageMs <= LATE_HEARTBEAT_MS),
+  });
   if (late.length > 0) {
-    const why = `the recovery needs ${list(late.map(seatText))}, which may have stopped`;
-    return found([lost, why], [seq('wait', { for: 'leader', timeout: `${LIVE_MS / 1000}s` })]);
+    const why = `the recovery needs ${list(late.map(describeRosterStore))}, which may have stopped`;
+    return found([lost, why], [seq('wait', { for: 'leader', timeout: `${STORE_LIVENESS_MS / 1000}s` })]);
   }
   const elsewhere = hasBegun ? [] : atOtherAddresses(forgetful, seen);
   if (elsewhere.length > 0) {
@@ -183,7 +191,7 @@ function lossText(voteless: readonly NodeRow[], configured: number): string {
  * Dumps may be older than a resize or a replacement. The sequencers go by the members that their stores have kept.
  * `later`: those that were not asked. `silent`: those without an answer, where the quorum depends on them.
  */
-function membersMissed({ roster }: Posts, { nodes }: Facts): { later: Member[]; silent: Member[] } {
+function membersMissed({ roster }: RosterReading, { nodes }: Facts): { later: Member[]; silent: Member[] } {
   const kept = parseConfiguration(roster.home.config)?.members ?? [];
   const rowOf = ({ id }: Member) => nodes.find((node) => node.id === id);
   const unseen = kept.filter(
@@ -197,7 +205,7 @@ function membersMissed({ roster }: Posts, { nodes }: Facts): { later: Member[]; 
 }
 
 /** The members that this command reaches at another address than the stores have kept. It may be the same server. */
-function atOtherAddresses(nodes: readonly NodeRow[], { roster }: Posts): Member[] {
+function atOtherAddresses(nodes: readonly NodeRow[], { roster }: RosterReading): Member[] {
   const kept = parseConfiguration(roster.home.config)?.members ?? [];
   return kept.filter(({ id, url }) => nodes.some((node) => node.id === id && node.url !== url));
 }
@@ -250,7 +258,10 @@ function rosterFindings(facts: Facts, options: SummarizeOptions): Observation[] 
       condition: `every lane has two sequencers without ${seat.name}; if it will not return`,
     };
     const found = (state: string, end: string, next: Intent[]): Observation => {
-      const reason = [`${seatText(seat)} ${state}`, `automatic recovery is unavailable until that store is ${end}`];
+      const reason = [
+        `${describeRosterStore(seat)} ${state}`,
+        `automatic recovery is unavailable until that store is ${end}`,
+      ];
       return { subject: { kind: 'store', id: seat.id }, ...observed('STORE_ABSENT', reason, [], next) };
     };
     if (replaced.includes(seat)) return found('was replaced', 'forgotten', [forget]);
@@ -269,7 +280,7 @@ function rosterFindings(facts: Facts, options: SummarizeOptions): Observation[] 
  * The store with which this one's sequencer runs now. The sequencers of different lanes may share an id on one host, so
  * there only the same address proves it.
  */
-function findSuccessor(seat: Seat & { id: string }, seen: Posts): Seat | undefined {
+function findSuccessor(seat: Seat & { id: string }, seen: RosterReading): Seat | undefined {
   const url = seen.posts.find(({ id }) => id === seat.id)?.runs?.url;
   const [successor] = seen.posts.flatMap(({ id, isLive, hasStopped, runs }) => {
     const other = isLive && !hasStopped ? seen.roster.stores.get(id) : undefined;
@@ -298,14 +309,14 @@ export function forgetLostStores({ leader }: Facts, { roster: seen }: SummarizeO
   }));
 }
 
-function bringBack(seat: Seat, seen: Posts): Intent {
+function bringBack(seat: Seat, seen: RosterReading): Intent {
   return isReplaced(seat, seen)
     ? advice(`${seat.name} now runs with a different store, which was emptied, copied or restored`)
     : restart([seat.name], { seat });
 }
 
 /** A sequencer runs on one store. If it went back to this one, the recovery would wait for the other. */
-function giveSecondStore(seat: Seat, seen: Posts): NextStep | undefined {
+function giveSecondStore(seat: Seat, seen: RosterReading): NextStep | undefined {
   const other = runningSeats(seen).find(({ name }) => name === seat.name);
   if (other === undefined || isReplaced(seat, seen)) return undefined;
   return advice(
@@ -314,10 +325,10 @@ function giveSecondStore(seat: Seat, seen: Posts): NextStep | undefined {
   );
 }
 
-function isReplaced({ name, dir }: Seat, seen: Posts): boolean {
+function isReplaced({ name, dir }: Seat, seen: RosterReading): boolean {
   return runningSeats(seen).some((seat) => seat.name === name && seat.dir === dir);
 }
 
-function runningSeats({ roster, posts }: Posts): Seat[] {
+function runningSeats({ roster, posts }: RosterReading): Seat[] {
   return posts.flatMap(({ id, isLive }) => (isLive && roster.stores.get(id)) || []);
 }

@@ -6,7 +6,7 @@ import { advice, isSeq, seq, type NextStep } from '../../../errors/steps.js';
 import { formatSize } from '../../../text/units.js';
 import { answerWaitMs, latencyText, rateText } from '../sequencers/lane-load.js';
 import { isRunning, type SequencerRow } from '../sequencers/presence.js';
-import { count } from '../text/words.js';
+import { formatCount } from '../text/words.js';
 import { idsOf, list, members, type Facts } from './facts.js';
 import { deniedForwarding } from './credentials.js';
 import { handOverSteps, withHostReports } from './hand-over.js';
@@ -303,7 +303,7 @@ function backlog({ id, load }: SequencerRow): Observation[] {
   const limit = load.bottleneck && BOTTLENECKS[load.bottleneck];
   const cause = limit ? `, and ${limit.reason} at ${rateText(load.itemsPerSecond)}` : '';
   const reason = [
-    `the queue of the leader ${id} has a backlog of ${count(load.waitingItems, 'item')}`,
+    `the queue of the leader ${id} has a backlog of ${formatCount(load.waitingItems, 'item')}`,
     fact`the oldest has waited ${time(load.oldestWaitingMs, 'peak')}${cause}`,
   ];
   return [withFloodingCaller(observed('BACKLOG', reason, [], [reduceLoad(load)]), load)];
@@ -321,14 +321,14 @@ function failingSubmissions({ id, load }: SequencerRow): Observation[] {
   if (sustained.busy && busy > 0) {
     const reason = [
       `${id} is overloaded and refuses submissions`,
-      `${count(busy, 'item')} got BUSY ${period}${bottleneck ? `, and ${BOTTLENECKS[bottleneck].reason}` : ''}`,
+      `${formatCount(busy, 'item')} got BUSY ${period}${bottleneck ? `, and ${BOTTLENECKS[bottleneck].reason}` : ''}`,
     ];
     found.push(withFloodingCaller(observed('SUBMISSIONS_FAILING', reason, [], [reduceLoad(load)]), load));
   }
   if (sustained.unknown && unknown > 0) {
     const reason = [
       `${id} cannot confirm submissions`,
-      `${count(unknown, 'item')} got OUTCOME_UNKNOWN (504) ${period}`,
+      `${formatCount(unknown, 'item')} got OUTCOME_UNKNOWN (504) ${period}`,
     ];
     found.push(observed('SUBMISSIONS_FAILING', reason, [], [seq('explain', 'OUTCOME_UNKNOWN')]));
   }

@@ -8,7 +8,7 @@ import { flagValue } from '../../../nodes/records/retyped-start.js';
 import type { LeaderRow } from '../cluster-view.js';
 import { pendingStatements } from '../nodes/pending-text.js';
 import { isRunning, type SequencerRow } from '../sequencers/presence.js';
-import { count, describeDifference } from '../text/words.js';
+import { formatCount, describeDifference } from '../text/words.js';
 import { AGREED_PRODUCERS } from '../../../protocol/producers.js';
 import { idsOf, list, members, type Facts } from './facts.js';
 import { deniedForwarding } from './credentials.js';
@@ -263,7 +263,7 @@ function holdFindings({ hold, heldOn, leader }: Facts, blocker: Observation | un
 /** What a sequencer says of its retained range and of its store. */
 function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observation[] {
   const found: Observation[] = [];
-  const behind = `${s.id} is ${s.lag === null ? '? blocks' : count(s.lag, 'block')} behind`;
+  const behind = `${s.id} is ${s.lag === null ? '? blocks' : formatCount(s.lag, 'block')} behind`;
   const doctor = seq('doctor');
   const watch = seq('status', { watch: true });
   if (s.retentionWhy !== '' && s.id === leader?.id)

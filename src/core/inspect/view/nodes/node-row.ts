@@ -16,7 +16,7 @@ import { connectionProblem } from './leader-view.js';
 import { whyStuck } from '../sequencers/lease.js';
 import type { SequencerRow } from '../sequencers/presence.js';
 import type { Committed, Conflict, Fork } from './proof.js';
-import { count } from '../text/words.js';
+import { formatCount } from '../text/words.js';
 import { whyNoWrites } from './write-refusal.js';
 import { admissionText } from '../../../protocol/refusals.js';
 
@@ -39,7 +39,7 @@ export function isForeign(view: NodeView, expectedCluster: string | undefined): 
 }
 
 /** A listed node that is not a member is shown, so that nobody mistakes its state for the cluster's. It has no vote. */
-export function strangerRow(
+export function nonMemberRow(
   probe: NodeProbe,
   expectedCluster: string | undefined,
   members: readonly string[],
@@ -152,14 +152,14 @@ function blankRow({ id, url, rttMs, reply }: NodeProbe): NodeRow {
 }
 
 /** The committed block at the height of the node's head, if the node holds a different block there. */
-export function otherAtHead({ chainAtHead }: NodeProbe, view: NodeView): Entry | undefined {
+export function committedBlockIfDiverged({ chainAtHead }: NodeProbe, view: NodeView): Entry | undefined {
   if (chainAtHead?.outcome !== 'accepted') return undefined;
   const there = chainAtHead.value.entries.find((entry) => entry.height === view.head);
   return there?.hash === view.headHash ? undefined : there;
 }
 
 function divergedAt(probe: NodeProbe, view: NodeView): NodeRow['diverged'] {
-  const there = otherAtHead(probe, view);
+  const there = committedBlockIfDiverged(probe, view);
   if (there === undefined) return null;
   return { height: view.head, has: view.headHash, committed: there.hash, epoch: there.epoch };
 }
@@ -197,8 +197,8 @@ function admittedNote(view: NodeView, row: NodeRow, { leader, conflicts }: RowCo
   const lag = row.lag ?? 0;
   const height = row.firstDivergentHeight;
   if (height !== null && isInConflict(row, conflicts)) return `conflicts with another node at height ${height}`;
-  if (height !== null) return `diverged at height ${height}${lag > 0 ? `, ${count(lag, 'block')} behind` : ''}`;
-  if (lag > 0) return joinNotes(`${count(lag, 'block')} behind`, row.lockStuck);
+  if (height !== null) return `diverged at height ${height}${lag > 0 ? `, ${formatCount(lag, 'block')} behind` : ''}`;
+  if (lag > 0) return joinNotes(`${formatCount(lag, 'block')} behind`, row.lockStuck);
   if (leader !== null && epoch > leader.epoch) return `its epoch ${epoch} is above the leader's ${leader.epoch}`;
   if (row.lockStuck !== '' || leader === null) return row.lockStuck;
   if (lock === null) return "the leader does not hold this node's lock";

@@ -2,7 +2,7 @@
 // only after the leader has admitted it again. So there must be a leader and a margin, and no other node may still be
 // on its way back. Pure. An unknown state means no.
 import type { ClusterView } from '../cluster-view.js';
-import { count, verb } from '../text/words.js';
+import { formatCount, verb } from '../text/words.js';
 
 export interface RestartSafety {
   safe: boolean;
@@ -51,7 +51,7 @@ export function restartRisk(view: ClusterView): string {
 
 /** How many more node failures the quorum tolerates. */
 export function marginText(margin: number, quorum: number): string {
-  if (margin > 0) return `${count(margin, 'more node')} can fail (quorum is ${quorum})`;
+  if (margin > 0) return `${formatCount(margin, 'more node')} can fail (quorum is ${quorum})`;
   if (margin === 0) return `no more nodes can fail (quorum is ${quorum})`;
-  return `${count(-margin, 'more healthy node')} needed (quorum is ${quorum})`;
+  return `${formatCount(-margin, 'more healthy node')} needed (quorum is ${quorum})`;
 }

@@ -7,7 +7,7 @@ import { isSameFact } from '../text/statements.js';
 type Found = ClusterNotice & Partial<ClusterFinding>;
 
 /** One paragraph. Its findings lack the mentions of faults that are described elsewhere. */
-export interface Entry {
+export interface SummaryEntry {
   found: Found;
   /** Less urgent findings, which take the place of its mentions. */
   causes: Found[];
@@ -20,22 +20,22 @@ export interface Entry {
 type Scope = Pick<Found, 'code' | 'lanes'>;
 
 /** Where a fault is described. */
-type Place = Scope & { fault: FaultId; entry: Entry };
+type Place = Scope & { fault: FaultId; entry: SummaryEntry };
 
-export class Summary {
-  readonly entries: Entry[] = [];
+export class FindingSummary {
+  readonly entries: SummaryEntry[] = [];
   readonly #unplaced: Set<Found>;
   readonly #places: Place[] = [];
   /** The statements with a mention that are shown in full. Other lanes may have the same ones. */
   readonly #stated: Statement[] = [];
-  readonly #errors = new Map<string | undefined, Entry>();
+  readonly #errors = new Map<string | undefined, SummaryEntry>();
 
   /** `all` are in the order of their urgency. The first entry has the verdict of the first finding. */
   constructor(all: readonly Found[]) {
     this.#unplaced = new Set(all);
     for (const found of all.flatMap((one) => [...findStatingCause(one, all), one])) {
       if (!this.#unplaced.has(found) || this.#fold(found)) continue;
-      const entry: Entry = { found, causes: [], alike: [], results: [] };
+      const entry: SummaryEntry = { found, causes: [], alike: [], results: [] };
       this.entries.push(entry);
       entry.found = this.#place(found, entry);
     }
@@ -54,7 +54,7 @@ export class Summary {
     return [...this.#unplaced].filter(({ describes }) => describes?.includes(fault));
   }
 
-  #record(faults: readonly FaultId[], { code, lanes }: Found, entry: Entry): void {
+  #record(faults: readonly FaultId[], { code, lanes }: Found, entry: SummaryEntry): void {
     this.#places.push(...faults.map((fault) => ({ fault, code, lanes, entry })));
   }
 
@@ -83,7 +83,7 @@ export class Summary {
   }
 
   /** Returns the finding without its mentions of what is described above, or by the causes that it adds to `entry`. */
-  #place(found: Found, entry: Entry): Found {
+  #place(found: Found, entry: SummaryEntry): Found {
     const { describes = [], resultOf, sharedError, lane, lanes } = found;
     const lanesOf = (isShared: boolean): string[] => (!isOfLanes(found) ? [] : isShared ? lanes : [lane!]);
     this.#unplaced.delete(found);
@@ -105,7 +105,7 @@ export class Summary {
   }
 
   /** Adds nothing, and returns false, if one of the faults would still lack a description in one of the lanes. */
-  #addCauses(faults: readonly FaultId[], lanes: readonly string[], entry: Entry): boolean {
+  #addCauses(faults: readonly FaultId[], lanes: readonly string[], entry: SummaryEntry): boolean {
     const missing = faults.filter((fault) => !this.describes(fault, lanes));
     const accounts = missing.map((fault) =>
       this.#accountsOf(fault).filter((one) => sharesLane(one, lanesFor(fault, lanes))),

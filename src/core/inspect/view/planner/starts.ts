@@ -6,7 +6,7 @@ import type { AdviceStep, NextStep, SeqStep, StepFlags } from '../../../errors/s
 import { codeOfLastWord } from '../../../format/heartbeat/final-record.js';
 import { GUARDS } from '../../../format/node-records/settings-summary.js';
 import { isStillWaiting, type SeenReport } from '../../../format/node-records/start-report.js';
-import { retypedStart } from '../../../nodes/records/retyped-start.js';
+import { reconstructStart } from '../../../nodes/records/retyped-start.js';
 import { list, runStep, type Facts } from '../findings/facts.js';
 import type { Restart } from '../findings/intents.js';
 import { rosterOf } from '../findings/known-stores.js';
@@ -108,7 +108,7 @@ function knownStart(
   }
   const launch = launchOf(id, facts, options.hosts);
   const summary = findSequencer(id, facts)?.summary;
-  if (summary && launch?.by === 'command' && lacksLastStart(id, lane)) return retypedStart(summary, launch.store);
+  if (summary && launch?.by === 'command' && lacksLastStart(id, lane)) return reconstructStart(summary, launch.store);
   if (seat === undefined || (launch?.host === seat.host && (launch.by !== 'command' || launch.store === seat.dir)))
     return launch && startStep(id, launch);
   const text = `start ${id} on ${seat.host} with its store ${seat.dir}, by its service or else by hand`;

@@ -9,7 +9,7 @@ import { canVote } from '../nodes/write-refusal.js';
 type PartialView = Pick<ClusterView, 'nodes' | 'sequencers' | 'quorum'>;
 
 /** The sequencer that renews its lease on time on a node that responded, and reports a quorum of usable nodes. */
-export function findDistantLeader({ nodes, sequencers, quorum }: PartialView): SequencerRow | undefined {
+export function findLeaderReportingQuorum({ nodes, sequencers, quorum }: PartialView): SequencerRow | undefined {
   const candidates = nodes.filter((node) => node.state === 'DOWN' || node.state === 'REFUSED' || canVote(node));
   return sequencers.find(({ id, alive, role, ttlMs, nodeProblems }) => {
     if (!alive || role !== 'leader' || ttlMs === null || nodeProblems === undefined) return false;
@@ -25,7 +25,7 @@ export function findDistantLeader({ nodes, sequencers, quorum }: PartialView): S
  * writes a block only after its parent is committed.
  */
 export function hasCommittedSince(before: PartialView, now: PartialView): boolean {
-  const announced = (view: PartialView): Height => findDistantLeader(view)?.height ?? 0;
+  const announced = (view: PartialView): Height => findLeaderReportingQuorum(view)?.height ?? 0;
   return Math.max(announced(now), maxHead(now) - 1) > Math.max(announced(before), maxHead(before));
 }
 

@@ -4,19 +4,19 @@ import { DEFAULT_LANE } from '../../../text/default-lane.js';
 import { namesText } from '../../../text/names-text.js';
 import { HOST_TIMES } from '../../../timings/times.js';
 import { replaces } from '../../../format/chain/generation.js';
-import { absentStores, type Posts } from '../../../nodes/records/roster-posts.js';
+import { absentStores, type RosterReading } from '../../../nodes/records/roster-posts.js';
 import { isMember, isOn, openForks } from '../../../protocol/roster.js';
 import type { FaultId } from '../text/fault-id.js';
 import { verb } from '../text/words.js';
 
-export interface PowerCut {
+export interface AutoRecoveryOutlook {
   recovers: boolean | null;
   why: string;
   /** What `why` describes, if findings may describe it too. */
   faults?: FaultId[];
 }
 
-export interface PowerCutFacts {
+export interface AutoRecoveryFacts {
   lane: string;
   /** The lane's agreed setting, as the nodes show it. */
   isAgreed: boolean | undefined;
@@ -28,18 +28,22 @@ export interface PowerCutFacts {
   /** Members that hold another chain, which no recovery overwrites. */
   foreign?: readonly string[];
   /** Undefined: the posts were not read. */
-  seen: Posts | undefined;
+  seen: RosterReading | undefined;
   /** By the nodes' clocks. */
   nowMs: number;
 }
 
 /** A store that runs posts twice in this time. */
-export const LATE_MS = 2 * HOST_TIMES.recovery.turnMs + 100;
+export const LATE_HEARTBEAT_MS = 2 * HOST_TIMES.recovery.turnMs + 100;
 
-const no = (why: string, faults?: FaultId[]): PowerCut => ({ recovers: false, why, ...(faults && { faults }) });
-const unknown = (why: string): PowerCut => ({ recovers: null, why });
+const no = (why: string, faults?: FaultId[]): AutoRecoveryOutlook => ({
+  recovers: false,
+  why,
+  ...(faults && { faults }),
+});
+const unknown = (why: string): AutoRecoveryOutlook => ({ recovers: null, why });
 
-export function powerCutOf(facts: PowerCutFacts): PowerCut {
+export function predictAutoRecovery(facts: AutoRecoveryFacts): AutoRecoveryOutlook {
   const { lane, isAgreed, isAnswered, isKnown, wasRemoved, foreign = [], seen, nowMs } = facts;
   if (wasRemoved) return no('the lane was removed');
   if (!isAnswered) return unknown('fewer than a quorum of nodes respond');
@@ -72,7 +76,7 @@ export function powerCutOf(facts: PowerCutFacts): PowerCut {
   const held = [...roster.holds].flatMap(([lane, { untilMs }]) => (untilMs > nowMs ? lane || 'the default lane' : []));
   if (held.length > 0)
     return no(`a failover pause (seq hold) would keep every sequencer from leading ${namesText(held)}`, ['hold']);
-  const late = running.flatMap(({ id, ageMs }) => (ageMs > LATE_MS ? roster.stores.get(id)!.name : []));
+  const late = running.flatMap(({ id, ageMs }) => (ageMs > LATE_HEARTBEAT_MS ? roster.stores.get(id)!.name : []));
   if (late.length > 0) return unknown(`no recent heartbeat from ${namesText(late)}`);
   const stores =
     running.length === 1 ? 'the only registered store is online' : `all ${running.length} registered stores are online`;
@@ -80,7 +84,7 @@ export function powerCutOf(facts: PowerCutFacts): PowerCut {
 }
 
 /** The nodes that hold a chain in whose place the lane was made anew. */
-export function withReplacedChain(view: {
+export function nodesWithReplacedChain(view: {
   cluster: string;
   nodes: readonly { id: string; cluster: string }[];
 }): string[] {
@@ -88,12 +92,15 @@ export function withReplacedChain(view: {
 }
 
 /** With the other lanes. `manual`: those without automatic recovery; undefined when the lanes were not read. */
-export function powerCutOfAll(own: PowerCut, manual: readonly string[] | undefined): PowerCut {
+export function predictAutoRecoveryForAll(
+  own: AutoRecoveryOutlook,
+  manual: readonly string[] | undefined,
+): AutoRecoveryOutlook {
   if (own.recovers !== true) return own;
   if (manual === undefined) return unknown('the other lanes were not read');
   return manual.length === 0 ? own : no(`automatic recovery does not cover ${namesText(manual)}`);
 }
 
-export function powerCutText({ recovers, why }: PowerCut): string {
+export function autoRecoveryOutlookText({ recovers, why }: AutoRecoveryOutlook): string {
   return `${recovers === null ? 'unknown' : recovers ? 'recovers by itself' : 'needs an operator'} (${why})`;
 }

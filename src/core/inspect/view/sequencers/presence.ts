@@ -1,14 +1,14 @@
 // What the sequencers say about themselves, merged over all nodes. Of each sequencer, the newest record wins. The
 // records say nothing about leadership. Pure.
 import { DEFAULT_LANE } from '../../../text/default-lane.js';
-import type { Posts } from '../../../nodes/records/roster-posts.js';
+import type { RosterReading } from '../../../nodes/records/roster-posts.js';
 import type { Launch } from '../../../errors/launch.js';
 import type { LoadSummary } from '../../../ports/load.js';
 import { currentLoad } from '../../../format/heartbeat/load-summary.js';
 import { levelKnownBy, levelOf, releasesFor } from '../../../format/versions/level.js';
 import { factOf, runsManyLanes, type SequencerFacts } from '../../../format/heartbeat/presence.js';
 import { summaryOf, type SettingsSummary } from '../../../format/node-records/settings-summary.js';
-import { saysUnconfigured } from '../../../format/heartbeat/unready-words.js';
+import { isUnconfiguredReason } from '../../../format/heartbeat/unready-words.js';
 import { expiresAsRecordsDo, recordTtl } from '../../../nodes/records/announced.js';
 import type { Dispute } from '../../../protocol/divergence.js';
 import type { Height, NodeView, Presence } from '../../../protocol/types.js';
@@ -116,7 +116,7 @@ export function withWaiting(
     roster: seen,
     lane = DEFAULT_LANE,
     waiting = [],
-  }: { roster?: Posts | undefined; lane?: string | undefined; waiting?: readonly string[] },
+  }: { roster?: RosterReading | undefined; lane?: string | undefined; waiting?: readonly string[] },
 ): AbsentSequencer[] {
   const posting = seen?.posts.filter(({ isLive, hasStopped, lost }) => isLive && !hasStopped && lost.includes(lane));
   const ids = [...waiting, ...(posting ?? []).map(({ id }) => seen!.roster.stores.get(id)?.name)];
@@ -242,7 +242,7 @@ function unsaidObstacle(presence: Presence, level: number): string {
   if (levelKnownBy(presence) < level)
     return `it runs ${version}, and format level ${level} needs ${releasesFor(level)}`;
   const why = factOf(presence, 'why') ?? '';
-  return saysUnconfigured(why) ? why : '';
+  return isUnconfiguredReason(why) ? why : '';
 }
 
 /**

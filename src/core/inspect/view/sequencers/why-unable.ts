@@ -8,7 +8,7 @@ import {
   withLastWords,
 } from '../../../format/heartbeat/child-report.js';
 import { codeOfLastWord } from '../../../format/heartbeat/final-record.js';
-import { saysLockedOut } from '../../../format/heartbeat/unready-words.js';
+import { isLockedOutReason } from '../../../format/heartbeat/unready-words.js';
 import { mayLead } from '../../../protocol/divergence.js';
 import type { Statement } from '../cluster-view.js';
 import type { FaultId } from '../text/fault-id.js';
@@ -59,7 +59,7 @@ export function describeAbsent(absent: readonly AbsentSequencer[]): Statement[] 
 
 /** A start would fail, and a restart would meet the same obstacle. */
 export function reconnect(cutOff: readonly AbsentSequencer[]): NextStep[] {
-  const groups = groupBy(cutOff, ({ cutOffBy = '' }) => (saysLockedOut(cutOffBy) ? 'denied' : 'partitioned'));
+  const groups = groupBy(cutOff, ({ cutOffBy = '' }) => (isLockedOutReason(cutOffBy) ? 'denied' : 'partitioned'));
   return [...groups].map(([cause, alike]) => {
     const ids = list(idsOf(alike).sort());
     return essential(
@@ -92,7 +92,7 @@ export const IF_IT_RUNS: NextStep = essential(
 
 /** It says that it cannot lead because nodes do not let it in. */
 export function isLockedOut({ ready, why }: SequencerRow): boolean {
-  return !ready && saysLockedOut(why);
+  return !ready && isLockedOutReason(why);
 }
 
 /** What helps sequencers that run and say that they are not ready. */

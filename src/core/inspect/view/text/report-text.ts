@@ -1,7 +1,7 @@
 // The words for a finding of the cluster report, with the lanes that it affects. Pure.
 import { countText, namesText } from '../../../text/names-text.js';
 import type { ClusterNotice } from '../planner/cluster-report.js';
-import type { Entry } from '../planner/consequences.js';
+import type { SummaryEntry } from '../planner/consequences.js';
 
 const MAX_NAMES_LENGTH = 40;
 
@@ -27,7 +27,7 @@ export function findingClauses(found: Found, ownLane: string | null): string[] {
 }
 
 /** The clauses that follow those of the entry's own finding. */
-export function addedClauses({ found, causes, alike, results }: Entry, ownLane: string | null): string[] {
+export function addedClauses({ found, causes, alike, results }: SummaryEntry, ownLane: string | null): string[] {
   const isOfSameLanes = ({ lanes, texts }: Found): boolean =>
     lanes.join() === found.lanes.join() && texts.every(({ isShared }) => isShared);
   const others = [...new Set(alike)].filter((id) => ![found, ...causes].some(({ subject }) => subject.id === id));

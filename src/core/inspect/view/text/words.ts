@@ -2,12 +2,12 @@
 import { groupBy } from '../../../base/group-by.js';
 
 /** `1 block`, `2 blocks`. */
-export function count(amount: number, noun: string): string {
+export function formatCount(amount: number, noun: string): string {
   return `${amount} ${noun}${amount === 1 ? '' : 's'}`;
 }
 
 /** `height 7`, `heights 7 to 9`. */
-export function span(noun: string, from: number, to: number): string {
+export function formatHeightRange(noun: string, from: number, to: number): string {
   return from === to ? `${noun} ${from}` : `${noun}s ${from} to ${to}`;
 }
 

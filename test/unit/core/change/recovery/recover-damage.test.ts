@@ -5,7 +5,7 @@ import { given } from '../../../../../src/core/errors/steps.js';
 import { gather } from '../../../../../src/core/change/recovery/gather.js';
 import { headEvidence } from '../../../../../src/core/change/recovery/known-stores.js';
 import { decideRecovery } from '../../../../../src/core/change/recovery/plan.js';
-import type { StoreAtHand } from '../../../../../src/core/change/recovery/read-store.js';
+import type { LocalStoreChain } from '../../../../../src/core/change/recovery/read-store.js';
 import { carryOut } from '../../../../../src/core/change/recovery/recover.js';
 import { systemClock, systemRandom } from '../../../../../src/core/base/system-clock.js';
 import { recovererOf, type Answer, type Head } from '../../../../../src/core/protocol/roster.js';
@@ -25,7 +25,7 @@ const newServers = (): MemoryServer[] => NODES.map((id) => new MemoryServer(id, 
 async function recover(shapes: StoreShape[], servers = newServers(), damagedLater?: number) {
   const open = (cluster: string) => servers.map((server) => new MemoryNode(server, { cluster, lane: '' }, systemClock));
   const chains = shapes.map(blocksOf);
-  const all = shapes.map((_, at): StoreAtHand => ({
+  const all = shapes.map((_, at): LocalStoreChain => ({
     id: 'abc'[at]!,
     url: '',
     cluster: CLUSTER,

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { CommittedBlock } from '../../../../../src/core/ports/ports.js';
 import { gather } from '../../../../../src/core/change/recovery/gather.js';
-import type { StoreAtHand } from '../../../../../src/core/change/recovery/read-store.js';
+import type { LocalStoreChain } from '../../../../../src/core/change/recovery/read-store.js';
 import { genesisHash, makeBlock } from '../../../../../src/core/format/chain/block.js';
 import { BringUp, type BringUpOptions } from '../../../../../src/core/lane/follow/bring-up.js';
 import { catchUpFromPeers } from '../../../../../src/core/lane/follow/catch-up.js';
@@ -30,7 +30,7 @@ test.each([
   { lagging: [95, 300], first: 1, retainBlocks: 1000, retainBytes: 2000, floor: 300 },
   { lagging: [95, 300], first: 200, retainBlocks: 1000, retainBytes: 9000, floor: 300 },
 ])('stores that end at $lagging → the nodes get the blocks above $floor, within their retention', async (row) => {
-  const own: StoreAtHand = {
+  const own: LocalStoreChain = {
     id: 'a',
     url: '',
     cluster: 'c.1',
@@ -51,7 +51,7 @@ test.each([
 });
 
 test('a given store is that of a running sequencer → the evidence names its owner', async () => {
-  const given = ['/a', '/b'].map((url): StoreAtHand => ({
+  const given = ['/a', '/b'].map((url): LocalStoreChain => ({
     id: url,
     url,
     cluster: 'c.1',

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { buildReport } from '../../../../../src/core/inspect/view/planner/cluster-report.js';
 import type { Finding, FindingDetails } from '../../../../../src/core/inspect/view/cluster-view.js';
-import { Summary } from '../../../../../src/core/inspect/view/planner/consequences.js';
+import { FindingSummary } from '../../../../../src/core/inspect/view/planner/consequences.js';
 import { addedClauses, findingClauses } from '../../../../../src/core/inspect/view/text/report-text.js';
 import { mention, reasonText } from '../../../../../src/core/inspect/view/text/statements.js';
 
@@ -59,7 +59,7 @@ test.each<[string, Record<string, Finding[]>, string[]]>([
   ['the effect is in more lanes', { x: [CHILD, NO_STANDBY], y: [NO_STANDBY] }, ['x: crash', 'x, y: no standby; a is unready']],
 ])('%s', (_, lanes, expected) => {
   const { findings } = buildReport(Object.entries(lanes).map(([lane, findings]) => ({ lane, findings })));
-  const { entries } = new Summary(findings);
+  const { entries } = new FindingSummary(findings);
   const texts = entries.map((one) => [...findingClauses(one.found, ''), ...addedClauses(one, '')].join('; '));
   expect(texts).toEqual(expected);
 });

@@ -10,7 +10,7 @@ import type { FleetMember } from '../../../../../src/core/fleet/processes.js';
 import type { HostFacts } from '../../../../../src/core/format/heartbeat/presence.js';
 import type { SettingsSummary } from '../../../../../src/core/format/node-records/settings-summary.js';
 import { buildReport } from '../../../../../src/core/inspect/view/planner/cluster-report.js';
-import { Summary } from '../../../../../src/core/inspect/view/planner/consequences.js';
+import { FindingSummary } from '../../../../../src/core/inspect/view/planner/consequences.js';
 import type { Facts } from '../../../../../src/core/inspect/view/findings/facts.js';
 import { HOST_SETTINGS } from '../../../../../src/core/inspect/view/findings/host-settings.js';
 import type { SequencerRow } from '../../../../../src/core/inspect/view/sequencers/presence.js';
@@ -131,7 +131,7 @@ test('a process lacks its child, and leads one of two lanes → a terminal has o
     { lane: 'b', findings: [], notices: [findingIn('b')] },
   ]);
   expect(notices).toMatchObject([{ code: 'SETTING_DROPPED' }]);
-  expect(new Summary([...findings, ...notices]).entries).toMatchObject([{ found: { code: 'CHILD_MISSING' } }]);
+  expect(new FindingSummary([...findings, ...notices]).entries).toMatchObject([{ found: { code: 'CHILD_MISSING' } }]);
 });
 
 const HEALTHY = { retentionWhy: '', storeDamaged: '', configDigest: '', lag: 0, url: 'http://a', ready: true };

@@ -5,14 +5,14 @@ import { redis, seq, seqIn } from '../../../../../src/core/errors/steps.js';
 import type { Facts } from '../../../../../src/core/inspect/view/findings/facts.js';
 import { recoveryFinding, ROSTER } from '../../../../../src/core/inspect/view/findings/roster.js';
 import {
-  powerCutOf,
-  powerCutOfAll,
-  withReplacedChain,
+  predictAutoRecovery,
+  predictAutoRecoveryForAll,
+  nodesWithReplacedChain,
 } from '../../../../../src/core/inspect/view/sequencers/power-cut.js';
 import { withWaiting } from '../../../../../src/core/inspect/view/sequencers/presence.js';
 import { subjectFields } from '../../../../../src/core/format/node-records/event-record.js';
 import { madeAnew } from '../../../../../src/core/format/chain/generation.js';
-import type { SeenPost } from '../../../../../src/core/nodes/records/roster-posts.js';
+import type { SeenHeartbeat } from '../../../../../src/core/nodes/records/roster-posts.js';
 import { configurationText, firstConfiguration } from '../../../../../src/core/protocol/configuration.js';
 import { EMPTY_ROSTER } from '../../../../../src/core/protocol/roster.js';
 import { withoutRetired } from '../../../../../src/core/inspect/view/findings/known-stores.js';
@@ -30,7 +30,7 @@ function withoutQuorum(some: Facts, options: SummarizeOptions) {
   return { reason: reasonText(statements), next: plannedSteps(next, facts, options) };
 }
 
-function seenWith(stores: Record<string, Partial<SeenPost>>, trouble = '') {
+function seenWith(stores: Record<string, Partial<SeenHeartbeat>>, trouble = '') {
   const seats = new Map(Object.keys(stores).map((id) => [id, { name: id, host: 'h', dir: '/s' }]));
   const roster = { ...EMPTY_ROSTER, stores: seats, switched: 1, home: { ...EMPTY_ROSTER.home, config: 'known' } };
   const usual = { joined: true, round: 1, roster, lost: [], doubts: new Map(), isLive: true, ageMs: 0 };
@@ -63,7 +63,7 @@ test.each([
   ['the posts cannot be read', seenWith({ a: {} }, 'r1: denied'), null, /denied/],
   ['the posts were not read', undefined, null, /not read/],
 ])('power cut: %s', (_, seen, recovers, why) => {
-  const answer = powerCutOf({ lane: '', isAgreed: true, isAnswered: true, isKnown: true, seen, nowMs: 5000 });
+  const answer = predictAutoRecovery({ lane: '', isAgreed: true, isAnswered: true, isKnown: true, seen, nowMs: 5000 });
   expect([answer.recovers, answer.why]).toEqual([recovers, expect.stringMatching(why)]);
 });
 
@@ -73,7 +73,7 @@ test.each([
 ])('power cut: the nodes hold nothing of a lane, and %s', (_, lost, recovers) => {
   const seen = seenWith({ a: { lost } });
   const facts = { lane: 'x', isAgreed: undefined, isAnswered: true, isKnown: false, seen, nowMs: 0 };
-  expect(powerCutOf(facts).recovers).toBe(recovers);
+  expect(predictAutoRecovery(facts).recovers).toBe(recovers);
 });
 
 test.each([
@@ -198,7 +198,7 @@ test.each([
 
 test('power cut: the nodes are empty, and no store runs → unknown', () => {
   const facts = { lane: '', isAgreed: undefined, isAnswered: true, isKnown: false, seen: undefined, nowMs: 0 };
-  expect(powerCutOf(facts).recovers).toBeNull();
+  expect(predictAutoRecovery(facts).recovers).toBeNull();
 });
 
 test.each([
@@ -206,7 +206,7 @@ test.each([
   [['led'], false],
   [undefined, null],
 ])('power cut: the lanes without automatic recovery are %j → %j', (manual, recovers) => {
-  expect(powerCutOfAll({ recovers: true, why: '' }, manual).recovers).toBe(recovers);
+  expect(predictAutoRecoveryForAll({ recovers: true, why: '' }, manual).recovers).toBe(recovers);
 });
 
 test('power cut: a node holds the chain in whose place the lane was made anew → a person is needed', () => {
@@ -214,7 +214,7 @@ test('power cut: a node holds the chain in whose place the lane was made anew �
   const cluster = madeAnew('0123456789abcdef.2', '0000abcd');
   const nodes = [old, cluster, ''].map((name, at) => ({ id: `r${at + 1}`, cluster: name }));
   const facts = { lane: 'x', isAgreed: true, isAnswered: true, isKnown: true, seen: seenWith({ a: {} }), nowMs: 0 };
-  expect(powerCutOf({ ...facts, foreign: withReplacedChain({ cluster, nodes }) })).toEqual({
+  expect(predictAutoRecovery({ ...facts, foreign: nodesWithReplacedChain({ cluster, nodes }) })).toEqual({
     recovers: false,
     why: expect.stringContaining('r1 may restart with the data of another chain'),
   });

@@ -2,7 +2,7 @@
 // records (lane/app-state/comparison.ts).
 import { describe, expect, test } from 'vitest';
 import { readStateRecord, writeStateRecord } from '../../../../../src/core/format/heartbeat/state-record.js';
-import { Comparison } from '../../../../../src/core/lane/app-state/comparison.js';
+import { DigestComparison } from '../../../../../src/core/lane/app-state/comparison.js';
 import { DigestTrail } from '../../../../../src/core/lane/app-state/digest-trail.js';
 import {
   judgeState,
@@ -97,21 +97,21 @@ describe('divergence: the rule', () => {
 });
 
 describe('divergence: the search', () => {
-  function replica(id: string, to: number, digestAt: (height: number) => string | undefined): Comparison {
+  function replica(id: string, to: number, digestAt: (height: number) => string | undefined): DigestComparison {
     const trail = new DigestTrail(id, 0, 16_384);
     for (let height = 1; height <= to; height++) trail.add(height, digestAt(height), height);
-    return new Comparison(id, trail);
+    return new DigestComparison(id, trail);
   }
 
   /** Exchanges records until they no longer change. */
-  function settle(a: Comparison, b: Comparison): Dispute | null {
+  function settle(a: DigestComparison, b: DigestComparison): Dispute | null {
     const disputes: (Dispute | null)[] = [null, null];
     const recordOf = (i: number) => writeStateRecord([a, b][i]!.record(disputes[i]!, 50));
     for (let before = ''; before !== recordOf(0) + recordOf(1);) {
       before = recordOf(0) + recordOf(1);
       for (const [i, one] of [a, b].entries()) {
         one.take(new Map([['ba'[i]!, readStateRecord(recordOf(1 - i))!]]));
-        disputes[i] = one.judge(disputes[i]!, false);
+        disputes[i] = one.evaluateDispute(disputes[i]!, false);
       }
     }
     expect(disputes[0]).toEqual(disputes[1]);

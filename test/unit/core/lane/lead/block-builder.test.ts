@@ -6,7 +6,7 @@ import { BlockBuilder, type BlockBuilderOptions } from '../../../../../src/core/
 import type { TermDriver } from '../../../../../src/core/lane/lead/term-driver.js';
 import { batchProducer } from '../../../../../src/core/child/batch.js';
 import { Beats } from '../../../../../src/core/host/fleet/beats.js';
-import { BlockTurns } from '../../../../../src/core/host/fleet/block-turns.js';
+import { BlockItemThrottle } from '../../../../../src/core/host/fleet/block-turns.js';
 import { keyed } from '../../../../support/blocks.js';
 import { ManualClock } from '../../../../support/memory/manual-clock.js';
 import { MemoryStore } from '../../../../support/memory/memory-store.js';
@@ -262,7 +262,7 @@ test.each([
 });
 
 test('production: twelve lanes have a full block each → one at a time, and small ones before a lease suffers', async () => {
-  const turns = new BlockTurns(clock, () => 0);
+  const turns = new BlockItemThrottle(clock, () => 0);
   const items = Array.from({ length: 20_000 }, () => ({ data: Buffer.alloc(0) }));
   const bytes = 1024 * 1024;
   for (const queued of [...new Array<number>(12).fill(items.length), 100]) {
@@ -294,7 +294,7 @@ test('production: the event loop is slow → large blocks shrink to 1,024 items,
     endRound = run;
     return () => {};
   };
-  const turns = new BlockTurns({ now: () => now, wall: () => now, after }, () => 0);
+  const turns = new BlockItemThrottle({ now: () => now, wall: () => now, after }, () => 0);
   const granted: number[] = [];
   for (let lane = 0; lane < 6; lane++) turns.take(16_384, (items) => granted.push(items));
   const round = (ms: number) => {
@@ -317,7 +317,7 @@ test.each([
   let stalledMs = 0;
   const stalling = { now: () => clock.now() + stalledMs, wall: () => 0, after: clock.after.bind(clock) };
   const beats = new Beats(stalling, 100, 100);
-  const turns = new BlockTurns(stalling, () => beats.overdueMs());
+  const turns = new BlockItemThrottle(stalling, () => beats.overdueMs());
   expect(beats.overdueMs()).toBe(0);
   beats.next()(() => {});
   stalledMs = 100 - (clock.now() % 100) + lateMs;
