@@ -3,7 +3,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { mapConcurrently } from '../src/core/base/in-turns.js';
+import { mapConcurrently } from '../src/core/base/concurrency.js';
 import type { SequencerClient } from '../src/index.js';
 import { BACKUP_EVERY_MS, MatchFleet, TIMEOUT_MS } from './churn/match-fleet.js';
 import { removedNames } from './churn/removed-names.js';

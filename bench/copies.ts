@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { openStoreReader } from '../src/adapters/store/lmdb-reader.js';
 import { keysOf } from '../src/core/format/chain/items.js';
-import { mapConcurrently } from '../src/core/base/in-turns.js';
+import { mapConcurrently } from '../src/core/base/concurrency.js';
 import { SequencerClient } from '../src/index.js';
 import { laneNames } from '../src/lab/plan.js';
 import { PrivateCluster } from '../src/lab/private-cluster.js';

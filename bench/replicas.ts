@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { RedisNode } from '../src/adapters/redis/node.js';
 import { snapshotFolder } from '../src/adapters/snapshot/folder.js';
 import { LaneStores } from '../src/adapters/store/lane-stores.js';
-import { mapConcurrently } from '../src/core/base/in-turns.js';
+import { mapConcurrently } from '../src/core/base/concurrency.js';
 import { familyOf } from '../src/core/format/chain/generation.js';
 import { mergePresence } from '../src/core/inspect/view/sequencers/presence.js';
 import { laneNames } from '../src/lab/plan.js';

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { pathToFileURL } from 'node:url';
 import { SNAPSHOTS_FOLDER } from '../src/core/format/chain/snapshot.js';
-import { mapConcurrently } from '../src/core/base/in-turns.js';
+import { mapConcurrently } from '../src/core/base/concurrency.js';
 import { SequencerClient } from '../src/index.js';
 import { laneNames } from '../src/lab/plan.js';
 import { PrivateCluster } from '../src/lab/private-cluster.js';

@@ -138,34 +138,34 @@ export const PUBLIC_FILES = {
     view/freeze view/inspect view/model view/nodes/epochs view/nodes/forks view/nodes/in-flight view/nodes/leader-view
     view/nodes/no-answer view/nodes/pending-text view/nodes/reach-command view/nodes/restart-safety
     view/nodes/write-refusal view/observable view/planner/cluster-report view/planner/consequences view/planner/stages
-    view/planner/starts view/sequencers/callers view/sequencers/copies view/sequencers/delays
-    view/sequencers/lane-load view/sequencers/lease view/sequencers/power-cut view/sequencers/presence
+    view/planner/starts view/sequencers/auto-recovery-outlook view/sequencers/callers view/sequencers/copies
+    view/sequencers/delays view/sequencers/lane-load view/sequencers/lease view/sequencers/presence
     view/sequencers/silent-sequencers view/sequencers/why-unable view/service view/standstill view/text/report-text
     view/text/statements view/text/words view/unfinished view/verdict`,
   'core/lane': `
     copies/uncopied-budget fatal-error follow/backfill-budget follow/bring-up follow/catch-up lead/inbox
-    lead/queue-time lead/repair-order lead/term-driver lone-schedule older-blocks options own-presence
+    lead/queue-time-limit lead/repair-order lead/term-driver lone-schedule older-blocks options own-presence
     require-on-chain sequencer terms/replicated-log`,
   'core/routing': 'envelope forwarded-answer leader-port read-index relay-routing submission-routing',
   'core/host': `
-    abandoned-chains directory host ports start/agreed-settings start/copied-store start/held-chain start/init-guard
-    start/ports start/preflight start/remembered start/start-reporter`,
+    abandoned-chains directory host ports start/agreed-settings start/copied-store start/init-guard start/ports
+    start/preflight start/remembered-cluster start/start-reporter start/stored-chain`,
   'core/change': `
     cordon/cordon every-lane freeze/freeze-lanes freeze/frozen-lanes init/bootstrap lanes/add-lanes lanes/default-lane
     lanes/lane-nodes lanes/remove-lanes leadership/epoch leadership/free-locks leadership/hold leadership/stepdown
     leadership/stepdown-plan membership/admitted-lanes membership/await-admission membership/change-members
     membership/cluster-change membership/lane-changes membership/readmit-damaged membership/replace-node
-    membership/unfit-nodes placement/drain-process placement/fleet-state placement/place-lanes recovery/known-stores
-    recovery/lane-gaps recovery/next-steps recovery/plan recovery/read-store recovery/recovery recovery/two-chains
-    recovery/unattended recovery/unused-cluster repair/evidence repair/plan repair/repair repair/undo
-    roster/auto-recover roster/edit-roster roster/only-copies take-snapshots upgrade`,
+    membership/unfit-nodes placement/drain-process placement/fleet-state placement/place-lanes
+    recovery/automatic-recovery recovery/known-stores recovery/lane-gaps recovery/next-steps recovery/plan
+    recovery/read-store recovery/recovery recovery/two-chains recovery/unused-cluster repair/evidence repair/plan
+    repair/repair repair/undo roster/auto-recover roster/edit-roster roster/only-copies take-snapshots upgrade`,
   'core/bench': 'bench leftovers',
   'core/child': 'apply batch child-feed child-host child-messages exec timeouts',
   'core/replay': 'replay-lanes',
   'core/lock': 'await-lease errors lease lock-nodes readmit',
   'core/submit': `
-    attempts batch call checkpoint faults item-stream memory-shares on-abort query sequencers session source
-    state-files submit text-form transport turns`,
+    attempts balancer-rotation batch call checkpoint faults item-stream memory-shares on-abort query sequencers
+    session source state-files submit text-form transport`,
   'core/fuel': 'check describe diff matrix probe types verify view',
   client: 'client items lane-events lane-feed types',
   lab: `

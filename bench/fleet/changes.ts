@@ -1,6 +1,6 @@
 // What it costs the lanes of a fleet when a process is killed, stops or joins, and when a server comes back empty.
 import { setTimeout } from 'node:timers/promises';
-import { mapConcurrently } from '../../src/core/base/in-turns.js';
+import { mapConcurrently } from '../../src/core/base/concurrency.js';
 import { median, quantile } from '../harness/statistics.js';
 import { atMost, type Measuring } from '../harness/words.js';
 import { itemsBody, submitClient } from '../support/load.js';

@@ -9,7 +9,7 @@ import { SeqError } from '../core/errors/errors.js';
 import { familyOf } from '../core/format/chain/generation.js';
 import type { SequencerError } from '../core/net/http-answer.js';
 import { fetchFromPeer } from '../core/sequencer-api/peer-feed.js';
-import { hostOf } from '../core/sequencer-api/probes.js';
+import { hostOf } from '../core/sequencer-api/sequencer-probes.js';
 import type { StatusAnswer } from '../core/sequencer-api/sequencer-client.js';
 import type { CommittedBlock } from '../core/ports/ports.js';
 import type { Height } from '../core/protocol/types.js';

@@ -3,11 +3,11 @@ import { SeqError } from '../core/errors/errors.js';
 import { callRoute } from '../core/sequencer-api/call-route.js';
 import { LANE_ADDRESS, type StatusAnswer } from '../core/sequencer-api/sequencer-client.js';
 import { isLessPrivate } from '../core/sequencer-api/forwarding-addresses.js';
-import { hostOf } from '../core/sequencer-api/probes.js';
+import { hostOf } from '../core/sequencer-api/sequencer-probes.js';
 import type { Fault } from '../core/submit/faults.js';
 import { onAbort } from '../core/submit/on-abort.js';
 import { whyNobody, type Sequencers, type Target } from '../core/submit/sequencers.js';
-import { MAX_BALANCED_SEQUENCERS } from '../core/submit/turns.js';
+import { MAX_BALANCED_SEQUENCERS } from '../core/submit/balancer-rotation.js';
 import { Patience, noSequencer } from './retry.js';
 import type { ConfirmedHead } from './types.js';
 

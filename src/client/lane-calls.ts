@@ -1,7 +1,7 @@
 // The calls on one lane, and what the client remembers about that lane between them. client.ts documents the calls.
 import { setMaxListeners } from 'node:events';
 import { isErrorCode } from '../core/errors/error-codes.js';
-import { AdaptiveTimeout } from '../core/net/growing-limit.js';
+import { AdaptiveTimeout } from '../core/net/adaptive-timeout.js';
 import type { CommittedBlock } from '../core/ports/public-types.js';
 import type { StatusAnswer } from '../core/sequencer-api/sequencer-client.js';
 import type { MemoryShares } from '../core/submit/memory-shares.js';

@@ -15,7 +15,7 @@ import {
 } from '../core/format/chain/lane-position.js';
 import { LaneFeedError, readLaneFeed, type FeedLine } from '../core/sequencer-api/lane-feed-stream.js';
 import { decodeBlock } from '../core/sequencer-api/peer-feed.js';
-import { hostOf } from '../core/sequencer-api/probes.js';
+import { hostOf } from '../core/sequencer-api/sequencer-probes.js';
 import { LANE_ADDRESS } from '../core/sequencer-api/sequencer-client.js';
 import type { Sequencers } from '../core/submit/sequencers.js';
 import type { LaneCheckpoint, LaneComplete, LaneNotice, LaneProblem } from './lane-events.js';

@@ -5,7 +5,7 @@ import { EXIT, SeqError, type ExitCode } from '../core/errors/errors.js';
 import { refusedOnTheWay } from '../core/net/http-answer.js';
 import type { RouteQuery } from '../core/format/http/routes.js';
 import { callRoute, type Reply, type RouteCall } from '../core/sequencer-api/call-route.js';
-import { hostOf, SequencerProbes } from '../core/sequencer-api/probes.js';
+import { hostOf, SequencerProbes } from '../core/sequencer-api/sequencer-probes.js';
 import { LANE_ADDRESS } from '../core/sequencer-api/sequencer-client.js';
 import type { RouteValue } from '../core/sequencer-api/sequencer-routes.js';
 import { STATUS_MS, type Sequencers } from '../core/submit/sequencers.js';

@@ -6,7 +6,7 @@ import type { TimestampSource } from '../core/base/time-search.js';
 import { numberAsMoment, tryParseSince, type Moment } from '../core/text/time-text.js';
 import { callRoute, type RouteCall } from '../core/sequencer-api/call-route.js';
 import { refuseTrimmed } from '../core/sequencer-api/peer-feed.js';
-import { hostOf } from '../core/sequencer-api/probes.js';
+import { hostOf } from '../core/sequencer-api/sequencer-probes.js';
 import type { RemoteStatus } from '../core/sequencer-api/sequencer-routes.js';
 import { usage } from './errors.js';
 

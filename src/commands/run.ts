@@ -137,7 +137,7 @@ async function repeatLastStart(
   given: Surroundings,
   dropped: readonly SettingName[],
 ): Promise<RepeatedStart & { summary: string }> {
-  const { loadLastStart } = await import('../cli/compose/run-memory.js');
+  const { loadLastStart } = await import('../cli/compose/run-last-start.js');
   return loadLastStart(given.sources, dropped).catch(async (error: unknown) => {
     throw await (await import('../cli/compose/run-lost-record.js')).explainLostRecord(error, given);
   });

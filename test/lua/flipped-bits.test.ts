@@ -7,7 +7,7 @@ import { keysOf } from '../../src/adapters/redis/keys.js';
 import type { RedisNode } from '../../src/adapters/redis/node.js';
 import { LinePool } from '../../src/adapters/redis/shared/lines.js';
 import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
-import { RosterHeartbeats } from '../../src/core/nodes/records/roster-posts.js';
+import { RosterHeartbeats } from '../../src/core/nodes/records/roster-heartbeats.js';
 import { systemClock } from '../../src/core/base/system-clock.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 import { startRedis, type RedisServer } from '../support/servers/redis-server.js';

@@ -2,7 +2,7 @@
 // rehearsal must find it (docs/PROOF.md). An edit is a file below src/core, a text that it has once, and another text.
 
 const UNLINKED = [
-  'change/recovery/judge-chains.ts',
+  'change/recovery/compare-chains.ts',
   'head.height === 0 || store.isLinked || isMerelyBehind(own, yardstick)',
   'head.height === 0 || store.isLinked',
 ];
@@ -39,7 +39,7 @@ export const FAULTS = {
   'store-behind-stalls': [UNLINKED],
   'nodes-overfilled': [['change/recovery/plan.ts', 'retained(whole, share ?? room, scene.retention)', 'whole']],
   'refused-start-joins': [
-    ['host/auto-recovery/roster-keeper.ts', 'private isAccepted = false;', 'private isAccepted = true;'],
+    ['host/auto-recovery/roster-sync.ts', 'private isAccepted = false;', 'private isAccepted = true;'],
   ],
   'anew-given-up': [
     ['change/lanes/make-lane.ts', 'generationAfter(options.roster, name));', '0);'],
@@ -56,10 +56,10 @@ export const FAULTS = {
   'fence-follows-clocks': [
     ['change/recovery/next-generation.ts', '[fenceAbove, BigInt(roster?.fence ?? 0), ...floors]', '[fenceAbove]'],
   ],
-  'empty-store-joins': [['host/auto-recovery/roster-keeper.ts', 'return this.home.isWhole;', 'return true;']],
+  'empty-store-joins': [['host/auto-recovery/roster-sync.ts', 'return this.home.isWhole;', 'return true;']],
   'drill-starts': [['host/start/store-origin.ts', 'if (!stored?.lineages.length) return true;', 'return true;']],
   'drill-leaves-trace': [['host/start/preflight.ts', 'held?.isFromElsewhere === false', 'held']],
-  'drill-heartbeat-merged': [['nodes/records/roster-posts.ts', "originOf(post) === 'local'", 'true']],
+  'drill-heartbeat-merged': [['nodes/records/roster-heartbeats.ts', "originOf(post) === 'local'", 'true']],
   'later-generation-trusted': [['nodes/records/lineage.ts', 'store.timeUs > voting.timeUs', 'false']],
   'other-addresses-trusted': [['nodes/records/lineage.ts', 'store.origin.generation <= 1 ||', 'true ||']],
   'copy-leaves-its-list': [['nodes/discovery/address-scope.ts', 'return !this.store.isConfined ||', 'return true ||']],

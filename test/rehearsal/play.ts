@@ -1,5 +1,5 @@
 // Plays a story: sets its deployment up, lets its events happen, and calls the operator. Conditions 3 and 5.
-import { LATE_HEARTBEAT_MS } from '../../src/core/inspect/view/sequencers/power-cut.js';
+import { LATE_HEARTBEAT_MS } from '../../src/core/inspect/view/sequencers/auto-recovery-outlook.js';
 import { answerOf, wordsOf, type Answer } from './answer.js';
 import { Changes } from './changes.js';
 import { changeOf, provisioningOf } from './commands.js';

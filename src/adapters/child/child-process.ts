@@ -5,7 +5,7 @@
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import type { ChildEvents, ChildProcess, SpawnChild, SpawnOptions } from '../../core/ports/child-process.js';
 import type { Clock } from '../../core/ports/ports.js';
-import { StderrTail } from './last-words.js';
+import { StderrTail } from './stderr-tail.js';
 import { LineReader } from './lines.js';
 import { readInTurns } from './output-turns.js';
 import { ProcessFamily } from './process-family.js';

@@ -1,7 +1,7 @@
 // Implements LeaderPort over HTTP, and carries relayed requests. Those that are safe to repeat share keep-alive
 // connections. Any other submission has its own connection, so that "not sent" is certain.
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { timeoutsByOrigin } from '../../core/net/growing-limit.js';
+import { timeoutsByOrigin } from '../../core/net/adaptive-timeout.js';
 import { parseObject, sequencerErrorOf, type Answered, type HttpAnswer } from '../../core/net/http-answer.js';
 import { HttpExchange, transferMs, type HttpCall } from '../../core/net/http-call.js';
 import { ConnectionPool } from '../../core/net/http-pool.js';

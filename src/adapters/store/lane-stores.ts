@@ -32,7 +32,7 @@ import {
   type Opening,
 } from './lmdb/environment.js';
 import { markFleet } from './migration/fleet-mark.js';
-import { setAsideStray, replayJournal, type JournalWatcher } from './journal/settle.js';
+import { setAsideStray, replayJournal, type JournalWatcher } from './journal/replay-journal.js';
 import { LaneEraser, type EraseWatcher } from './lane-eraser.js';
 import { LmdbStore, keyLimitsOf, type StoreOptions } from './lmdb-store.js';
 import { folderIn } from './lmdb-reader.js';

@@ -2,7 +2,7 @@
 // ends a command before anything is changed.
 import { advice, seq, shellLine } from '../../core/errors/steps.js';
 import { SeqError } from '../../core/errors/errors.js';
-import { FOREIGN_NODE_VARIABLES } from '../support/flags/habits.js';
+import { FOREIGN_NODE_VARIABLES } from '../support/flags/other-tool-hints.js';
 import { withoutSecrets } from '../support/flags/node-url.js';
 
 /** `contexts`: the names that the config file knows. */

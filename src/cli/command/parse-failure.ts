@@ -2,7 +2,7 @@
 import { advice, given, seq, type NextStep } from '../../core/errors/steps.js';
 import type { SeqError } from '../../core/errors/errors.js';
 import { usageError } from '../support/terminal/failure.js';
-import { credentialVariable, equivalentFlags } from '../support/flags/habits.js';
+import { credentialVariable, equivalentFlags } from '../support/flags/other-tool-hints.js';
 import {
   flagName,
   nearFlags,

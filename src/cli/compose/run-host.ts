@@ -24,7 +24,7 @@ import type { Cluster } from './open-cluster.js';
 import { ownSummary } from '../run/own-summary.js';
 import { retryStart } from '../run/retry-start.js';
 import type { RunMachine } from './run-machine.js';
-import { isLateRefusal, rememberStart } from './run-memory.js';
+import { isLateRefusal, rememberStart } from './run-last-start.js';
 import { producersOf } from './run-producers.js';
 import { deletePurgedLane } from './run-purged-lane.js';
 import { startRotation, type Rotation } from './run-rotation.js';

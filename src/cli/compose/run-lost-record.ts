@@ -9,7 +9,7 @@ import { MOST_KEYS_JUDGED } from '../../core/fleet/lanes-held.js';
 import { summariesIn, type SettingsSummary } from '../../core/format/node-records/settings-summary.js';
 import { askAll } from '../../core/nodes/ask-all.js';
 import { laneOf, withLanePorts, type LaneNodes } from '../../core/nodes/discovery/mistaken-init.js';
-import { reconstructStart } from '../../core/nodes/records/retyped-start.js';
+import { reconstructStart } from '../../core/nodes/records/reconstructed-start.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { setting } from '../config/settings.js';
 import { listedTimeoutMs, openListedNodes } from './listed-nodes.js';

@@ -8,7 +8,7 @@ import { advice } from '../../core/errors/steps.js';
 import { EventLoopMonitor } from '../run/event-loop-monitor.js';
 import { RunningBackup } from '../run/running-backup.js';
 import { thisMachine, type Machine } from './machine.js';
-import { runRecordsOnDisk, type RunRecords } from './run-memory.js';
+import { runRecordsOnDisk, type RunRecords } from './run-last-start.js';
 import { startRunServer } from './run-server.js';
 import { snapshotsOf } from './run-snapshots.js';
 

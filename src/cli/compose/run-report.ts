@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { EXIT, SeqError } from '../../core/errors/errors.js';
 import type { HostLog } from '../../core/ports/log.js';
-import { summarizeStore } from '../../core/host/start/held-chain.js';
+import { summarizeStore } from '../../core/host/start/stored-chain.js';
 import type { StartObstacle } from '../../core/host/start/ports.js';
 import { StartReporter } from '../../core/host/start/start-reporter.js';
 import type { ClusterSettings, Surroundings } from '../cluster/settings.js';

@@ -6,7 +6,7 @@ import { snapshotFolder } from '../../adapters/snapshot/folder.js';
 import { peerSnapshots } from '../../adapters/snapshot/peer.js';
 import { familyOf } from '../../core/format/chain/generation.js';
 import type { HostPorts } from '../../core/host/ports.js';
-import { createConcurrencyLimiter } from '../../core/base/in-turns.js';
+import { createConcurrencyLimiter } from '../../core/base/concurrency.js';
 import { REPLICATION_HEADER } from '../../core/sequencer-api/peer-feed.js';
 import { openTarget } from './backups.js';
 import type { RunSettings } from '../run/settings.js';

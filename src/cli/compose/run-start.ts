@@ -2,7 +2,7 @@
 import type { HostLog } from '../../core/ports/log.js';
 import { readStoreAddresses } from '../../core/host/start/copied-store.js';
 import type { StartPorts } from '../../core/host/start/ports.js';
-import { movedMembers } from '../../core/host/start/remembered.js';
+import { movedMembers } from '../../core/host/start/remembered-cluster.js';
 import { AddressScope } from '../../core/nodes/discovery/address-scope.js';
 import { askStoreStatus } from '../../core/sequencer-api/sequencer-client.js';
 import { addressOf } from '../cluster/address.js';

@@ -1,6 +1,6 @@
 // Which variables of the environment look like settings and are none? Ignored silently, a near miss does harm:
 // SEQ_NODES names no nodes.
-import { equivalentFlags } from '../support/flags/habits.js';
+import { equivalentFlags } from '../support/flags/other-tool-hints.js';
 import { SETTINGS } from '../support/flags/settings-table.js';
 import { suggest } from '../support/flags/suggest.js';
 

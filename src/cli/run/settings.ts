@@ -19,7 +19,7 @@ import { lanePattern } from '../../core/fleet/pattern.js';
 import { HttpFiles } from '../../adapters/http-server/auth/http-files.js';
 import { checkListen, parseListen, type Listen } from '../../adapters/http-server/listener/listen.js';
 import { checkAdvertised } from '../../adapters/http-server/listener/advertised-url.js';
-import { readGivenAgreedSettings } from './agreed-given.js';
+import { readGivenAgreedSettings } from './given-agreed-settings.js';
 import { describeStart, REMEMBERED_SETTINGS, type ChildCommand, type StartDescription } from './run-record.js';
 import { checkTarget } from '../support/flags/backup-target.js';
 import { usageError } from '../support/terminal/failure.js';

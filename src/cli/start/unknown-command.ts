@@ -6,7 +6,7 @@ import { given, seq, shellLine, type NextStep } from '../../core/errors/steps.js
 import type { SeqError } from '../../core/errors/errors.js';
 import { usageError } from '../support/terminal/failure.js';
 import { GLOBAL_FLAGS } from '../support/flags/flags.js';
-import { equivalentCommand } from '../support/flags/habits.js';
+import { equivalentCommand } from '../support/flags/other-tool-hints.js';
 import { commandFirst, positionals, repeatable, scopeFlags, withGlobalFlagsCorrected } from '../support/flags/meant.js';
 import { suggest } from '../support/flags/suggest.js';
 

@@ -5,7 +5,7 @@ import { SeqCommand } from '../../cli/command/base-command.js';
 import { isStoreDeleted } from '../../cli/compose/deleted-store.js';
 import { marginText } from '../../core/inspect/view/nodes/restart-safety.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { readGivenAgreedSettings, firstSettings, laneSettingFlags } from '../../cli/run/agreed-given.js';
+import { readGivenAgreedSettings, firstSettings, laneSettingFlags } from '../../cli/run/given-agreed-settings.js';
 import { givenCommand } from '../../cli/support/terminal/confirm.js';
 import { usageError } from '../../cli/support/terminal/failure.js';
 import { bootstrap } from '../../core/change/init/bootstrap.js';

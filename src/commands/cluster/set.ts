@@ -3,7 +3,7 @@ import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { namesText } from '../../core/text/names-text.js';
 import { seq } from '../../core/errors/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { readGivenAgreedSettings, laneSettingFlags } from '../../cli/run/agreed-given.js';
+import { readGivenAgreedSettings, laneSettingFlags } from '../../cli/run/given-agreed-settings.js';
 import { changeInLanes } from '../../cli/command/change-lanes.js';
 import { switchAutoRecover } from '../../core/change/roster/auto-recover.js';
 import { changeText, membersChange } from '../../cli/present/cluster/members.js';

@@ -21,7 +21,7 @@ import { Fleet } from '../../core/inspect/survey/fleet.js';
 import { auditChange } from '../../core/nodes/records/audit-record.js';
 import type { LaneAccess } from '../../core/nodes/discovery/find-lane.js';
 import type { OpenCluster } from '../../core/nodes/discovery/found-cluster.js';
-import { describeRosterStore } from '../../core/nodes/records/roster-posts.js';
+import { describeRosterStore } from '../../core/nodes/records/roster-heartbeats.js';
 import { openForks } from '../../core/protocol/roster.js';
 
 export default class StoreForget extends ChangeCommand<'store.forget'> {

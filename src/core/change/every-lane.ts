@@ -7,7 +7,7 @@ import { distinct, inLane, type NextStep } from '../errors/steps.js';
 import { SeqError } from '../errors/errors.js';
 import { namesText } from '../text/names-text.js';
 import { ProgressCounter, type BeginPhase } from '../text/progress.js';
-import { mapConcurrently } from '../base/in-turns.js';
+import { mapConcurrently } from '../base/concurrency.js';
 import { findLane, type FoundLane, type LaneAccess } from '../nodes/discovery/find-lane.js';
 import { LANES_AT_ONCE } from '../fleet/lanes-held.js';
 

@@ -9,7 +9,7 @@ import { clusterIdOf, isOfRemovedLane, isRetired } from '../format/chain/generat
 import { describeReply } from '../protocol/describe.js';
 import { serverOf, type NodeReply, type NodeView } from '../protocol/types.js';
 import { entriesOf, judgeLanes, mergeLanes, type Lanes } from './entries.js';
-import { mapConcurrently } from '../base/in-turns.js';
+import { mapConcurrently } from '../base/concurrency.js';
 import type { RegistryNodes } from './registry.js';
 import {
   findLane,

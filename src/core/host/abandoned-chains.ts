@@ -4,7 +4,7 @@ import type { ClusterIdentity } from '../ports/ports.js';
 import type { LocalStoreFolder } from '../change/recovery/read-store.js';
 import { clusterIdOf } from '../format/chain/generation.js';
 import { findLane, type LaneAccess } from '../nodes/discovery/find-lane.js';
-import { mapConcurrently } from '../base/in-turns.js';
+import { mapConcurrently } from '../base/concurrency.js';
 import { hasAbandonedBlocks } from '../protocol/provenance.js';
 import { idleHeads } from './auto-recovery/idle-heads.js';
 

@@ -14,7 +14,7 @@ import type { Schedule } from '../ports/schedule.js';
 import { TIMES } from '../timings/times.js';
 import { generationOf } from '../format/chain/generation.js';
 import { Inbox } from '../lane/lead/inbox.js';
-import { QueueTimeLimit } from '../lane/lead/queue-time.js';
+import { QueueTimeLimit } from '../lane/lead/queue-time-limit.js';
 import { Sequencer, type SequencerOptions } from '../lane/sequencer.js';
 import { EventRecorder } from './events/event-recorder.js';
 import type { RunningLane } from './lane-set.js';

@@ -17,7 +17,7 @@ import type { LocalStoreFolder } from '../change/recovery/read-store.js';
 import type { BackedBlocks } from '../ports/trimmed.js';
 import type { Tombstone, TombstoneReader } from '../ports/tombstones.js';
 import type { LaneDirectory } from './directory.js';
-import type { Bound } from './trim/keep-plan.js';
+import type { Bound } from './trim/trim-plan.js';
 import type { EventLoopDelays } from '../ports/load.js';
 import type { HostLog } from '../ports/log.js';
 

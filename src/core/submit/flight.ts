@@ -3,7 +3,7 @@
 import type { RouteQuery } from '../format/http/routes.js';
 import type { Batch } from './batch.js';
 import type { Sequencers } from './sequencers.js';
-import { MonitoredRequest, type RequestTiming } from './watched-post.js';
+import { MonitoredRequest, type RequestTiming } from './monitored-request.js';
 
 export interface FlightOptions {
   url: string;

@@ -12,7 +12,7 @@ import type { Height } from '../protocol/types.js';
 import { accessFault, interruptedFault, isAccessCode, type Fault } from './faults.js';
 import { onAbort } from './on-abort.js';
 import { whyNobody, type Sequencers, type Target } from './sequencers.js';
-import { REQUEST_TIMING, MonitoredRequest } from './watched-post.js';
+import { REQUEST_TIMING, MonitoredRequest } from './monitored-request.js';
 
 export interface QueryRequest {
   json: string;

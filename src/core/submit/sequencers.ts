@@ -7,7 +7,7 @@ import { seq, type NextStep } from '../errors/steps.js';
 import { clusterIdOf, continues, familyOf, generationOf } from '../format/chain/generation.js';
 import type { Gateway } from '../net/gateway.js';
 import { ForwardingAddresses } from '../sequencer-api/forwarding-addresses.js';
-import { hostOf, SequencerProbes, type SequencerProbeResult } from '../sequencer-api/probes.js';
+import { hostOf, SequencerProbes, type SequencerProbeResult } from '../sequencer-api/sequencer-probes.js';
 import {
   chooseSequencer,
   type RemoteStatus,
@@ -23,7 +23,7 @@ import {
   type Fault,
 } from './faults.js';
 import { Transport, type Credentials, type Pools, type TransportOptions } from './transport.js';
-import { BalancerRotation } from './turns.js';
+import { BalancerRotation } from './balancer-rotation.js';
 import type { Uplink } from './uplink.js';
 
 export type { Credentials };

@@ -24,7 +24,7 @@ import type { MemoryShares } from './memory-shares.js';
 import { unwatchAbort, watchAbort } from './on-abort.js';
 import { whyNobody, type Sequencers, type Target } from './sequencers.js';
 import { faultOf, isReceipt, verdictsOf, type Miss, type Verdict } from './verdicts.js';
-import { REQUEST_TIMING, type RequestTiming } from './watched-post.js';
+import { REQUEST_TIMING, type RequestTiming } from './monitored-request.js';
 
 export interface SessionTiming extends RequestTiming {
   /** The first retry comes at once. Then the pause doubles, up to this. */

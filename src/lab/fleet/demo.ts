@@ -5,7 +5,7 @@ import { setMaxListeners } from 'node:events';
 import { seq } from '../../core/errors/steps.js';
 import { EXIT, SeqError } from '../../core/errors/errors.js';
 import type { OpenLane } from '../../core/change/lanes/lane-nodes.js';
-import { mapConcurrently } from '../../core/base/in-turns.js';
+import { mapConcurrently } from '../../core/base/concurrency.js';
 import { systemRandom } from '../../core/base/system-clock.js';
 import { submitItems } from '../../core/submit/submit.js';
 import { labKill } from '../act.js';

@@ -5,7 +5,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { sequencersOf } from '../../../src/cli/submit/addresses.js';
 import type { NodePort } from '../../../src/core/ports/ports.js';
 import { httpCall } from '../../../src/core/net/http-call.js';
-import { SequencerProbes } from '../../../src/core/sequencer-api/probes.js';
+import { SequencerProbes } from '../../../src/core/sequencer-api/sequencer-probes.js';
 import { Batcher } from '../../../src/core/submit/batch.js';
 import { Sequencers } from '../../../src/core/submit/sequencers.js';
 import { Session } from '../../../src/core/submit/session.js';

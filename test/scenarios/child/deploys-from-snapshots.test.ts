@@ -5,7 +5,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { scratchFolder } from '../../../src/adapters/snapshot/scratch.js';
 import { replayLane, type Source } from '../../../src/core/replay/replay-lanes.js';
 import { childFindings } from '../../../src/core/inspect/view/findings/children.js';
-import { stateFindings } from '../../../src/core/inspect/view/findings/states.js';
+import { stateFindings } from '../../../src/core/inspect/view/findings/state-divergence.js';
 import { systemClock } from '../../../src/core/base/system-clock.js';
 import { Deployment } from '../../support/deployment.js';
 import { virtualChild, type Build } from '../../support/memory/virtual-child.js';

@@ -2,7 +2,7 @@
 // New builds of a child, children that are behind, and timers, in virtual time and with the default timing
 // (docs/EXEC.md, "History", "Ready" and "Timers").
 import { expect, test } from 'vitest';
-import { stateFindings } from '../../../src/core/inspect/view/findings/states.js';
+import { stateFindings } from '../../../src/core/inspect/view/findings/state-divergence.js';
 import { Deployment } from '../../support/deployment.js';
 import type { Build } from '../../support/memory/virtual-child.js';
 import { seededRandom } from '../../support/memory/virtual-cluster.js';

@@ -17,7 +17,7 @@ import type { LargeBlocks } from './large-blocks.js';
 import type { HttpLimits } from '../limits/limits.js';
 import { refuseOtherChain } from '../other-chain.js';
 import type { ReadIndex } from '../../../core/routing/read-index.js';
-import type { TimeSlicer } from '../limits/pace.js';
+import type { TimeSlicer } from '../limits/time-slicer.js';
 import { rangeFacts } from '../routes/read-routes.js';
 import { RequestParameters } from '../request-parameters.js';
 import { findStoredLane, requireOnStoredChain, storedSource } from './stored-feed.js';

@@ -16,7 +16,7 @@ import { envelope, failureFrom, unavailable, type HttpFailure } from '../../../c
 import { jsonLine } from '../json-line.js';
 import type { BlockLease, BlockRequest, LargeBlocks } from './large-blocks.js';
 import { movedFailure, movedLine, onMoved } from '../moved.js';
-import type { TimeSlicer } from '../limits/pace.js';
+import type { TimeSlicer } from '../limits/time-slicer.js';
 
 /** A reader shows that it is alive by taking this much. */
 export const PIECE_BYTES: number = 64 * 1024;

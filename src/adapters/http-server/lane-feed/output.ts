@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { PIECE_BYTES, type Piece } from '../feed/feed.js';
 import { jsonLine } from '../json-line.js';
-import type { TimeSlicer } from '../limits/pace.js';
+import type { TimeSlicer } from '../limits/time-slicer.js';
 
 /** A first-in, first-out mutex. */
 export class TurnQueue {

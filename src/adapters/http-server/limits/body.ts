@@ -5,7 +5,7 @@
 import type { IncomingMessage } from 'node:http';
 import { HttpError, malformed, unavailable } from '../../../core/routing/envelope.js';
 import type { HttpLimits } from './limits.js';
-import type { TimeSlicer } from './pace.js';
+import type { TimeSlicer } from './time-slicer.js';
 import { Shares } from './shares.js';
 
 export interface BodyLane {

@@ -1,6 +1,6 @@
 // Detects a hung or unreachable process while relayed requests wait for it. A follower learns of that from the lane's
 // lease, which a relay does not watch. All requests to one process share one probe.
-import { AdaptiveTimeout } from '../../../core/net/growing-limit.js';
+import { AdaptiveTimeout } from '../../../core/net/adaptive-timeout.js';
 
 /** `misses`: how many probes in a row have failed. */
 export type OnSilence = (misses: number) => void;

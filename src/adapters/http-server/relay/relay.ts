@@ -27,7 +27,7 @@ import type { FeedSlots } from '../feed/feed-slots.js';
 import type { HttpLeaders } from '../../peer-client/http-leaders.js';
 import type { HttpLimits } from '../limits/limits.js';
 import { movedFailure, redirectedPath } from '../moved.js';
-import type { TimeSlicer } from '../limits/pace.js';
+import type { TimeSlicer } from '../limits/time-slicer.js';
 import { QUERY_BODY_LIMITS } from '../routes/query-routes.js';
 import type { RequestParameters } from '../request-parameters.js';
 import type { Shares } from '../limits/shares.js';

@@ -5,7 +5,7 @@ import type { Clock, SequencerApi } from '../../../core/ports/ports.js';
 import { NDJSON, RETRY_AGE_HEADER } from '../../../core/format/http/routes.js';
 import { HttpError } from '../../../core/routing/envelope.js';
 import type { HttpLimits } from '../limits/limits.js';
-import type { TimeSlicer } from '../limits/pace.js';
+import type { TimeSlicer } from '../limits/time-slicer.js';
 import { RequestParameters } from '../request-parameters.js';
 import { countLines, parseBatch, type ParsedBatch } from './submission-batch.js';
 import { LINES_AT_ONCE, parseSingle } from './submission.js';

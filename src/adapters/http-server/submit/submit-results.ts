@@ -13,7 +13,7 @@ import {
 } from '../../../core/ports/state-machine.js';
 import type { Height } from '../../../core/protocol/types.js';
 import { HOP_HEADER, RESULT_TIMEOUT_HEADER } from '../../../core/routing/leader-port.js';
-import type { TimeSlicer } from '../limits/pace.js';
+import type { TimeSlicer } from '../limits/time-slicer.js';
 import type { RequestParameters } from '../request-parameters.js';
 
 /** How long a committed item waits for a child that is not working on its lane: the timeout of a small block. */

@@ -32,7 +32,7 @@ import { escapeLineBreaks, jsonLine } from '../json-line.js';
 import type { HttpLimits } from '../limits/limits.js';
 import type { ProcessMetrics } from '../metrics/process-metrics.js';
 import { refuseOtherChain } from '../other-chain.js';
-import type { TimeSlicer } from '../limits/pace.js';
+import type { TimeSlicer } from '../limits/time-slicer.js';
 import type { RecentSubmissions } from './recent-submissions.js';
 import { RequestParameters } from '../request-parameters.js';
 import type { Shares } from '../limits/shares.js';

@@ -37,8 +37,8 @@ export class JournalWriter {
   ) {}
 
   /**
-   * LMDB must have no checkpoint (settle.ts). undefined: its disk has no room for one. Throws STORE_WRITE_FAILED, or
-   * what the file system throws.
+   * LMDB must have no checkpoint (replay-journal.ts). undefined: its disk has no room for one. Throws
+   * STORE_WRITE_FAILED, or what the file system throws.
    */
   static async create(environment: Environment, dir: string): Promise<JournalWriter | undefined> {
     const { bavail, bsize } = fs.statfsSync(dir);

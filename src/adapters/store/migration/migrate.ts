@@ -22,7 +22,7 @@ import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from 
 import { chainPath, markFirstChain, openFirstChain, replaceFirstChain, type FirstChain } from './first-layout.js';
 import { chainsIn, isOfFleet } from './fleet-mark.js';
 import { noStore } from '../journal/checkpoint.js';
-import { replayJournal, type JournalWatcher } from '../journal/settle.js';
+import { replayJournal, type JournalWatcher } from '../journal/replay-journal.js';
 import { countBlocksToRebuild, rebuildLegacyTable } from '../keys/legacy-table.js';
 import { FORMAT_VERSION, heightKey } from '../records/records.js';
 import { rewriteCorrected } from '../integrity/repair-metadata.js';

@@ -6,7 +6,7 @@ import { serverName } from '../../../core/text/server-name.js';
 import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
 import { laneLoad } from '../../../core/inspect/view/sequencers/lane-load.js';
 import type { FindingSummary } from '../../../core/inspect/view/planner/consequences.js';
-import { type AutoRecoveryOutlook } from '../../../core/inspect/view/sequencers/power-cut.js';
+import { type AutoRecoveryOutlook } from '../../../core/inspect/view/sequencers/auto-recovery-outlook.js';
 import { type RestartSafety } from '../../../core/inspect/view/nodes/restart-safety.js';
 import type { SequencerRow } from '../../../core/inspect/view/sequencers/presence.js';
 import type { Data, Line } from '../../output/outputs.js';

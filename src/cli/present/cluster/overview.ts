@@ -5,7 +5,7 @@ import type { GroupSummary } from '../../../core/fleet/groups.js';
 import { LANE_ORDERS, type Overview, type LaneOrder, type LaneRow } from '../../../core/inspect/survey/overview.js';
 import { worstFirst } from '../../../core/inspect/survey/whole.js';
 import type { FindingSummary } from '../../../core/inspect/view/planner/consequences.js';
-import type { AutoRecoveryOutlook } from '../../../core/inspect/view/sequencers/power-cut.js';
+import type { AutoRecoveryOutlook } from '../../../core/inspect/view/sequencers/auto-recovery-outlook.js';
 import type { Data, Line } from '../../output/outputs.js';
 import { allKeys } from '../all-keys.js';
 import type { Result, ResultOf, Table } from '../result.js';

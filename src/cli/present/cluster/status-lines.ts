@@ -16,7 +16,7 @@ import {
   predictAutoRecoveryForAll,
   autoRecoveryOutlookText,
   type AutoRecoveryOutlook,
-} from '../../../core/inspect/view/sequencers/power-cut.js';
+} from '../../../core/inspect/view/sequencers/auto-recovery-outlook.js';
 import {
   marginText,
   restartSafety,

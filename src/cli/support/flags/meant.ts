@@ -1,7 +1,7 @@
 // What did somebody mean who typed words in the wrong order, a flag that does not exist, or a value without its flag?
 // Pure. Nothing is run on a guess: the line is only shown.
 import { masked } from '../../../core/text/redact.js';
-import { equivalentFlags, longForeignFlag } from './habits.js';
+import { equivalentFlags, longForeignFlag } from './other-tool-hints.js';
 import { isNodeList } from './node-url.js';
 import { suggest } from './suggest.js';
 import { shellWord } from '../../../core/errors/step-lines.js';

@@ -19,7 +19,7 @@ import type { Draft } from './draft.js';
 import { laneName, type Damage } from '../errors.js';
 import { chainFolder, type ChainNote } from '../layout/files.js';
 import { absencesOf, childUnserved, headOf, heldOf, missingOf, trimmedGaps } from '../catalog/holdings.js';
-import { CatalogTracker } from './lookout.js';
+import { CatalogTracker } from './catalog-tracker.js';
 import { gapsIn, sizeOf, within, type Range } from '../ranges.js';
 import type { BackupSource } from '../source.js';
 import type { BackupTarget, Watcher } from '../target.js';

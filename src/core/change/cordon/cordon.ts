@@ -11,7 +11,7 @@ import { askAll } from '../../nodes/ask-all.js';
 import { auditChange } from '../../nodes/records/audit-record.js';
 import { rejectIfDenied } from '../../nodes/denied-write.js';
 import { findLane, openFound, type FoundLane } from '../../nodes/discovery/find-lane.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import { sleep } from '../../base/pause.js';
 import type { NodePort } from '../../ports/ports.js';
 import { refused } from '../operator-change.js';

@@ -14,7 +14,7 @@ import { inspectCluster } from '../../inspect/view/inspect.js';
 import { refuseNoAnswer } from '../../inspect/view/nodes/no-answer.js';
 import { absentSequencers, mergePresence, type SequencerRow } from '../../inspect/view/sequencers/presence.js';
 import { findLane, memberViews, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import { refused } from '../operator-change.js';
 import { leadOf, type LaneLead, type SteerOptions } from '../placement/fleet-state.js';
 

@@ -4,7 +4,7 @@ import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { laneAccess } from '../../fleet/lane-access.js';
 import { LANES_AT_ONCE, lanesHeld, MOST_KEYS_JUDGED } from '../../fleet/lanes-held.js';
 import type { OpenCluster } from '../../nodes/discovery/found-cluster.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import type { Freeze } from '../../protocol/freeze.js';
 

@@ -17,7 +17,7 @@ import type { NodeView } from '../../protocol/types.js';
 import { changeRoster, readRoster, type RosterAt } from '../roster/edit-roster.js';
 import { findLane, type FoundLane } from '../../nodes/discovery/find-lane.js';
 import { namesText } from '../../text/names-text.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import {
   changeLanes,
   isForgotten,

@@ -24,7 +24,7 @@ import {
 import { keepRegistry } from '../../fleet/keep-registry.js';
 import type { AwaitedChange } from '../operator-change.js';
 import { namesText } from '../../text/names-text.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import { findLane, memberViews, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
 import { retireLane } from './retire-lane.js';
 import { changeLanes, readRegistry, type RegistryNodes } from '../../fleet/registry.js';

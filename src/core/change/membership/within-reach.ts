@@ -10,7 +10,7 @@ import { hasNoMembers, isSameServer, LANES_AT_ONCE, lanesHeld } from '../../flee
 import type { RegistryNodes } from '../../fleet/registry.js';
 import { clusterIdOf } from '../../format/chain/generation.js';
 import { findLane, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 
 /**
  * `url`: where node `id` is afterwards; null when it is removed. Throws LANE_OUT_OF_REACH. A step back towards the

@@ -10,7 +10,7 @@ import { admittedViews } from '../../nodes/probe.js';
 import type { Random } from '../../ports/ports.js';
 import { sequencerOf, type CallResult, type NodeCall, type NodeView, type Presence } from '../../protocol/types.js';
 import { mergePresence, type SequencerRow } from '../../inspect/view/sequencers/presence.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import { findLane, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
 import { newestRecords, type FleetMember } from '../../fleet/processes.js';
 import type { RegistryNodes } from '../../fleet/registry.js';

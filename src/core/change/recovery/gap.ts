@@ -6,7 +6,7 @@ import type { Seat } from '../../protocol/roster.js';
 import type { Height } from '../../protocol/types.js';
 import { candidatesOf, type Candidate } from './choose-chain.js';
 import { hashAt, topOf } from './evidence.js';
-import type { RecoveryContext } from './scene.js';
+import type { RecoveryContext } from './recovery-context.js';
 import { votingQuorum } from './voting-quorum.js';
 
 export interface Gap {

@@ -5,7 +5,7 @@ import { liveProcesses } from '../../fleet/processes.js';
 import { factOf } from '../../format/heartbeat/presence.js';
 import { PROCESS_LANE } from '../../format/heartbeat/process-lane.js';
 import { parsePost } from '../../format/node-records/roster-text.js';
-import type { RosterReading } from '../../nodes/records/roster-posts.js';
+import type { RosterReading } from '../../nodes/records/roster-heartbeats.js';
 import type { Head, Seat } from '../../protocol/roster.js';
 import { MAX_NUMBER, type Presence } from '../../protocol/types.js';
 import { findLane, memberViews, type LaneAccess } from '../../nodes/discovery/find-lane.js';

@@ -8,7 +8,7 @@ import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 import { summariesIn, type SettingsSummary } from '../../format/node-records/settings-summary.js';
 import { tellAll } from '../../nodes/ask-all.js';
 import type { LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import type { LaneOutcome } from '../every-lane.js';
 import { startStore } from './doubts.js';
 import { blocksText, type Gap } from './gap.js';

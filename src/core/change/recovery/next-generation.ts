@@ -30,7 +30,7 @@ import {
 } from '../../protocol/provenance.js';
 import { reached, serverOf, type Epoch, type Hash, type Height } from '../../protocol/types.js';
 import { firstFreeGeneration, generationsSkipped, losslessRecord } from './roster-evidence.js';
-import type { RecoveryContext } from './scene.js';
+import type { RecoveryContext } from './recovery-context.js';
 import { hasOnlyDumps } from './unseen-blocks.js';
 
 /** A base keeps its lead over the nodes' clocks, so one clock that is far ahead must not give it a large one. */

@@ -9,8 +9,8 @@ import {
   compareStoreChain,
   type NodeChainComparison,
   type ReferenceChain,
-} from './judge-chains.js';
-import type { RecoveryContext } from './scene.js';
+} from './compare-chains.js';
+import type { RecoveryContext } from './recovery-context.js';
 
 export interface NodePlan {
   id: string;

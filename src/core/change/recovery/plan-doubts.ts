@@ -1,12 +1,12 @@
 // The doubts of a recovery that do not come from comparing two chains (docs/PROTOCOL.md section 8). Pure.
 import { advice } from '../../errors/steps.js';
 import { factOf } from '../../format/heartbeat/presence.js';
-import { forkText, describeRosterStore } from '../../nodes/records/roster-posts.js';
+import { forkText, describeRosterStore } from '../../nodes/records/roster-heartbeats.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, passStore, type Doubt } from './doubts.js';
 import { hashAt, type Chain } from './evidence.js';
 import { blocksText, type Gap } from './gap.js';
-import type { RecoveryContext } from './scene.js';
+import type { RecoveryContext } from './recovery-context.js';
 
 export function abandonedBlocks({ storedHeight, head }: Gap): Doubt {
   const holder = { name: 'the abandoned chain', aboveHeight: storedHeight };

@@ -18,7 +18,7 @@ import { digestOfPlan } from './digest.js';
 import { doubt, riskOf, type Doubt } from './doubts.js';
 import { hashAt, topOf, type Chain, type Evidence } from './evidence.js';
 import { storesOnChain, type Gap } from './gap.js';
-import type { ReferenceChain } from './judge-chains.js';
+import type { ReferenceChain } from './compare-chains.js';
 import {
   lastGeneration,
   lastSettings,
@@ -45,7 +45,7 @@ import {
 } from './preconditions.js';
 import { addressWarnings, unlistedMembers } from './remembered-members.js';
 import { rosterDoubts, unreadStores } from './roster-evidence.js';
-import { recoveryContextOf, type RecoveryContext } from './scene.js';
+import { recoveryContextOf, type RecoveryContext } from './recovery-context.js';
 import { twoChainsOf, type TwoChains } from './two-chains.js';
 import {
   afterDumps,

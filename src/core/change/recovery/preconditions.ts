@@ -10,7 +10,7 @@ import { isAbandoned, outdoing, type Candidate, type Chosen } from './choose-cha
 import { blockText, topOf, type AnsweringNode } from './evidence.js';
 import { findGap, type Gap } from './gap.js';
 import { lastSettings } from './next-generation.js';
-import type { RecoveryContext } from './scene.js';
+import type { RecoveryContext } from './recovery-context.js';
 import { whyStandIn } from './stand-ins.js';
 import { votingQuorum } from './voting-quorum.js';
 

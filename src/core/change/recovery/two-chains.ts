@@ -2,7 +2,7 @@
 // (docs/PROTOCOL.md section 8, "Ranking chains"). It decides nothing. Pure.
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { namesText } from '../../text/names-text.js';
-import { describeRosterStore } from '../../nodes/records/roster-posts.js';
+import { describeRosterStore } from '../../nodes/records/roster-heartbeats.js';
 import type { Fork } from '../../protocol/roster.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import type { Candidate } from './choose-chain.js';

@@ -7,8 +7,8 @@ import { beginningOf } from '../../protocol/provenance.js';
 import type { Height } from '../../protocol/types.js';
 import { doubt, READ_STORES, type Doubt } from './doubts.js';
 import { hashAt, topOf, withoutStore, type AnsweringNode } from './evidence.js';
-import type { ReferenceChain } from './judge-chains.js';
-import type { RecoveryContext } from './scene.js';
+import type { ReferenceChain } from './compare-chains.js';
+import type { RecoveryContext } from './recovery-context.js';
 
 /**
  * The height above which an unread store or node may differ from the chosen chain. That is the chain's head, unless a

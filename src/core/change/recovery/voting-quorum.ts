@@ -4,7 +4,7 @@ import { familyOf } from '../../format/chain/generation.js';
 import { incarnationNamed } from '../../protocol/configuration.js';
 import { doubt, type Doubt } from './doubts.js';
 import { hashAt, type AnsweringNode, type Chain } from './evidence.js';
-import type { RecoveryContext } from './scene.js';
+import type { RecoveryContext } from './recovery-context.js';
 
 /** The nodes that vote in the newest generation. Empty if they are fewer than a quorum. */
 export function votingQuorum({ cluster, newest, ours, quorum, configuration }: RecoveryContext): AnsweringNode[] {

@@ -6,7 +6,7 @@ import { factOf } from '../../format/heartbeat/presence.js';
 import { amended, EXIT, SeqError } from '../../errors/errors.js';
 import { advice, seq } from '../../errors/steps.js';
 import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import { LANES_AT_ONCE, lanesHeld } from '../../fleet/lanes-held.js';
 import {
   changeRoster,
@@ -22,7 +22,7 @@ import {
 } from './edit-roster.js';
 import { levelOf, requireLevel } from '../../format/versions/level.js';
 import { pause } from '../../base/pause.js';
-import { absentStores, describeRosterStore, type RosterReading } from '../../nodes/records/roster-posts.js';
+import { absentStores, describeRosterStore, type RosterReading } from '../../nodes/records/roster-heartbeats.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { isMember, isOn } from '../../protocol/roster.js';
 import { laneAccess } from '../../fleet/lane-access.js';

@@ -14,7 +14,7 @@ import {
   RosterHeartbeats,
   describeRosterStore,
   type RosterReading,
-} from '../../nodes/records/roster-posts.js';
+} from '../../nodes/records/roster-heartbeats.js';
 import { configurationText } from '../../protocol/configuration.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import {
@@ -32,7 +32,7 @@ import {
 } from '../../protocol/roster.js';
 import { MAX_NUMBER, type Height } from '../../protocol/types.js';
 import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 import { storesToForget, type KnownRoster } from '../recovery/roster-evidence.js';
 import type { LocalStoreFolder } from '../recovery/read-store.js';

@@ -6,7 +6,7 @@ import { namesText } from '../../text/names-text.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 import { mergePresence, type SequencerRow } from '../../inspect/view/sequencers/presence.js';
 import { findLane, memberViews, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import type { Height } from '../../protocol/types.js';
 
 export interface RetiringStore {

@@ -1,7 +1,7 @@
 // What a store holds of lanes that its process does not run. A fleet's process that starts on nodes without a quorum
 // opens no lane, and the plan of a recovery on another host must still see how far its chains reach.
 import type { LocalStoreFolder } from '../../change/recovery/read-store.js';
-import { headsOf } from '../../change/recovery/unattended.js';
+import { headsOf } from '../../change/recovery/automatic-recovery.js';
 import { entriesOf } from '../../fleet/entries.js';
 import type { Head } from '../../protocol/roster.js';
 

@@ -1,9 +1,9 @@
 // This store's place on the roster (docs/PROTOCOL.md section 8): its identity, and what it has synced of the others.
 // Invariant: `now` changes only after the store has synced it, so that no post says more than survives a power cut.
 import { formatNewer } from '../../format/versions/newer.js';
-import { headsOf } from '../../change/recovery/unattended.js';
+import { headsOf } from '../../change/recovery/automatic-recovery.js';
 import { parseInherited, parsePost, postText } from '../../format/node-records/roster-text.js';
-import { absentStores, describeRosterStore, type RosterReading } from '../../nodes/records/roster-posts.js';
+import { absentStores, describeRosterStore, type RosterReading } from '../../nodes/records/roster-heartbeats.js';
 import type { Random } from '../../ports/ports.js';
 import {
   EMPTY_ROSTER,

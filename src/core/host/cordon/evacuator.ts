@@ -6,7 +6,7 @@ import type { Cordon } from '../../format/heartbeat/cordon.js';
 import { factOf, runsManyLanes } from '../../format/heartbeat/presence.js';
 import type { Sequencer } from '../../lane/sequencer.js';
 import { recordTtl } from '../../nodes/records/announced.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import { pause } from '../../base/pause.js';
 import { backoffMs } from '../../protocol/backoff.js';
 import type { Presence } from '../../protocol/types.js';

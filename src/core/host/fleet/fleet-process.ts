@@ -25,7 +25,7 @@ import { Beats, watchTickMs } from './beats.js';
 import { Mover, type MoverOptions } from './mover.js';
 import { Pace } from './pace.js';
 import { ProcessNodes, type ProcessNodesOptions } from './process-nodes.js';
-import { BlockItemThrottle } from './block-turns.js';
+import { BlockItemThrottle } from './block-item-throttle.js';
 import { KnownProcesses } from './known-processes.js';
 import { Start, type StartOptions } from './start.js';
 

@@ -7,7 +7,7 @@ import { runsManyLanes } from '../../format/heartbeat/presence.js';
 import { BY_PROCESS } from '../../format/heartbeat/process-lane.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { findLane, memberViews, openFound, type LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 
 /** How long a move's new leader waits for the old group to stop the lane. */
 const STOP_TIMEOUT_MS = 30_000;

@@ -5,7 +5,7 @@ import type { HandOver } from '../../ports/schedule.js';
 import { pause } from '../../base/pause.js';
 import type { Clock } from '../../ports/ports.js';
 import { HOST_TIMES } from '../../timings/times.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import { COMES_FIRST, isDue } from '../../fleet/placement.js';
 import type { KnownProcesses } from './known-processes.js';
 

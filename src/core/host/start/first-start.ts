@@ -10,7 +10,7 @@ import type { ClusterIdentity } from '../../ports/ports.js';
 import { pause } from '../../base/pause.js';
 import { bootstrap } from '../../change/init/bootstrap.js';
 import { firstSettings } from './agreed-settings.js';
-import { recoveryStep, storeWithChain } from './held-chain.js';
+import { recoveryStep, storeWithChain } from './stored-chain.js';
 import type { StartPorts, StartSettings } from './ports.js';
 import type { FoundCluster } from '../../nodes/discovery/found-cluster.js';
 import { announceWait } from './wait.js';

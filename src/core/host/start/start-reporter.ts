@@ -16,7 +16,7 @@ import { askAll } from '../../nodes/ask-all.js';
 import { clusterIn, laneOf, readViews, withLanePorts, type LaneNodes } from '../../nodes/discovery/mistaken-init.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import type { NodeCall, NodeView } from '../../protocol/types.js';
-import type { StoreSummary } from './held-chain.js';
+import type { StoreSummary } from './stored-chain.js';
 import type { StartObstacle, StartSettings } from './ports.js';
 
 /** A listed node may be gone for good. A report that stays on it expires. */

@@ -18,7 +18,7 @@ import {
   withWitnesses,
   type Lineage,
 } from '../../nodes/records/lineage.js';
-import { RosterHeartbeats } from '../../nodes/records/roster-posts.js';
+import { RosterHeartbeats } from '../../nodes/records/roster-heartbeats.js';
 import type { NodeView } from '../../protocol/types.js';
 import { readOwnStore, storeDirFor } from './own-store.js';
 import type { RememberedCluster, StartPorts, StartSettings } from './ports.js';

@@ -3,7 +3,7 @@
 import type { ChainStore, Clock, SequencerStatus } from '../../ports/ports.js';
 import { HOST_TIMES } from '../../timings/times.js';
 import type { HostFacts } from '../../format/heartbeat/presence.js';
-import { trimStepFraction, type Bound } from './keep-plan.js';
+import { trimStepFraction, type Bound } from './trim-plan.js';
 
 export interface GrowthOptions {
   bound: Bound | undefined;

@@ -7,7 +7,7 @@ import type { LocksView } from '../../protocol/types.js';
 import { isUnserved, reportForFleet } from '../survey/fleet-report.js';
 import type { Overview } from '../survey/overview.js';
 import type { ScopedReport } from '../survey/scoped-report.js';
-import { addHoldTimes } from '../survey/read-work.js';
+import { addHoldTimes } from '../survey/read-unfinished-work.js';
 import type { ClusterReading, Scope } from '../survey/scope.js';
 import type { InspectedLane } from '../survey/survey.js';
 import { mergePresence, type SequencerRow } from '../view/sequencers/presence.js';

@@ -15,18 +15,18 @@ import { findDelays, longestDelays, type Delay } from '../view/sequencers/delays
 import { isMinCommitted } from '../view/nodes/write-refusal.js';
 import { laneLoad } from '../view/sequencers/lane-load.js';
 import { restartRisk } from '../view/nodes/restart-safety.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import type { LaneList, ListedLane } from './reader.js';
 import type { Coverage, LaneSet } from './survey.js';
 import { judgeWhole, worstFirst } from './whole.js';
 import type { LaneVerdict, Whole } from './whole.js';
 import type { ReportedSettings } from '../view/lane-settings.js';
-import { nodesWithReplacedChain } from '../view/sequencers/power-cut.js';
+import { nodesWithReplacedChain } from '../view/sequencers/auto-recovery-outlook.js';
 import { withServiceFindings } from '../view/service.js';
 import { reportForPattern } from './scoped-report.js';
 import { answeringNodes } from '../history/event-log.js';
-import type { LaneLayout } from './fleet-work.js';
-import { addHoldTimes, layoutOf, readFleetWork } from './read-work.js';
+import type { LaneLayout } from './unfinished-fleet-work.js';
+import { addHoldTimes, layoutOf, readFleetWork } from './read-unfinished-work.js';
 import { factOf } from '../../format/heartbeat/presence.js';
 import { summarizeGroups, type GroupSummary } from '../../fleet/groups.js';
 

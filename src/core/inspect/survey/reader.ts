@@ -15,7 +15,7 @@ import { isOn } from '../../protocol/roster.js';
 import { hasLostQuorum, inspectWithProbes } from '../view/inspect.js';
 import { configurationAmong } from '../../nodes/discovery/membership.js';
 import type { LaneEntry } from '../../fleet/entries.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import { hasNoMembers, isHalfAdded, SCAN_INCOMPLETE, unlistedLanes } from '../../fleet/lanes-held.js';
 import { findLane, openFound, type LaneAccess, type NodeAt } from '../../nodes/discovery/find-lane.js';
 import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
@@ -24,7 +24,7 @@ import { requireQuorum, surveyRegistry, type RegistryNodes } from '../../fleet/r
 import { HangingServers } from './hanging.js';
 import type { LaneSet, InspectedLane, Survey } from './survey.js';
 import { processFindings } from './scoped-report.js';
-import { RosterHeartbeats, type RosterReading } from '../../nodes/records/roster-posts.js';
+import { RosterHeartbeats, type RosterReading } from '../../nodes/records/roster-heartbeats.js';
 import type { SettingsSummary } from '../../format/node-records/settings-summary.js';
 import { readFleetSummaries } from '../../nodes/records/summaries.js';
 import { readStartFacts } from '../view/sequencers/start-facts.js';

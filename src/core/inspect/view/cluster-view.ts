@@ -1,6 +1,6 @@
 // What is known of one cluster after its nodes were asked: each node's answer, the row per node, the leader, the
 // findings and the verdict. This file has only types. model.ts computes them, verdict.ts judges them.
-import type { RosterReading } from '../../nodes/records/roster-posts.js';
+import type { RosterReading } from '../../nodes/records/roster-heartbeats.js';
 import type { NextStep } from '../../errors/steps.js';
 import type { Finding as AnyFinding, Impact, Assessment, Subject } from '../../errors/verdicts.js';
 import type { SequencerRelease } from '../../format/versions/skew.js';
@@ -12,7 +12,7 @@ import type { CordonMarks, ReportedCordon } from './sequencers/cordons.js';
 import type { ReportedWindow } from './dedup-window.js';
 import type { ReportedFreeze } from './freeze.js';
 import type { FaultId } from './text/fault-id.js';
-import type { AutoRecoveryOutlook } from './sequencers/power-cut.js';
+import type { AutoRecoveryOutlook } from './sequencers/auto-recovery-outlook.js';
 import type { MissingService } from '../../fleet/move-needs.js';
 import type { SettingsSummary } from '../../format/node-records/settings-summary.js';
 import type { StartFacts } from '../../format/node-records/start-report.js';

@@ -11,11 +11,11 @@ import { highestAnnounced, type Announced } from '../../nodes/records/announced.
 import { admittedViews } from '../../nodes/probe.js';
 import type { Height, NodeReply, NodeView } from '../../protocol/types.js';
 import { clusterIdOf } from '../../format/chain/generation.js';
-import { RosterHeartbeats, type RosterReading } from '../../nodes/records/roster-posts.js';
+import { RosterHeartbeats, type RosterReading } from '../../nodes/records/roster-heartbeats.js';
 import { newest } from '../../protocol/configuration.js';
 import { commonCluster, markForeign } from '../../nodes/discovery/cluster-name.js';
 import { membershipOf } from '../../nodes/discovery/membership.js';
-import { findLeaderReportingQuorum, hasCommittedSince } from './sequencers/distant-leader.js';
+import { findLeaderReportingQuorum, hasCommittedSince } from './sequencers/leader-evidence.js';
 import { fleetFacts, type SurveyedLane } from './fleet-facts.js';
 import { findForks, hasDivergence } from './nodes/forks.js';
 import { gracePeriodMs, mayBeInFlight } from './nodes/in-flight.js';

@@ -29,7 +29,7 @@ import { proveCommitted, withForks, type Pending } from './nodes/proof.js';
 import { withSummaries } from './sequencers/summaries.js';
 import { judge } from './verdict.js';
 import { canVote } from './nodes/write-refusal.js';
-import { predictAutoRecovery, nodesWithReplacedChain } from './sequencers/power-cut.js';
+import { predictAutoRecovery, nodesWithReplacedChain } from './sequencers/auto-recovery-outlook.js';
 import { startFactsIn, withForeignStores } from './sequencers/start-facts.js';
 
 export function summarize(probed: readonly NodeProbe[], options: SummarizeOptions = {}): ClusterView {

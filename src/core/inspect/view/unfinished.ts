@@ -1,5 +1,5 @@
 // Work that an operator has begun, and that is neither finished nor undone. It changes no verdict. This file has what
-// one lane shows, and survey/fleet-work.ts has what only a comparison of lanes shows. Pure.
+// one lane shows, and survey/unfinished-fleet-work.ts has what only a comparison of lanes shows. Pure.
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { countText, namesText } from '../../text/names-text.js';
 import { advice, blank, seq, type NextStep, type SeqStep, type StepFlags } from '../../errors/steps.js';

@@ -3,7 +3,7 @@
 // results. Replicas of one version, and those that name none, are left to the vote. Pure.
 import type { Rewrite } from '../../ports/state-history.js';
 import type { Height } from '../../protocol/types.js';
-import type { DigestComparison, Peer } from './comparison.js';
+import type { DigestComparison, Peer } from './digest-comparison.js';
 
 /** This replica, and the versions that the children of the others have named. */
 export interface Builds {

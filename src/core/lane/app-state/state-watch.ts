@@ -13,7 +13,7 @@ import { admittedViews, askMembers, leaderOf, type Members, type ProbeResult } f
 import { isOpen, mayLead, type Dispute } from '../../protocol/divergence.js';
 import type { Height, Presence } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
-import { DigestComparison } from './comparison.js';
+import { DigestComparison } from './digest-comparison.js';
 import { DigestTrail } from './digest-trail.js';
 import { HistoryWatch } from './history-watch.js';
 import { contradiction, newcomers, rivals, vouchedUpTo, type Builds } from './peer-history.js';

@@ -2,7 +2,7 @@
 import { MIB } from '../../timings/config.js';
 import type { ConcurrencyLimiter } from '../../ports/snapshots.js';
 import type { HostFacts } from '../../format/heartbeat/presence.js';
-import { createConcurrencyLimiter } from '../../base/in-turns.js';
+import { createConcurrencyLimiter } from '../../base/concurrency.js';
 
 /** Stays free for the key index, snapshots and new blocks. */
 const HEADROOM = { share: 0.2, maxBytes: 1024 * MIB };

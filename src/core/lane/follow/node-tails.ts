@@ -9,7 +9,7 @@ import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 import { parseConfiguration, type Configuration } from '../../protocol/configuration.js';
 import type { Block, EntriesRead, Entry, Epoch, Hash, Height, NodeView } from '../../protocol/types.js';
 import { forgetUpTo, unseenNode, type FollowedNode } from './followed-node.js';
-import { ReadBatcher } from './gathering.js';
+import { ReadBatcher } from './read-batching.js';
 import { PayloadSource, type ProbedHead } from './payload-source.js';
 import { ProvenBlocks, type ProvenBlocksOptions } from './proven-blocks.js';
 

@@ -1,6 +1,6 @@
 // Admits submitted items and queues them for a block: bounded, de-duplicated, each answered exactly once
 // (docs/PROTOCOL.md sections 3 and 6). `committed`: the block is committed and synced (I10). `refused`: the item can be
-// in no block. `unknown`: everything else. proposals.ts takes over once an item is in a block.
+// in no block. `unknown`: everything else. pending-proposals.ts takes over once an item is in a block.
 import { encodedItemSize, keyProblem } from '../../format/chain/items.js';
 import { invariant } from '../../errors/errors.js';
 import type { BatchOrder, CommittedBlock, Item, SubmitOutcome } from '../../ports/ports.js';
@@ -13,8 +13,8 @@ import {
   type OutcomeCallback,
   type InboxEntry,
 } from './inbox-entry.js';
-import { PendingProposals } from './proposals.js';
-import type { QueueTimeLimit } from './queue-time.js';
+import { PendingProposals } from './pending-proposals.js';
+import type { QueueTimeLimit } from './queue-time-limit.js';
 import { Receipts, type InboxClosedReason, type InboxLeadershipState, type ReceiptOptions } from './receipts.js';
 
 export interface InboxOptions extends ReceiptOptions {

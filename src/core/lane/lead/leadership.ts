@@ -18,7 +18,7 @@ import type { Membership } from './membership.js';
 import type { BlockBuilder } from './block-builder.js';
 import type { Renewals } from './term-renewal.js';
 import type { Inbox } from './inbox.js';
-import { describeLeaseLoss } from './end-detail.js';
+import { describeLeaseLoss } from './lease-loss-cause.js';
 import { LinkRates } from './link-rates.js';
 import { TermDriver, type TermHooks } from './term-driver.js';
 import type { Retention } from './retention.js';

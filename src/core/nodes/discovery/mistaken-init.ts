@@ -15,7 +15,7 @@ import { quorumOf } from '../../protocol/quorum.js';
 import type { NodeView } from '../../protocol/types.js';
 import { askAll, type AskOptions } from '../ask-all.js';
 import { commonCluster } from './cluster-name.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 
 const LANES_AT_ONCE = 16;
 

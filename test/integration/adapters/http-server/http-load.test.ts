@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { TimeSlicer, EventLoopCooldown } from '../../../../src/adapters/http-server/limits/pace.js';
+import { TimeSlicer, EventLoopCooldown } from '../../../../src/adapters/http-server/limits/time-slicer.js';
 import { withResults } from '../../../../src/adapters/http-server/submit/submit-results.js';
 import { encodeItems } from '../../../../src/core/format/chain/items.js';
 import { SlowLink, startTcpProxy } from '../../../../src/lab/tcp-proxy.js';

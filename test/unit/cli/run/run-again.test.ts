@@ -9,7 +9,7 @@ import {
   loadLastStart,
   rememberStart,
   runRecordsOnDisk,
-} from '../../../../src/cli/compose/run-memory.js';
+} from '../../../../src/cli/compose/run-last-start.js';
 import { HTTP_PROTECTION, setting } from '../../../../src/cli/config/settings.js';
 import { splitDrops } from '../../../../src/cli/run/again-drops.js';
 import { describeStart, REMEMBERED_SETTINGS } from '../../../../src/cli/run/run-record.js';

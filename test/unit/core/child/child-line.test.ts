@@ -7,7 +7,7 @@ import { RequestParameters } from '../../../../src/adapters/http-server/request-
 import { parseChildLine, readChildLine } from '../../../../src/core/child/child-messages.js';
 import { readInTurns } from '../../../../src/adapters/child/output-turns.js';
 import { shownCommand, shownSpawnError } from '../../../../src/adapters/child/shown-command.js';
-import { TimeSlicer, EventLoopCooldown } from '../../../../src/adapters/http-server/limits/pace.js';
+import { TimeSlicer, EventLoopCooldown } from '../../../../src/adapters/http-server/limits/time-slicer.js';
 import { withResults } from '../../../../src/adapters/http-server/submit/submit-results.js';
 import type { SequencerApi } from '../../../../src/core/ports/ports.js';
 import { hashResults } from '../../../../src/core/format/chain/state-history.js';

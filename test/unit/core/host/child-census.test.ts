@@ -1,7 +1,7 @@
 // Whether a lane has a child, by the presence records of its sequencers.
 import { expect, test } from 'vitest';
 import { HOST_TIMES } from '../../../../src/core/timings/times.js';
-import { hasChildIn, watchChildren } from '../../../../src/core/host/child-census.js';
+import { hasChildIn, watchChildren } from '../../../../src/core/host/child-detection.js';
 import type { NodeView, Presence } from '../../../../src/core/protocol/types.js';
 import { ManualClock } from '../../../support/memory/manual-clock.js';
 

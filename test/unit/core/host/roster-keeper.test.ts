@@ -1,14 +1,14 @@
 // What a store posts and allows while it cannot read the default lane. The test plays that lane and the other posts.
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { postText } from '../../../../src/core/format/node-records/roster-text.js';
-import { RosterSync } from '../../../../src/core/host/auto-recovery/roster-keeper.js';
-import { STORE_LIVENESS_MS } from '../../../../src/core/nodes/records/roster-posts.js';
+import { RosterSync } from '../../../../src/core/host/auto-recovery/roster-sync.js';
+import { STORE_LIVENESS_MS } from '../../../../src/core/nodes/records/roster-heartbeats.js';
 import { EMPTY_ROSTER } from '../../../../src/core/protocol/roster.js';
 import { SimClock } from '../../../sim/sim-clock.js';
 
 const world = vi.hoisted(() => ({ registry: 'kept', trouble: '', asked: 0, posted: 0, roster: {} }));
 
-vi.mock('../../../../src/core/host/auto-recovery/home-lane.js', () => ({
+vi.mock('../../../../src/core/host/auto-recovery/roster-default-lane.js', () => ({
   HomeLane: class {
     withNodes = (use: (nodes: []) => unknown) => use([]);
     follow = async () => ({});
@@ -16,14 +16,14 @@ vi.mock('../../../../src/core/host/auto-recovery/home-lane.js', () => ({
     carries = (members: { url: string }[]) => members[0]!.url === 'home';
   },
 }));
-vi.mock('../../../../src/core/host/auto-recovery/rounds.js', () => ({
+vi.mock('../../../../src/core/host/auto-recovery/recovery-rounds.js', () => ({
   Rounds: class {
     post = { lost: [] };
     turn = async () => undefined;
     ended = async () => undefined;
   },
 }));
-vi.mock('../../../../src/core/nodes/records/roster-posts.js', async (original) => ({
+vi.mock('../../../../src/core/nodes/records/roster-heartbeats.js', async (original) => ({
   ...(await original<object>()),
   RosterPosts: class {
     async exchange(_: unknown, own?: { roster: typeof EMPTY_ROSTER }) {

@@ -1,15 +1,15 @@
 // One store's part in a round of automatic recovery. The plan of a lane is played by the test.
 import { expect, test, vi } from 'vitest';
-import { recoverAutomatically } from '../../../../src/core/change/recovery/unattended.js';
-import { RecoveryRounds } from '../../../../src/core/host/auto-recovery/rounds.js';
-import { laneQuorumStateOf } from '../../../../src/core/host/auto-recovery/survey.js';
+import { recoverAutomatically } from '../../../../src/core/change/recovery/automatic-recovery.js';
+import { RecoveryRounds } from '../../../../src/core/host/auto-recovery/recovery-rounds.js';
+import { laneQuorumStateOf } from '../../../../src/core/host/auto-recovery/lane-quorum-state.js';
 import { EMPTY_ROSTER } from '../../../../src/core/protocol/roster.js';
 
-vi.mock(import('../../../../src/core/change/recovery/unattended.js'), async (original) => ({
+vi.mock(import('../../../../src/core/change/recovery/automatic-recovery.js'), async (original) => ({
   ...(await original()),
   recoverAutomatically: vi.fn(),
 }));
-vi.mock(import('../../../../src/core/host/auto-recovery/survey.js'), async (original) => ({
+vi.mock(import('../../../../src/core/host/auto-recovery/lane-quorum-state.js'), async (original) => ({
   ...(await original()),
   laneQuorumStateOf: vi.fn(),
 }));

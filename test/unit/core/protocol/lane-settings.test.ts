@@ -1,6 +1,6 @@
 // The table of lane settings: the stored text of the releases, and every path that a numeric setting takes.
 import { expect, test } from 'vitest';
-import { readGivenAgreedSettings } from '../../../../src/cli/run/agreed-given.js';
+import { readGivenAgreedSettings } from '../../../../src/cli/run/given-agreed-settings.js';
 import { declarationOf } from '../../../../src/cli/support/flags/settings-table.js';
 import { formatSettingValue } from '../../../../src/core/text/setting-text.js';
 import { changeOfRequest } from '../../../../src/core/nodes/records/requests.js';

@@ -3,7 +3,7 @@
 import { DEFAULT_LANE } from '../../../text/default-lane.js';
 import { namesText } from '../../../text/names-text.js';
 import { advice, seq } from '../../../errors/steps.js';
-import { forkText } from '../../../nodes/records/roster-posts.js';
+import { forkText } from '../../../nodes/records/roster-heartbeats.js';
 import { openForks } from '../../../protocol/roster.js';
 import type { SummarizeOptions } from '../cluster-view.js';
 import type { Facts } from './facts.js';

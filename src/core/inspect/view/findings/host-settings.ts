@@ -4,7 +4,7 @@ import { DEFAULT_LANE } from '../../../text/default-lane.js';
 import { advice, blank, isBlank, restartRunning, seq } from '../../../errors/steps.js';
 import type { NextStep, SeqStep, StepFlags } from '../../../errors/steps.js';
 import { GUARDS, hasBackup, hasChild, type SettingsSummary } from '../../../format/node-records/settings-summary.js';
-import { flagValue } from '../../../nodes/records/retyped-start.js';
+import { flagValue } from '../../../nodes/records/reconstructed-start.js';
 import type { Statement, SummarizeOptions } from '../cluster-view.js';
 import type { FaultId } from '../text/fault-id.js';
 import { isRunning, type AbsentSequencer, type SequencerRow } from '../sequencers/presence.js';

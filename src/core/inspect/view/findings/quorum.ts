@@ -4,7 +4,7 @@ import { IF_MEMBERS_CHANGED } from '../../../errors/remedies.js';
 import { advice, type NextStep } from '../../../errors/steps.js';
 import { isNearEnd } from '../../../protocol/types.js';
 import type { NodeRow, Statement, SummarizeOptions } from '../cluster-view.js';
-import { findLeaderReportingQuorum } from '../sequencers/distant-leader.js';
+import { findLeaderReportingQuorum } from '../sequencers/leader-evidence.js';
 import { deleteEpoch } from '../nodes/epochs.js';
 import { deniedNext, locksUsOut } from '../nodes/no-answer.js';
 import { mention } from '../text/statements.js';
@@ -24,7 +24,7 @@ import {
   serverFaults,
   type Facts,
 } from './facts.js';
-import { nodesUnreached } from './reach.js';
+import { nodesUnreached } from './reachability.js';
 import { reviveNodes, undoByHand } from './revive.js';
 import { observed, type Observation } from './topic.js';
 import { RECOVER, RECOVER_FROM_STORE } from './intents.js';

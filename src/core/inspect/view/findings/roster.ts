@@ -8,12 +8,12 @@ import {
   STORE_LIVENESS_MS,
   describeRosterStore,
   type RosterReading,
-} from '../../../nodes/records/roster-posts.js';
+} from '../../../nodes/records/roster-heartbeats.js';
 import { parseConfiguration, type Member } from '../../../protocol/configuration.js';
 import { quorumOf } from '../../../protocol/quorum.js';
 import { isMember, isOn, openForks, type Seat } from '../../../protocol/roster.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
-import { LATE_HEARTBEAT_MS } from '../sequencers/power-cut.js';
+import { LATE_HEARTBEAT_MS } from '../sequencers/auto-recovery-outlook.js';
 import { hasLostWrites, idsOf, isSilent, list, members, nodeFaults, startStopped, type Facts } from './facts.js';
 import { verb } from '../text/words.js';
 import { observed, type Declarations, type Observation, type Reason, type Topic } from './topic.js';

@@ -4,7 +4,7 @@ import { groupBy } from '../../../base/group-by.js';
 import { advice, blank, essential, restartRunning, seq, type NextStep } from '../../../errors/steps.js';
 import { producerText } from '../../../protocol/producers.js';
 import { wrongClockText } from '../../../nodes/node-clocks.js';
-import { flagValue } from '../../../nodes/records/retyped-start.js';
+import { flagValue } from '../../../nodes/records/reconstructed-start.js';
 import type { LeaderRow } from '../cluster-view.js';
 import { pendingStatements } from '../nodes/pending-text.js';
 import { isRunning, type SequencerRow } from '../sequencers/presence.js';

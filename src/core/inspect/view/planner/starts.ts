@@ -6,7 +6,7 @@ import type { AdviceStep, NextStep, SeqStep, StepFlags } from '../../../errors/s
 import { codeOfLastWord } from '../../../format/heartbeat/final-record.js';
 import { GUARDS } from '../../../format/node-records/settings-summary.js';
 import { isStillWaiting, type SeenReport } from '../../../format/node-records/start-report.js';
-import { reconstructStart } from '../../../nodes/records/retyped-start.js';
+import { reconstructStart } from '../../../nodes/records/reconstructed-start.js';
 import { list, runStep, type Facts } from '../findings/facts.js';
 import type { Restart } from '../findings/intents.js';
 import { rosterOf } from '../findings/known-stores.js';

@@ -1,14 +1,14 @@
 // What the sequencers say about themselves, merged over all nodes. Of each sequencer, the newest record wins. The
 // records say nothing about leadership. Pure.
 import { DEFAULT_LANE } from '../../../text/default-lane.js';
-import type { RosterReading } from '../../../nodes/records/roster-posts.js';
+import type { RosterReading } from '../../../nodes/records/roster-heartbeats.js';
 import type { Launch } from '../../../errors/launch.js';
 import type { LoadSummary } from '../../../ports/load.js';
 import { currentLoad } from '../../../format/heartbeat/load-summary.js';
 import { levelKnownBy, levelOf, releasesFor } from '../../../format/versions/level.js';
 import { factOf, runsManyLanes, type SequencerFacts } from '../../../format/heartbeat/presence.js';
 import { summaryOf, type SettingsSummary } from '../../../format/node-records/settings-summary.js';
-import { isUnconfiguredReason } from '../../../format/heartbeat/unready-words.js';
+import { isUnconfiguredReason } from '../../../format/heartbeat/unready-reasons.js';
 import { expiresAsRecordsDo, recordTtl } from '../../../nodes/records/announced.js';
 import type { Dispute } from '../../../protocol/divergence.js';
 import type { Height, NodeView, Presence } from '../../../protocol/types.js';

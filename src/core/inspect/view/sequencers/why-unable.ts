@@ -8,7 +8,7 @@ import {
   withLastWords,
 } from '../../../format/heartbeat/child-report.js';
 import { codeOfLastWord } from '../../../format/heartbeat/final-record.js';
-import { isLockedOutReason } from '../../../format/heartbeat/unready-words.js';
+import { isLockedOutReason } from '../../../format/heartbeat/unready-reasons.js';
 import { mayLead } from '../../../protocol/divergence.js';
 import type { Statement } from '../cluster-view.js';
 import type { FaultId } from '../text/fault-id.js';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { peersToAsk } from '../../../../../src/core/change/recovery/unattended.js';
+import { peersToAsk } from '../../../../../src/core/change/recovery/automatic-recovery.js';
 import { recovererOf, type Answer } from '../../../../../src/core/protocol/roster.js';
 import { laneNames } from '../../../../../src/lab/plan.js';
 

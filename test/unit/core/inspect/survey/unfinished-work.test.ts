@@ -9,7 +9,7 @@ import {
   findMoves,
   findPartialChanges,
   type LaneLayout,
-} from '../../../../../src/core/inspect/survey/fleet-work.js';
+} from '../../../../../src/core/inspect/survey/unfinished-fleet-work.js';
 import { reportForLane, reportForPattern } from '../../../../../src/core/inspect/survey/scoped-report.js';
 import { buildReport, laneFindings } from '../../../../../src/core/inspect/view/planner/cluster-report.js';
 import { reportCordons } from '../../../../../src/core/inspect/view/sequencers/cordons.js';

@@ -11,7 +11,7 @@ import { oneLane, readLane, type LaneOptions } from '../../../../../src/core/ins
 import { CHECKS, type CheckName } from '../../../../../src/core/inspect/view/check-answer.js';
 import type { ReasonCode } from '../../../../../src/core/inspect/view/cluster-view.js';
 import { FINDINGS, TOPICS } from '../../../../../src/core/inspect/view/findings/registry.js';
-import { STATES } from '../../../../../src/core/inspect/view/findings/states.js';
+import { STATES } from '../../../../../src/core/inspect/view/findings/state-divergence.js';
 import { observed, type Observation } from '../../../../../src/core/inspect/view/findings/topic.js';
 import { withServiceFindings } from '../../../../../src/core/inspect/view/service.js';
 import { portOf, stillClock, type Made } from '../../../../support/made-states.js';

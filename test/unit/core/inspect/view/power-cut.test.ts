@@ -8,11 +8,11 @@ import {
   predictAutoRecovery,
   predictAutoRecoveryForAll,
   nodesWithReplacedChain,
-} from '../../../../../src/core/inspect/view/sequencers/power-cut.js';
+} from '../../../../../src/core/inspect/view/sequencers/auto-recovery-outlook.js';
 import { withWaiting } from '../../../../../src/core/inspect/view/sequencers/presence.js';
 import { subjectFields } from '../../../../../src/core/format/node-records/event-record.js';
 import { madeAnew } from '../../../../../src/core/format/chain/generation.js';
-import type { SeenHeartbeat } from '../../../../../src/core/nodes/records/roster-posts.js';
+import type { SeenHeartbeat } from '../../../../../src/core/nodes/records/roster-heartbeats.js';
 import { configurationText, firstConfiguration } from '../../../../../src/core/protocol/configuration.js';
 import { EMPTY_ROSTER } from '../../../../../src/core/protocol/roster.js';
 import { withoutRetired } from '../../../../../src/core/inspect/view/findings/known-stores.js';

@@ -1,8 +1,8 @@
 // Whose state counts when replicas differ (protocol/divergence.ts), and how the first difference is found in their
-// records (lane/app-state/comparison.ts).
+// records (lane/app-state/digest-comparison.ts).
 import { describe, expect, test } from 'vitest';
 import { readStateRecord, writeStateRecord } from '../../../../../src/core/format/heartbeat/state-record.js';
-import { DigestComparison } from '../../../../../src/core/lane/app-state/comparison.js';
+import { DigestComparison } from '../../../../../src/core/lane/app-state/digest-comparison.js';
 import { DigestTrail } from '../../../../../src/core/lane/app-state/digest-trail.js';
 import {
   judgeState,

@@ -4,12 +4,12 @@
 // answers in time rules that out.
 import { HttpExchange, transferMs, type CallStep, type HttpAnswer } from '../net/http-call.js';
 import { formatTarget, RETRY_AGE_HEADER, ROUTES, type RouteQuery } from '../format/http/routes.js';
-import type { SequencerProbeResult } from '../sequencer-api/probes.js';
+import type { SequencerProbeResult } from '../sequencer-api/sequencer-probes.js';
 import type { RemoteStatus } from '../sequencer-api/sequencer-client.js';
 import { CLIENT_ROUTES } from '../sequencer-api/sequencer-routes.js';
 import { ageMsOf, type SendTime } from './attempts.js';
 import { STATUS_MS, type Credentials, type Sequencers } from './sequencers.js';
-import { isRequestLost } from './turns.js';
+import { isRequestLost } from './balancer-rotation.js';
 
 export interface RequestTiming {
   /** The least limit on each step of a probe. */

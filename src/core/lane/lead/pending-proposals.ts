@@ -4,7 +4,7 @@ import type { CommittedBlock, Item, SubmitOutcome } from '../../ports/ports.js';
 import type { Epoch, Hash, Height } from '../../protocol/types.js';
 import { producerRefusal, notLeaderRefusal, type InboxEntry } from './inbox-entry.js';
 import type { ReceiptOptions, Receipts } from './receipts.js';
-import { RefusalCache } from './refusals.js';
+import { RefusalCache } from './refusal-cache.js';
 
 interface Proposal {
   height: Height;

@@ -5,10 +5,10 @@ import { HOST_TIMES } from '../../timings/times.js';
 import { headOnNodes } from '../../change/roster/edit-roster.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 import { findLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import { leastOf, openForks, resolvingForks, type Roster } from '../../protocol/roster.js';
 import { MAX_NUMBER } from '../../protocol/types.js';
-import { laneQuorumStateOf } from './survey.js';
+import { laneQuorumStateOf } from './lane-quorum-state.js';
 
 export class RosterResolver {
   private nextAt = 0;

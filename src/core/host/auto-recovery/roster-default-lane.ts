@@ -20,7 +20,7 @@ import { quorumOf } from '../../protocol/quorum.js';
 import { isOn, type Roster } from '../../protocol/roster.js';
 import type { HostPorts } from '../ports.js';
 import type { StoredRegistry } from '../registry/stored-registry.js';
-import { laneQuorumStateOf, type LaneQuorumState } from './survey.js';
+import { laneQuorumStateOf, type LaneQuorumState } from './lane-quorum-state.js';
 
 export class RosterDefaultLane {
   access: LaneAccess;

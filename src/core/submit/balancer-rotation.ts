@@ -3,7 +3,7 @@
 // on further probes. Their number changes until a request gets through: with one less than the balancer has sequencers,
 // the request goes to the one that gave the status.
 import type { HttpAnswer } from '../net/http-call.js';
-import { hostOf } from '../sequencer-api/probes.js';
+import { hostOf } from '../sequencer-api/sequencer-probes.js';
 
 /** The most sequencers behind one address that are provided for. */
 export const MAX_BALANCED_SEQUENCERS = 8;

@@ -3,7 +3,7 @@ import { shellWord } from '../../../errors/step-lines.js';
 import { advice, shellLine } from '../../../errors/steps.js';
 import { describeNodeProblem } from '../../../format/heartbeat/node-problems.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
-import { findLeaderReportingQuorum } from '../sequencers/distant-leader.js';
+import { findLeaderReportingQuorum } from '../sequencers/leader-evidence.js';
 import { locksUsOut } from '../nodes/no-answer.js';
 import { canVote } from '../nodes/write-refusal.js';
 import { idsOf, isAtClientLimit, letIn, list, members, nodeFaults, type Facts } from './facts.js';

@@ -19,7 +19,7 @@ import {
 import { askAll } from '../ask-all.js';
 import { rejectIfDenied } from '../denied-write.js';
 import { ForeignHeartbeats } from './foreign-heartbeats.js';
-import { verifyHeartbeats } from './intact-posts.js';
+import { verifyHeartbeats } from './verify-heartbeats.js';
 
 /** A store runs when it has renewed its post within this time. */
 export const STORE_LIVENESS_MS = 3000;

@@ -2,7 +2,7 @@
 // interrupted between the two leaves it on in the lanes only, and then nothing recovers a power cut. Pure.
 import { DEFAULT_LANE } from '../../../text/default-lane.js';
 import { advice, seq, type NextStep } from '../../../errors/steps.js';
-import type { RosterReading } from '../../../nodes/records/roster-posts.js';
+import type { RosterReading } from '../../../nodes/records/roster-heartbeats.js';
 import { isMember, isOn } from '../../../protocol/roster.js';
 import { observed, type Declarations, type Topic } from './topic.js';
 

@@ -10,7 +10,14 @@ import { newest } from '../../protocol/configuration.js';
 import type { NodeView } from '../../protocol/types.js';
 import { newestFirst, type AuditRecord } from '../history/audit-log.js';
 import type { UnfinishedWork } from '../view/unfinished.js';
-import { authorOf, findDrains, findMoves, findPartialChanges, lanesToCompare, type LaneLayout } from './fleet-work.js';
+import {
+  authorOf,
+  findDrains,
+  findMoves,
+  findPartialChanges,
+  lanesToCompare,
+  type LaneLayout,
+} from './unfinished-fleet-work.js';
 
 interface ReadOptions {
   limitMs: number;

@@ -1,5 +1,5 @@
 // `seq run --keep`: trims the lanes of the host's store to its bound, and says why when it cannot (docs/DISK.md). Where
-// to cut is decided by keep-plan.ts, and what must stay by needed-blocks.ts.
+// to cut is decided by trim-plan.ts, and what must stay by needed-blocks.ts.
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { SeqError } from '../../errors/errors.js';
 import type { ChainStore, Clock, RegistryCopy } from '../../ports/ports.js';
@@ -9,7 +9,7 @@ import { groupOfStore, runsElsewhere } from '../../fleet/old-copies.js';
 import type { HostFacts } from '../../format/heartbeat/presence.js';
 import type { Sequencer } from '../../lane/sequencer.js';
 import type { Height } from '../../protocol/types.js';
-import { planTrim, type Bound, type ChainToTrim, type TrimPoint } from './keep-plan.js';
+import { planTrim, type Bound, type ChainToTrim, type TrimPoint } from './trim-plan.js';
 import { KEEP_REASONS, type LowestNeededBlock, type NeededBlocks } from './needed-blocks.js';
 import type { HostLog } from '../../ports/log.js';
 

@@ -1,6 +1,6 @@
 // Answers `Expect: 100-continue`. The client library sends this header to learn that its connection is alive, and does
-// not wait with its body (submit/watched-post.ts). A separate `100 Continue` would cost both sides a system call and a
-// wake-up for every request, so a request that is answered quickly gets it in the same write as its response.
+// not wait with its body (submit/monitored-request.ts). A separate `100 Continue` would cost both sides a system call
+// and a wake-up for every request, so a request that is answered quickly gets it in the same write as its response.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { FastifyInstance } from 'fastify';
 

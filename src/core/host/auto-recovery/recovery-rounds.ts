@@ -11,17 +11,17 @@ import type { LocalStoreFolder } from '../../change/recovery/read-store.js';
 import type { LaneText } from '../../protocol/types.js';
 import { findLane, memberViews, type FoundLane } from '../../nodes/discovery/find-lane.js';
 import { namesText } from '../../text/names-text.js';
-import { mapConcurrently } from '../../base/in-turns.js';
+import { mapConcurrently } from '../../base/concurrency.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 import {
   checkedHeadsOf,
   headsOf,
   recoverAutomatically,
   handOldMembersToLeader,
-} from '../../change/recovery/unattended.js';
+} from '../../change/recovery/automatic-recovery.js';
 import { entriesOf } from '../../fleet/entries.js';
 import { clusterIdOf, generationOf } from '../../format/chain/generation.js';
-import { absentStores, describeRosterStore, type RosterReading } from '../../nodes/records/roster-posts.js';
+import { absentStores, describeRosterStore, type RosterReading } from '../../nodes/records/roster-heartbeats.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import {
   answering,
@@ -36,9 +36,9 @@ import {
 } from '../../protocol/roster.js';
 import type { HostParts } from '../lane-source.js';
 import type { RosterStore } from '../ports.js';
-import type { RosterDefaultLane } from './home-lane.js';
+import type { RosterDefaultLane } from './roster-default-lane.js';
 import type { OwnMembership } from './own-membership.js';
-import { generationShown, membersLeftBehind, laneQuorumStateOf } from './survey.js';
+import { generationShown, membersLeftBehind, laneQuorumStateOf } from './lane-quorum-state.js';
 
 /** What a lane's sequencer calls a node that answers and does not count. */
 const FORGETFUL: readonly string[] = ['pristine', 'wiped', 'restarted', 'damaged', 'admitting'];

@@ -7,7 +7,7 @@ import { MIB } from '../../../core/timings/config.js';
 import { paceChunks } from './body.js';
 import { unavailable } from '../../../core/routing/envelope.js';
 import { laneInPath } from '../lanes.js';
-import type { TimeSlicer } from './pace.js';
+import type { TimeSlicer } from './time-slicer.js';
 import { routeAt } from '../route-lookup.js';
 
 /** Requests that wait behind another one on their connection. Their refusals make Node stop reading from it. */

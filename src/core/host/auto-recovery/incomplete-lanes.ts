@@ -2,7 +2,7 @@
 // them, a power cut needs a person, and `seq status` says so.
 import type { Clock } from '../../ports/ports.js';
 import { HOST_TIMES } from '../../timings/times.js';
-import { headsOf } from '../../change/recovery/unattended.js';
+import { headsOf } from '../../change/recovery/automatic-recovery.js';
 import { entriesOf } from '../../fleet/entries.js';
 import { lacksBlocks, leastOf, type Roster } from '../../protocol/roster.js';
 import type { RosterStore } from '../ports.js';

@@ -6,7 +6,7 @@ import { advice, seq } from '../../errors/steps.js';
 import type { ChainStore } from '../../ports/ports.js';
 import { HOST_TIMES } from '../../timings/times.js';
 import { findLane, memberViews, type NodeAt } from '../../nodes/discovery/find-lane.js';
-import { headsOf } from '../../change/recovery/unattended.js';
+import { headsOf } from '../../change/recovery/automatic-recovery.js';
 import { clusterIdOf, generationOf } from '../../format/chain/generation.js';
 import { RECORD_TTL_MS } from '../../nodes/records/announced.js';
 import { lineageOf } from '../../nodes/records/lineage.js';
@@ -18,7 +18,7 @@ import {
   RosterHeartbeats,
   describeRosterStore,
   type RosterReading,
-} from '../../nodes/records/roster-posts.js';
+} from '../../nodes/records/roster-heartbeats.js';
 import type { AgreedSettings } from '../../protocol/configuration.js';
 import {
   isGivenUp,
@@ -37,11 +37,11 @@ import type { HostParts } from '../lane-source.js';
 import type { RosterStore } from '../ports.js';
 import { storeFromElsewhere } from '../start/store-origin.js';
 import { provenFork } from './fork-report.js';
-import { RosterDefaultLane } from './home-lane.js';
-import { IncompleteLanes } from './lacking-lanes.js';
-import { RosterResolver } from './lane-review.js';
+import { RosterDefaultLane } from './roster-default-lane.js';
+import { IncompleteLanes } from './incomplete-lanes.js';
+import { RosterResolver } from './roster-resolver.js';
 import { OwnMembership } from './own-membership.js';
-import { NO_MEMBER, NO_ROSTER, RecoveryRounds } from './rounds.js';
+import { NO_MEMBER, NO_ROSTER, RecoveryRounds } from './recovery-rounds.js';
 
 const KEEP_STORE = advice('keep this store unchanged, because it may hold the only copy of acknowledged items');
 

@@ -4,7 +4,7 @@ import { DEFAULT_LANE } from '../../../text/default-lane.js';
 import { namesText } from '../../../text/names-text.js';
 import { HOST_TIMES } from '../../../timings/times.js';
 import { replaces } from '../../../format/chain/generation.js';
-import { absentStores, type RosterReading } from '../../../nodes/records/roster-posts.js';
+import { absentStores, type RosterReading } from '../../../nodes/records/roster-heartbeats.js';
 import { isMember, isOn, openForks } from '../../../protocol/roster.js';
 import type { FaultId } from '../text/fault-id.js';
 import { verb } from '../text/words.js';
