@@ -56,7 +56,7 @@ export const FAULTS = {
   'fence-follows-clocks': [
     ['change/recovery/next-generation.ts', '[fenceAbove, BigInt(roster?.fence ?? 0), ...floors]', '[fenceAbove]'],
   ],
-  'empty-store-joins': [['host/auto-recovery/roster-sync.ts', 'return this.home.isWhole;', 'return true;']],
+  'empty-store-joins': [['host/auto-recovery/roster-sync.ts', 'return this.home.hasVotingQuorum;', 'return true;']],
   'drill-starts': [['host/start/store-origin.ts', 'if (!stored?.lineages.length) return true;', 'return true;']],
   'drill-leaves-trace': [['host/start/preflight.ts', 'held?.isFromElsewhere === false', 'held']],
   'drill-heartbeat-merged': [['nodes/records/roster-heartbeats.ts', "originOf(post) === 'local'", 'true']],

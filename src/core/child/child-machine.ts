@@ -475,7 +475,7 @@ export class ChildMachine implements StateMachine {
 
   private watchDelay(): void {
     const { clock, ackMs = DEFAULT_TIMEOUTS.ackMs } = this.options;
-    const { oldestUnacked: owed } = this.feed;
+    const owed = this.feed.oldestUnacked;
     this.cancelDelayCheck();
     if (owed === undefined || this.state.phase !== 'up') return;
     const why = `block ${owed.height} has waited for more than ${ackMs} ms to be acknowledged by the child process`;

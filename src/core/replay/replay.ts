@@ -245,7 +245,7 @@ class Replay {
   /** A sequencer would restart the child at this point, and try again with a longer timeout. */
   private watchSlowBlock(): void {
     const { options } = this;
-    const { oldestUnacked: owed } = this.feed;
+    const owed = this.feed.oldestUnacked;
     this.cancelSlowWarning();
     if (owed === undefined) return;
     const firstMs = applyTimeoutMs(owed.items, 0, options);

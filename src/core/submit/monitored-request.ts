@@ -43,7 +43,7 @@ export interface LivenessPolicy {
 }
 
 export const REQUEST_TIMING: RequestTiming = { statusMs: STATUS_MS, connectMs: 1000, attemptMs: 30_000, watchMs: 500 };
-const MOST_STRETCH = 16;
+const MAX_TIMEOUT_FACTOR = 16;
 const EXPECTATION_FAILED = 417;
 
 export class MonitoredRequest {
@@ -107,7 +107,7 @@ export class MonitoredRequest {
     const { url, route, query, body, contentType, timing, firstAttempt } = this.post;
     const { method } = ROUTES[route];
     const { maxReplyBytes } = CLIENT_ROUTES[route];
-    const { confirmations, timeoutFactor: stretch } = uplink;
+    const { confirmations, timeoutFactor } = uplink;
     const headers: Record<string, string> = { 'content-type': contentType };
     if (firstAttempt) headers[RETRY_AGE_HEADER] = String(ageMsOf(firstAttempt));
     // The body does not wait for the confirmation.
@@ -130,8 +130,8 @@ export class MonitoredRequest {
       method,
       body,
       headers,
-      limitMs: stretch * (timing.attemptMs + transferMs(uplink.bytes)),
-      connectMs: stretch * probes.timeoutMsFor(url, timing.connectMs),
+      limitMs: timeoutFactor * (timing.attemptMs + transferMs(uplink.bytes)),
+      connectMs: timeoutFactor * probes.timeoutMsFor(url, timing.connectMs),
       sliding: true,
       onStep,
       maxReplyBytes,
@@ -139,7 +139,7 @@ export class MonitoredRequest {
     const answer = await this.#exchange.answer;
     uplink.bytes -= body.length;
     if (answer.outcome !== 'answered') {
-      if (answer.timedOut) uplink.timeoutFactor = Math.min(MOST_STRETCH, 2 * stretch);
+      if (answer.timedOut) uplink.timeoutFactor = Math.min(MAX_TIMEOUT_FACTOR, 2 * timeoutFactor);
       return answer;
     }
     const tookMs = performance.now() - this.sentAt;

@@ -204,7 +204,8 @@ export function forgettingWarnings(known: KnownRoster | undefined): string[] {
   const forgotten = storesToForget(known);
   if (forgotten.length === 0) return [];
   const [risk] = forkWarnings(forgotten, { roster: known, posts: known.posts ?? [] });
-  const forgets = `after this recovery, automatic recovery no longer waits for ${namesText(forgotten.map(describeRosterStore))}`;
+  const names = namesText(forgotten.map(describeRosterStore));
+  const forgets = `after this recovery, automatic recovery no longer waits for ${names}`;
   return [
     ...(known.originals?.length ? [IF_COPIES] : []),
     risk === undefined ? forgets : `${forgets}; ${risk}. ${IF_DRILL}`,

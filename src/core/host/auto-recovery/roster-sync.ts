@@ -298,8 +298,8 @@ export class RosterSync {
       if (seat === undefined || this.loggedForeign.has(id)) continue;
       this.loggedForeign.add(id);
       const text =
-        `ignoring ${describeRosterStore({ id, ...seat })}, because its generation ${lineage.generation} began on other ` +
-        'servers; stop that sequencer, and check its node list';
+        `ignoring ${describeRosterStore({ id, ...seat })}, because its generation ${lineage.generation} began on ` +
+        'other servers; stop that sequencer, and check its node list';
       this.host.ports.log.line('warn', text, { event: 'roster', store: id });
     }
   }

@@ -203,7 +203,8 @@ export class StoreTrimmer {
     const cause = by === 'child' && over.sequencer?.snapshots?.keptForRollbackFrom === from ? 'rollback' : by;
     const dormant = bound.unit === 'bytes' ? this.describeDormant() : '';
     // It has no numbers that change: every lane announces a new text.
-    const text = `more than --keep ${bound.text}; old blocks cannot be deleted, because ${KEEP_REASONS[cause]}${dormant}`;
+    const reason = `${KEEP_REASONS[cause]}${dormant}`;
+    const text = `more than --keep ${bound.text}; old blocks cannot be deleted, because ${reason}`;
     if (text === facts.overBound) return;
     facts.overBound = text;
     facts.overBoundBy = cause;

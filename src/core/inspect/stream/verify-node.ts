@@ -115,8 +115,8 @@ export class NodeProof {
         this.found(
           entry.height - 1,
           'HOLE',
-          `no block at ${formatHeightRange('height', expected, entry.height - 1)}, although the node has trimmed only ` +
-            `up to height ${view.floor}`,
+          `no block at ${formatHeightRange('height', expected, entry.height - 1)}, although the node has ` +
+            `trimmed only up to height ${view.floor}`,
           expected,
         );
       if (entry.height === view.floor + 1 && entry.parent !== view.floorHash) {

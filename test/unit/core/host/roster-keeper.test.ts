@@ -9,23 +9,23 @@ import { SimClock } from '../../../sim/sim-clock.js';
 const world = vi.hoisted(() => ({ registry: 'kept', trouble: '', asked: 0, posted: 0, roster: {} }));
 
 vi.mock('../../../../src/core/host/auto-recovery/roster-default-lane.js', () => ({
-  HomeLane: class {
+  RosterDefaultLane: class {
     withNodes = (use: (nodes: []) => unknown) => use([]);
     follow = async () => ({});
-    keepRegistry = async () => world.registry;
-    carries = (members: { url: string }[]) => members[0]!.url === 'home';
+    updateStoredRegistry = async () => world.registry;
+    isOnSameServers = (members: { url: string }[]) => members[0]!.url === 'home';
   },
 }));
 vi.mock('../../../../src/core/host/auto-recovery/recovery-rounds.js', () => ({
-  Rounds: class {
-    post = { lost: [] };
+  RecoveryRounds: class {
+    heartbeatFields = { lost: [] };
     turn = async () => undefined;
     ended = async () => undefined;
   },
 }));
 vi.mock('../../../../src/core/nodes/records/roster-heartbeats.js', async (original) => ({
   ...(await original<object>()),
-  RosterPosts: class {
+  RosterHeartbeats: class {
     async exchange(_: unknown, own?: { roster: typeof EMPTY_ROSTER }) {
       if (own !== undefined) world.posted = own.roster.asked;
       const roster = own?.roster ?? world.roster;
