@@ -1,7 +1,7 @@
 // @module-tag slow
 // A fleet that a release has divided into groups goes on. The released program wrote its data (grouped-fleet.ts).
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { RELEASES } from '../../scripts/releases.mjs';
+import { NINTH, RELEASES } from '../../scripts/releases.mjs';
 import { eventually } from '../support/patience.js';
 import { root } from '../support/spawn-seq.js';
 import {
@@ -18,7 +18,7 @@ import { CORDONED, GROUPED_FLEET, readGroups } from './grouped-fleet.js';
 import { restoreNodes } from './node-dump.js';
 import { PATIENT, routesOf, Stage } from './stage.js';
 
-/** Each store of the new group may have 0 (unknown) as the epoch of a block from before the move. */
+/** In the recording of 0.8.0, one store of the new group has 0 (unknown) as the epoch of a block from before the move. */
 function allowUnknownEpochs(blocks: Block[]) {
   const newEpoch = blocks.at(-1)!.epoch;
   return blocks.map((block) =>
@@ -49,7 +49,7 @@ describe.each(RELEASES.filter((commit) => hasData(commit, GROUPED_FLEET)))('the 
       for (const { name, submissions, blocks } of data.lanes) {
         const routes = routesOf(address, name);
         for (const one of submissions) expect(placesOf(await receiptsOf(routes, one))).toEqual(placesOf(one.receipts));
-        const expected = name === 'moved' ? allowUnknownEpochs(blocks) : blocks;
+        const expected = commit === NINTH && name === 'moved' ? allowUnknownEpochs(blocks) : blocks;
         await eventually(async () => expect(await blocksOf(routes, blocks.length)).toMatchObject(expected));
       }
       expect(JSON.stringify(lines())).not.toContain('STORE_DAMAGED');
