@@ -11,7 +11,7 @@ const config = {
   commands: commands.map((command) => ({
     ...command,
     async load() {
-      const path = new URL(`../../src/commands/${command.id.replaceAll(':', '/')}`, import.meta.url).pathname;
+      const path = new URL(`../../../../src/commands/${command.id.replaceAll(':', '/')}`, import.meta.url).pathname;
       return (await import(existsSync(`${path}.ts`) ? `${path}.ts` : `${path}/index.ts`)).default;
     },
   })),

@@ -110,4 +110,4 @@ test('noColor and noInput of the config file → they apply on a terminal', () =
 });
 
 test('docs/SETTINGS.md is generated from the table', () =>
-  expect(settingsPage()).toMatchFileSnapshot('../../docs/SETTINGS.md'));
+  expect(settingsPage()).toMatchFileSnapshot('../../../../docs/SETTINGS.md'));

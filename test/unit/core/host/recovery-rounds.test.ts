@@ -94,7 +94,7 @@ test('waiting: one of two lanes is back, and the other waits for the same reason
       cluster: 'c',
       own: { now: { id: 'b', joined: true, round: 1, roster } },
       store: { folder: () => ({ lanes: ['t'], chainOf: () => ({ cluster: 'c.1', head: () => ({ height: 1 }) }) }) },
-      home: { found: { members: [] }, keepRegistry: async () => 'lost' },
+      home: { found: { members: [] }, updateStoredRegistry: async () => 'lost' },
       renewing: (asking: unknown) => asking,
     } as never,
   );
