@@ -7,7 +7,7 @@ import { openTarget } from '../src/cli/compose/backups.js';
 import { eachAhead } from '../src/core/backup/ahead.js';
 import type { BackupTarget } from '../src/core/backup/target.js';
 import { startTcpProxy } from '../src/lab/tcp-proxy.js';
-import { prune, watcher } from '../test/support/backups.js';
+import { prune, watcher } from '../test/support/states/backups.js';
 import { BUCKET, bucketVariables, startS3Server, weed } from '../test/support/servers/s3-server.js';
 import { SteadyBackup } from './backup/made.js';
 import { requestsOfRound } from './backup/requests.js';

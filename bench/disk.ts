@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { PrivateCluster, type PrivateClusterOptions } from '../src/lab/private-cluster.js';
-import { ChainMaker } from '../test/support/blocks.js';
+import { ChainMaker } from '../test/support/states/blocks.js';
 import { openStore } from '../test/support/store/open-store.js';
 import { interleave, timed } from './harness/rounds.js';
 import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';

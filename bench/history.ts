@@ -1,7 +1,7 @@
 // Is an old cluster as quick to operate as a new one? Each operation runs on an aged store, with this build and with
 // the previous release.
 import { join } from 'node:path';
-import { AgedCluster } from '../test/support/aged-cluster.js';
+import { AgedCluster } from '../test/support/states/aged-cluster.js';
 import { buildPreviousRelease } from './harness/previous-release.js';
 import { atMost, type Bench, type Goal, type Measuring } from './harness/words.js';
 import { backUp, recover, reportCost, restart, restore, STALE_NODE, type Cost } from './history/operations.js';

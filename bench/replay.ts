@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline';
 import { appliedOf, lineOf, parseChildLine } from '../src/core/child/child-messages.js';
 import { encodeItems } from '../src/core/format/chain/items.js';
 import { hashResults } from '../src/core/format/chain/state-history.js';
-import { ChainMaker } from '../test/support/blocks.js';
+import { ChainMaker } from '../test/support/states/blocks.js';
 import { openStore } from '../test/support/store/open-store.js';
 import { interleave } from './harness/rounds.js';
 import { atLeast, type Bench, type Measuring } from './harness/words.js';

@@ -10,7 +10,7 @@ import { familyOf } from '../src/core/format/chain/generation.js';
 import { mergePresence } from '../src/core/inspect/view/sequencers/presence.js';
 import { laneNames } from '../src/lab/plan.js';
 import { PrivateCluster, type PrivateClusterOptions } from '../src/lab/private-cluster.js';
-import { ChainMaker, keyed } from '../test/support/blocks.js';
+import { ChainMaker, keyed } from '../test/support/states/blocks.js';
 import { timed } from './harness/rounds.js';
 import { median } from './harness/statistics.js';
 import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';

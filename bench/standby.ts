@@ -1,6 +1,6 @@
 // How long does it take to replace a machine of an old cluster, with this build and with the previous release?
 import { join } from 'node:path';
-import { AgedCluster } from '../test/support/aged-cluster.js';
+import { AgedCluster } from '../test/support/states/aged-cluster.js';
 import { buildPreviousRelease } from './harness/previous-release.js';
 import { atMost, type Bench, type Measuring } from './harness/words.js';
 import { FIGURES, measureCopy, reportCopy, type Copy } from './history/new-standby.js';

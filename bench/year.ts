@@ -1,5 +1,5 @@
 // The operations of `history` and `standby` on the blocks of a whole year, with this build alone. It needs 10 GB of disk.
-import { AgedCluster } from '../test/support/aged-cluster.js';
+import { AgedCluster } from '../test/support/states/aged-cluster.js';
 import { atMost, type Bench } from './harness/words.js';
 import { measureCopy, reportCopy } from './history/new-standby.js';
 import { backUp, recover, reportCost, restart, STALE_NODE } from './history/operations.js';

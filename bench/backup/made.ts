@@ -15,8 +15,8 @@ import type { CommittedBlock, Item } from '../../src/core/ports/ports.js';
 import type { SnapshotSource } from '../../src/core/ports/snapshots.js';
 import { encodeManifest } from '../../src/core/format/chain/snapshot.js';
 import { configurationText } from '../../src/core/protocol/configuration.js';
-import { configurationAt, watcher } from '../../test/support/backups.js';
-import { ChainMaker, keyed } from '../../test/support/blocks.js';
+import { configurationAt, watcher } from '../../test/support/states/backups.js';
+import { ChainMaker, keyed } from '../../test/support/states/blocks.js';
 
 export const laneNames = (count: number): string[] => Array.from({ length: count }, (_, at) => `tile-${at + 1}`);
 

@@ -1,7 +1,7 @@
 // A sequencer with an empty store joins a leader that has an aged one, while one caller submits items.
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { AgedCluster, AgedSequencer } from '../../test/support/aged-cluster.js';
+import type { AgedCluster, AgedSequencer } from '../../test/support/states/aged-cluster.js';
 import { quantile } from '../harness/statistics.js';
 import type { Measuring } from '../harness/words.js';
 import { usage } from '../support/process.js';

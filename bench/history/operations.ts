@@ -1,7 +1,7 @@
 // The operations that are timed on an aged store. Each leaves no sequencer running.
 import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { AgedCluster } from '../../test/support/aged-cluster.js';
+import type { AgedCluster } from '../../test/support/states/aged-cluster.js';
 import type { Goal, Measuring } from '../harness/words.js';
 import { peakMb, usage } from '../support/process.js';
 import { runNode } from '../support/program.js';

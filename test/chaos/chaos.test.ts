@@ -3,7 +3,7 @@
 // every commit. `npm run test:long` runs ten minutes, as does `seq chaos --duration 10m`.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { runChaosCommand, seedOfCommit } from '../support/chaos.js';
+import { runChaosCommand, seedOfCommit } from '../support/stories/chaos.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 import { schemaProblems } from '../support/schemas.js';
 

@@ -1,8 +1,8 @@
 // Kills either side at random points of a new sequencer's copy. The new store also loses its page cache.
 import { mkdirSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { AgedCluster } from '../support/aged-cluster.js';
-import { digestOfStore, reuseKey, statusAt } from '../support/backfill.js';
+import { AgedCluster } from '../support/states/aged-cluster.js';
+import { digestOfStore, reuseKey, statusAt } from '../support/states/backfill.js';
 import { LoopDisk, NO_LOOP_DISK } from '../support/store/loop-disk.js';
 import { eventually, until } from '../support/patience.js';
 import { scaled } from '../support/scale.js';

@@ -13,8 +13,8 @@ import { folderTarget } from '../../src/adapters/backup/folder-target.js';
 import { snapshotFolder } from '../../src/adapters/snapshot/folder.js';
 import { LaneStores } from '../../src/adapters/store/lane-stores.js';
 import { openStoreFolder } from '../../src/adapters/store/lmdb-reader.js';
-import { configurationAt, damagesIn, watcher } from '../support/backups.js';
-import { ChainMaker, keyed } from '../support/blocks.js';
+import { configurationAt, damagesIn, watcher } from '../support/states/backups.js';
+import { ChainMaker, keyed } from '../support/states/blocks.js';
 import { scaled } from '../support/scale.js';
 import { bin, environment, newHome } from '../support/spawn-seq.js';
 

@@ -1,7 +1,7 @@
 // Chaos for minutes, with a seed of this commit: plain; five nodes with TLS and children; a fleet of 100 lanes;
 // groups with moves and power cuts; state machines with results and reads.
 import { expect, test } from 'vitest';
-import { runChaosCommand, seedOfCommit } from '../support/chaos.js';
+import { runChaosCommand, seedOfCommit } from '../support/stories/chaos.js';
 import { scaled, scaledTimeout } from '../support/scale.js';
 
 const durationOf = (minutes: number): string => `${scaled(60 * minutes, 30)}s`;

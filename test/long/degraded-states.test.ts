@@ -9,7 +9,7 @@ import { hangDisk, mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
 import { laneNames } from '../../src/lab/plan.js';
 import { startTcpProxy, type TcpProxy } from '../../src/lab/tcp-proxy.js';
 import { withLab, type Lab, type LabOptions } from '../support/lab.js';
-import { loadStatus, startOpenLoad, starve } from '../support/slowness.js';
+import { loadStatus, startOpenLoad, starve } from '../support/states/slowness.js';
 import { eventually, until } from '../support/patience.js';
 
 const CHILD = ['--', process.execPath, fileURLToPath(new URL('../support/children/apply-child.mjs', import.meta.url))];

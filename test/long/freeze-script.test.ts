@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { builtRelease, SIXTH } from '../../scripts/releases.mjs';
 import { answerOf } from '../released/stage.js';
-import { openFreezeSite } from '../support/freeze-site.js';
+import { openFreezeSite } from '../support/stories/freeze-site.js';
 import { scaled, scaledTimeout } from '../support/scale.js';
 
 const GIVE_UP_MS = 60_000;

@@ -6,7 +6,7 @@ import { DEFAULT_TIMING } from '../../src/core/timings/config.js';
 import { declarationOf } from '../../src/core/inspect/view/findings/registry.js';
 import { loadText } from '../../src/core/inspect/view/sequencers/lane-load.js';
 import { withLab, type Lab, type LabOptions } from '../support/lab.js';
-import { loadStatus, startOpenLoad, type OpenLoad } from '../support/slowness.js';
+import { loadStatus, startOpenLoad, type OpenLoad } from '../support/states/slowness.js';
 import { until } from '../support/patience.js';
 import { scaled } from '../support/scale.js';
 

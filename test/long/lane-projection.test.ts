@@ -1,6 +1,6 @@
 // A pattern of 1,000 lanes in PostgreSQL.
 import { test } from 'vitest';
-import { checkProjection } from '../support/lane-projection.js';
+import { checkProjection } from '../support/stories/lane-projection.js';
 import { hasPostgres } from '../support/servers/postgres.js';
 import { scaled } from '../support/scale.js';
 

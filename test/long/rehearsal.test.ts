@@ -1,6 +1,6 @@
 // The short form of the rehearsal's stories on real processes (docs/PROOF.md).
 import { expect, test } from 'vitest';
-import { rehearse } from '../support/rehearse.js';
+import { rehearse } from '../support/stories/rehearse.js';
 import { scaled } from '../support/scale.js';
 
 const MINUTES = scaled(30);

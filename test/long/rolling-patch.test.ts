@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { laneNames } from '../../src/lab/plan.js';
 import { startPrometheus } from '../support/servers/prometheus.js';
-import { rollingPatch, underKeyedLoad } from '../support/rolling-patch.js';
+import { rollingPatch, underKeyedLoad } from '../support/stories/rolling-patch.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const LIMIT_MS = 900_000;

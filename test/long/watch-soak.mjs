@@ -1,5 +1,5 @@
 // Draws changing frames of `seq watch`, and prints the heap in MB after each tenth. Arguments: FRAMES LANES.
-import { as, fleet } from '../support/fleet-overview.js';
+import { as, fleet } from '../support/states/fleet-overview.js';
 import { WatchScreen } from '../support/terminal/watch-screen.js';
 
 const [frames = 0, lanes = 0] = process.argv.slice(2).map(Number);

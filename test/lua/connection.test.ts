@@ -13,7 +13,7 @@ import { freePort } from '../../src/lab/free-port.js';
 import { makeCertificates } from '../support/network/certificates.js';
 import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { A, chain, lead, LIMIT, must, nodeOf, openNode, picture, plainClient, write } from './fixture.js';
-import { askInfo } from '../support/node-info.js';
+import { askInfo } from '../support/states/node-info.js';
 
 /** Only a call that hangs is later than its limit by this much. */
 const SLACK_MS = 60_000;

@@ -9,7 +9,7 @@ import { RedisNode } from '../../src/adapters/redis/node.js';
 import { LinePool } from '../../src/adapters/redis/shared/lines.js';
 import { redisMajor, startRedis, type RedisServer } from '../support/servers/redis-server.js';
 import { A, bootstrap, chain, IDENTITY, lead, LIMIT, must, openNode, plainClient, TTL, write } from './fixture.js';
-import { askInfo } from '../support/node-info.js';
+import { askInfo } from '../support/states/node-info.js';
 
 const closers: (() => unknown)[] = [];
 afterEach(async () => {

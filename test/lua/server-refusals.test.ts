@@ -21,7 +21,7 @@ import {
   TTL,
   write,
 } from './fixture.js';
-import { askInfo } from '../support/node-info.js';
+import { askInfo } from '../support/states/node-info.js';
 
 const blocks = chain(5);
 const at = (height: number): Block => blocks[height - 1] as Block;

@@ -7,7 +7,7 @@ import { UnusedCluster } from '../../src/core/change/recovery/unused-cluster.js'
 import { findFirstTermBlockers, readViews } from '../../src/core/nodes/discovery/mistaken-init.js';
 import type { NodeCall } from '../../src/core/protocol/types.js';
 import { applyCall, emptyNodeState, newNodeState, type MemoryNodeState } from '../support/memory/memory-node.js';
-import { reportCall } from '../support/start-reports.js';
+import { reportCall } from '../support/states/start-reports.js';
 import { exploreProcesses, NODE_IDS, type Open, type ProcessConfig } from './processes.js';
 
 const AT = { cluster: 'new.1', genesis: '0'.repeat(64) };

@@ -24,7 +24,7 @@ import { httpLimits } from '../../src/adapters/http-server/limits/limits.js';
 import { startHttpServer, type HttpServer } from '../support/network/http-server.js';
 import { runToCompletion } from '../../src/core/ports/interruptible.js';
 import { parseLines, parseSingle } from '../../src/adapters/http-server/submit/submission.js';
-import { ChainMaker, keyed } from '../support/blocks.js';
+import { ChainMaker, keyed } from '../support/states/blocks.js';
 import { FakeSequencer } from '../support/memory/fake-sequencer.js';
 
 const limits = httpLimits(4096);

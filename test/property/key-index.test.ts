@@ -12,9 +12,9 @@ import { LaneStores } from '../../src/adapters/store/lane-stores.js';
 import type { LmdbStore } from '../../src/adapters/store/lmdb-store.js';
 import { downgrade } from '../../src/adapters/store/migration/migrate.js';
 import { itemDigest } from '../../src/core/format/chain/items.js';
-import { ChainMaker, keyed } from '../support/blocks.js';
+import { ChainMaker, keyed } from '../support/states/blocks.js';
 import { eventually } from '../support/patience.js';
-import { tombstoneOf } from '../support/backups.js';
+import { tombstoneOf } from '../support/states/backups.js';
 
 const fingerprints = vi.hoisted(() => ({ bytes: 12 }));
 vi.mock(import('../../src/adapters/store/keys/fingerprint.js'), async (original) => {

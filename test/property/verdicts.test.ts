@@ -41,7 +41,7 @@ import {
   stillClock,
   TTL_MS,
   type Made,
-} from '../support/made-states.js';
+} from '../support/states/made-states.js';
 import { checkResult } from '../../src/cli/present/cluster/check.js';
 import { historyResult } from '../../src/cli/present/cluster/history.js';
 import { runChecks } from '../../src/core/inspect/report/check-read.js';

@@ -1,7 +1,7 @@
 // @module-tag slow
 // Stories with trimming, backups and lost stores (docs/PROOF.md), on fixed seeds. They check I20.
 import { expect, test } from 'vitest';
-import { rehearse } from '../support/rehearse.js';
+import { rehearse } from '../support/stories/rehearse.js';
 
 test('a machine is lost while the standby is stopped → every receipt stays, or status has warned', async () => {
   // In the last three, all nodes restart and forget the standby before the leader restarts.

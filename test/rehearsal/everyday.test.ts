@@ -1,7 +1,7 @@
 // @module-tag slow
 // Stories of everyday faults (docs/PROOF.md), on fixed seeds.
 import { expect, test } from 'vitest';
-import { rehearse } from '../support/rehearse.js';
+import { rehearse } from '../support/stories/rehearse.js';
 
 const FAILED_BEFORE = {
   'the fleet dies before it has announced itself in the default lane': 275,

@@ -2,7 +2,7 @@
 // Stories of the obedient operator (docs/PROOF.md), on fixed seeds.
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { rehearse } from '../support/rehearse.js';
+import { rehearse } from '../support/stories/rehearse.js';
 import { FAULTS } from './faults.mjs';
 import { WRITTEN_STORIES } from './written-stories.js';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { open } from 'lmdb';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { RELEASES } from '../../scripts/releases.mjs';
-import { statusAt } from '../support/backfill.js';
+import { statusAt } from '../support/states/backfill.js';
 import { eventually } from '../support/patience.js';
 import { root } from '../support/spawn-seq.js';
 import { BACKFILLING_STORE, HELD_AT, JOINER, SOURCE, storeOf } from './backfilling-store.js';

@@ -1,7 +1,7 @@
 // What release 0.8.0 added to a store: the key log, and the record of an unfinished backfill. This writes them with a
 // release, and backfilling-store.test.ts opens them with today's program.
 import { expect } from 'vitest';
-import { statusAt } from '../support/backfill.js';
+import { statusAt } from '../support/states/backfill.js';
 import { startGate } from '../support/network/feed-gate.js';
 import { eventually } from '../support/patience.js';
 import { blocksOf, receiptsOf, type BackfillingStoreData, type Submission } from './data.js';

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { builtRelease, EIGHTH, releasedBin } from '../../scripts/releases.mjs';
 import { saveCursor } from '../../src/client/lane-feed.js';
 import * as current from '../../src/index.js';
-import { LONG_MS } from '../support/fleet-operator.js';
+import { LONG_MS } from '../support/stories/fleet-operator.js';
 import { afterTest, flagsOf, redis } from '../support/live-sequencers.js';
 import { eventually } from '../support/patience.js';
 import { startSequencer } from '../support/sequencer-process.js';

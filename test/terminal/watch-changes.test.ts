@@ -3,7 +3,7 @@
 // less, a later generation. What they say is what a new `seq status` says.
 import { spawn } from 'node:child_process';
 import { afterEach, expect, test } from 'vitest';
-import { untilHeartbeatsArrive } from '../support/heartbeats.js';
+import { untilHeartbeatsArrive } from '../support/states/heartbeats.js';
 import type { Lab } from '../support/lab.js';
 import { withLab } from '../support/lab.js';
 import { startRedis } from '../support/servers/redis-server.js';

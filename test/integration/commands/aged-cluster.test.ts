@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { AgedCluster, type AgedSequencer } from '../../support/aged-cluster.js';
+import { AgedCluster, type AgedSequencer } from '../../support/states/aged-cluster.js';
 import { eventually } from '../../support/patience.js';
 
 const BLOCKS = 40_000;

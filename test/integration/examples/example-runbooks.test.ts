@@ -5,7 +5,7 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '../../support/patience.js';
-import { rollingPatch, underKeyedLoad } from '../../support/rolling-patch.js';
+import { rollingPatch, underKeyedLoad } from '../../support/stories/rolling-patch.js';
 import { bin, environment, newHome, root, runSeq } from '../../support/spawn-seq.js';
 import { Redis } from 'ioredis';
 

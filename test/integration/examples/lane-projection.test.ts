@@ -2,7 +2,7 @@
 // A pattern of lanes in PostgreSQL. test/long runs the same story with 1,000 lanes.
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { checkProjection, CONSUMER } from '../../support/lane-projection.js';
+import { checkProjection, CONSUMER } from '../../support/stories/lane-projection.js';
 import { hasPostgres } from '../../support/servers/postgres.js';
 
 test('the consumer → at most 40 lines', () => {

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { untilHeartbeatsExpire } from '../../support/heartbeats.js';
+import { untilHeartbeatsExpire } from '../../support/states/heartbeats.js';
 import { until } from '../../support/patience.js';
 
 const PROGRAM = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));

@@ -9,7 +9,7 @@ import { headOf } from '../../../src/core/backup/catalog/holdings.js';
 import { BackupWriter } from '../../../src/core/backup/save/save.js';
 import { BackedSnapshots } from '../../../src/core/backup/layout/snapshots.js';
 import type { BackupTarget } from '../../../src/core/backup/target.js';
-import { memoryTarget, watcher } from '../../support/backups.js';
+import { memoryTarget, watcher } from '../../support/states/backups.js';
 import type { Disks } from './disks.js';
 import type { Life } from './time.js';
 

@@ -9,7 +9,7 @@ import { ChildHost } from '../../../src/core/child/child-host.js';
 import { execProducer } from '../../../src/core/child/exec.js';
 import type { LoadProgress } from '../../../src/core/child/load-progress.js';
 import { SimClock } from '../../sim/sim-clock.js';
-import { ChainMaker } from '../../support/blocks.js';
+import { ChainMaker } from '../../support/states/blocks.js';
 import { MemoryStore } from '../../support/memory/memory-store.js';
 
 const REPLIES = { open: 'opened', committed: 'ack', produce: 'block', query: 'answer', snapshot: 'snapshotted' };

@@ -7,7 +7,7 @@ import { applyProducer } from '../../../src/core/child/apply.js';
 import { ChildHost } from '../../../src/core/child/child-host.js';
 import { describeTimeout, FLUSH_HINT, requestOf } from '../../../src/core/child/timeouts.js';
 import { SimClock } from '../../sim/sim-clock.js';
-import { ChainMaker, text } from '../../support/blocks.js';
+import { ChainMaker, text } from '../../support/states/blocks.js';
 
 const REPLIES: Record<string, string> = { open: 'opened', committed: 'ack', snapshot: 'snapshotted' };
 

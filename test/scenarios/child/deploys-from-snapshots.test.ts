@@ -7,7 +7,7 @@ import { replayLane, type Source } from '../../../src/core/replay/replay-lanes.j
 import { childFindings } from '../../../src/core/inspect/view/findings/children.js';
 import { stateFindings } from '../../../src/core/inspect/view/findings/state-divergence.js';
 import { systemClock } from '../../../src/core/base/system-clock.js';
-import { Deployment } from '../../support/deployment.js';
+import { Deployment } from '../../support/stories/deployment.js';
 import { virtualChild, type Build } from '../../support/memory/virtual-child.js';
 import { CLUSTER } from '../../support/memory/virtual-cluster.js';
 

@@ -3,7 +3,7 @@
 // (docs/EXEC.md, "History", "Ready" and "Timers").
 import { expect, test } from 'vitest';
 import { stateFindings } from '../../../src/core/inspect/view/findings/state-divergence.js';
-import { Deployment } from '../../support/deployment.js';
+import { Deployment } from '../../support/stories/deployment.js';
 import type { Build } from '../../support/memory/virtual-child.js';
 import { seededRandom } from '../../support/memory/virtual-cluster.js';
 

@@ -1,7 +1,7 @@
 // What a failed snapshot costs (docs/EXEC.md, "A failed snapshot"). The sequencers run in virtual time.
 import { expect, test } from 'vitest';
 import { SnapshotBackoff } from '../../../src/core/child/snapshot-backoff.js';
-import { Deployment } from '../../support/deployment.js';
+import { Deployment } from '../../support/stories/deployment.js';
 
 const features = ['query', 'snapshot'];
 const epochOf = (lane: Deployment) => lane.leader?.sequencer.status().epoch;

@@ -1,7 +1,7 @@
 // A bit that flips between a node and a sequencer must not make a correct child look diverged.
 import { expect, test } from 'vitest';
 import type { NodeView } from '../../../src/core/protocol/types.js';
-import { Deployment } from '../../support/deployment.js';
+import { Deployment } from '../../support/stories/deployment.js';
 
 const HISTORY_DIGEST = /(?<=\[\d+,"\w{12}",")[^"]/;
 const STATE_PRINT = /(?<="prints":\[\[\d+,")[^"]/;

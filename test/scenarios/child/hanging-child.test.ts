@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { applyProducer } from '../../../src/core/child/apply.js';
 import { ChildHost } from '../../../src/core/child/child-host.js';
 import { stepsAfter } from '../../../src/core/format/heartbeat/child-report.js';
-import { ChainMaker, text } from '../../support/blocks.js';
+import { ChainMaker, text } from '../../support/states/blocks.js';
 import { ManualClock } from '../../support/memory/manual-clock.js';
 import { MemoryStore } from '../../support/memory/memory-store.js';
 import { virtualChild } from '../../support/memory/virtual-child.js';

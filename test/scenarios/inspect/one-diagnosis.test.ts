@@ -4,7 +4,7 @@
 import { describe, expect, test } from 'vitest';
 import { drawTable } from '../../../src/cli/present/draw-table.js';
 import { checkResult } from '../../../src/cli/present/cluster/check.js';
-import { statusResultOf } from '../../support/status-result.js';
+import { statusResultOf } from '../../support/states/status-result.js';
 import { planResult } from '../../../src/cli/present/stream/repair.js';
 import { diffResult } from '../../../src/cli/present/stream/stream-diff.js';
 import { matrixResult } from '../../../src/cli/present/stream/stream-matrix.js';
@@ -27,7 +27,7 @@ import { inspectWithProbes } from '../../../src/core/inspect/view/inspect.js';
 import { renderOnce } from '../../../src/tui/once.js';
 import { LaneSource } from '../../../src/tui/sources/lane-source.js';
 import { themeOf } from '../../../src/tui/terminal/theme.js';
-import { stillClock } from '../../support/made-states.js';
+import { stillClock } from '../../support/states/made-states.js';
 import { MemoryNode, type MemoryServer } from '../../support/memory/memory-node.js';
 import { IDENTITY, seededRandom, VirtualCluster } from '../../support/memory/virtual-cluster.js';
 

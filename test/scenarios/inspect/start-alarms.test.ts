@@ -1,6 +1,6 @@
 // The alarms of a sequencer that starts name what is wrong, and nothing else.
 import { expect, test } from 'vitest';
-import { Deployment } from '../../support/deployment.js';
+import { Deployment } from '../../support/stories/deployment.js';
 import type { Build } from '../../support/memory/virtual-child.js';
 import { VirtualCluster, type VirtualSequencer } from '../../support/memory/virtual-cluster.js';
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { SeqError } from '../../../src/core/errors/errors.js';
 import { stepTexts } from '../../../src/core/errors/step-lines.js';
-import { statusResultOf } from '../../support/status-result.js';
+import { statusResultOf } from '../../support/states/status-result.js';
 import { readHistory } from '../../../src/core/inspect/history/history.js';
 import { inspectCluster } from '../../../src/core/inspect/view/inspect.js';
 import { restartSafety } from '../../../src/core/inspect/view/nodes/restart-safety.js';

@@ -6,7 +6,7 @@ import type { ChainStore, Item, SubmitOutcome } from '../../../src/core/ports/po
 import { applyProducer } from '../../../src/core/child/apply.js';
 import { ChildHost } from '../../../src/core/child/child-host.js';
 import { execProducer } from '../../../src/core/child/exec.js';
-import { ChainMaker, keyed, text } from '../../support/blocks.js';
+import { ChainMaker, keyed, text } from '../../support/states/blocks.js';
 import { ManualClock } from '../../support/memory/manual-clock.js';
 import { TimedChild, type Behaviour } from '../../support/children/timed-child.js';
 import { IDENTITY } from '../../support/memory/virtual-cluster.js';

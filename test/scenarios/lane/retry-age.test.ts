@@ -7,7 +7,7 @@ import { stepsForAllLanes } from '../../../src/core/inspect/view/planner/lane-st
 import { AgreedWindow } from '../../../src/core/lane/agreed-window.js';
 import { parseConfiguration } from '../../../src/core/protocol/configuration.js';
 import { checkRetryAge } from '../../../src/core/lane/lead/retry-age.js';
-import { keyed } from '../../support/blocks.js';
+import { keyed } from '../../support/states/blocks.js';
 import { MemoryStore } from '../../support/memory/memory-store.js';
 import { CLUSTER, VirtualCluster } from '../../support/memory/virtual-cluster.js';
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { CommittedBlock } from '../../../src/core/ports/ports.js';
 import { followHead } from '../../../src/core/read/tail-follow.js';
 import { readRetained } from '../../../src/core/read/tail-retained.js';
-import { ChainMaker } from '../../support/blocks.js';
+import { ChainMaker } from '../../support/states/blocks.js';
 import {
   cloneNodeState,
   emptyNodeState,

@@ -2,7 +2,7 @@
 // One wrong flag on one host, for every setting, and the planned changes that must stay quiet (settings/stories.ts).
 import { expect, test } from 'vitest';
 import { SETTINGS } from '../../../src/cli/support/flags/settings-table.js';
-import { rehearse } from '../../support/rehearse.js';
+import { rehearse } from '../../support/stories/rehearse.js';
 import { ROWS } from './rows.js';
 
 test('settings: every setting has a row that says what a mistake in it does', () => {

@@ -4,7 +4,7 @@ import type { CommittedBlock } from '../../../src/core/ports/ports.js';
 import { applyProducer } from '../../../src/core/child/apply.js';
 import { ChildHost } from '../../../src/core/child/child-host.js';
 import { execProducer } from '../../../src/core/child/exec.js';
-import { ChainMaker, text } from '../../support/blocks.js';
+import { ChainMaker, text } from '../../support/states/blocks.js';
 import { Prng } from '../random.js';
 import { SimClock } from '../sim-clock.js';
 import { SimChild, Trace } from './child.js';

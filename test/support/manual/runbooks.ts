@@ -10,9 +10,9 @@ import { waitUntil } from '../../../src/lab/processes.js';
 import { runBatch, type Answer } from '../batch-seq.js';
 import { ChainWriter } from '../store/chain-writer.js';
 import { shellWords } from './command-lines.js';
-import { untilHeartbeatsArrive } from '../heartbeats.js';
+import { untilHeartbeatsArrive } from '../states/heartbeats.js';
 import { startRedis, type RedisServer } from '../servers/redis-server.js';
-import { starve } from '../slowness.js';
+import { starve } from '../states/slowness.js';
 import { environment, newHome, root } from '../spawn-seq.js';
 
 interface Step {

@@ -3,7 +3,7 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import type { CommittedBlock, Item } from '../../../src/core/ports/ports.js';
 import { FORMAT_LEVEL } from '../../../src/core/format/versions/level.js';
 import { parseConfiguration, type Configuration } from '../../../src/core/protocol/configuration.js';
-import { ChainMaker } from '../blocks.js';
+import { ChainMaker } from '../states/blocks.js';
 import { openStore } from './open-store.js';
 
 const BLOCKS_PER_TERM = 100_000;

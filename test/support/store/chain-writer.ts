@@ -2,7 +2,7 @@
 // blocks on the given nodes through the real port.
 import type { CommittedBlock, Item, NodePort } from '../../../src/core/ports/ports.js';
 import type { ReplyTo, NodeCall } from '../../../src/core/protocol/types.js';
-import { ChainMaker } from '../blocks.js';
+import { ChainMaker } from '../states/blocks.js';
 
 const LIMIT_MS = 60_000;
 /** Longer than any test: nothing renews the lease between two writes, however slow the commands in between are. */

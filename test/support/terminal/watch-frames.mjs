@@ -1,7 +1,7 @@
 // Prints, as JSON, the frames of a tour through `seq watch`, and the widths of the characters that it may have to draw.
 import stringWidth from 'string-width';
 import { renderOnce } from '../../../src/tui/once.js';
-import { as, fleet } from '../fleet-overview.js';
+import { as, fleet } from '../states/fleet-overview.js';
 import { HEALTHY, WatchScreen } from './watch-screen.js';
 
 const WIDE = '日本語 ⌚ ❤️ 👍🏽 👩‍👩‍👧 🇩🇪 1️⃣ é ─│●';

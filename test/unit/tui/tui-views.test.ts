@@ -13,7 +13,7 @@ import { reduce } from '../../../src/tui/model/lane.js';
 import { loadSample } from '../../../src/tui/model/load.js';
 import { currentPage, type WatchSetup } from '../../../src/tui/model/state.js';
 import { widthOf } from '../../../src/tui/text.js';
-import { as, fleet } from '../../support/fleet-overview.js';
+import { as, fleet } from '../../support/states/fleet-overview.js';
 import { HEALTHY, WatchScreen } from '../../support/terminal/watch-screen.js';
 import { entry, start } from '../../support/terminal/watch-states.js';
 

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { ChainMaker, keyed } from '../../../support/blocks.js';
+import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { openStore } from '../../../support/store/open-store.js';
 import { BUCKET, bucketVariables, startS3Server, weed } from '../../../support/servers/s3-server.js';
 import { newHome, runSeq } from '../../../support/spawn-seq.js';

@@ -12,7 +12,7 @@ import { s3Settings } from '../../../../src/adapters/backup/s3-settings.js';
 import { openS3Target } from '../../../../src/adapters/backup/s3-target.js';
 import { holdsAny, type BackupTarget } from '../../../../src/core/backup/target.js';
 import { systemClock } from '../../../../src/core/base/system-clock.js';
-import { watcher } from '../../../support/backups.js';
+import { watcher } from '../../../support/states/backups.js';
 
 let dir: string;
 let endpoint: string;

@@ -2,7 +2,7 @@
 // The feed of many lanes on real servers and stores: a move, removals, a purge, a recovery, and `stream tail --lanes`.
 import { expect, test } from 'vitest';
 import { SequencerClient } from '../../../../src/index.js';
-import { ALL, cluster, done, LONG_MS, run, seq } from '../../../support/fleet-operator.js';
+import { ALL, cluster, done, LONG_MS, run, seq } from '../../../support/stories/fleet-operator.js';
 import { eventually } from '../../../support/patience.js';
 
 test(

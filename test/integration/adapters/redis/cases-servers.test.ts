@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { committedPrefix, readLedger } from '../../../../src/core/protocol/ledger.js';
 import type { Entry } from '../../../../src/core/protocol/types.js';
 import { RedisNode } from '../../../../src/adapters/redis/node.js';
-import { keyed } from '../../../support/blocks.js';
+import { keyed } from '../../../support/states/blocks.js';
 import { ChainWriter } from '../../../support/store/chain-writer.js';
 import { startRedis, type RedisServer } from '../../../support/servers/redis-server.js';
 

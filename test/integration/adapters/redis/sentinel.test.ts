@@ -14,7 +14,7 @@ import { differences } from '../../../support/lab.js';
 import { until } from '../../../support/patience.js';
 import { launchServer, onFreePort, startRedis, type RedisServer } from '../../../support/servers/redis-server.js';
 import { bin, environment, newHome, runSeq } from '../../../support/spawn-seq.js';
-import { askInfo } from '../../../support/node-info.js';
+import { askInfo } from '../../../support/states/node-info.js';
 
 const home = newHome();
 const servers: RedisServer[] = [];

@@ -14,7 +14,7 @@ import {
   encodeHistoryRecord,
   hashResults,
 } from '../../../../src/core/format/chain/state-history.js';
-import { ChainMaker, keyed } from '../../../support/blocks.js';
+import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 
 let dir: string;
 let stores: LaneStores;

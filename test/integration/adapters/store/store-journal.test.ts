@@ -22,7 +22,7 @@ import { openStoreFolder, openStoreReader } from '../../../../src/adapters/store
 import { downgrade } from '../../../../src/adapters/store/migration/migrate.js';
 import type { SeqError } from '../../../../src/core/errors/errors.js';
 import type { CommittedBlock } from '../../../../src/core/ports/ports.js';
-import { ChainMaker, keyed } from '../../../support/blocks.js';
+import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { compileProgram } from '../../../support/compile.js';
 
 const STRIDE = Number(process.env['SEQ_TEST_STRIDE'] ?? 61);

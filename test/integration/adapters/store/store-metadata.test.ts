@@ -13,7 +13,7 @@ import type { LmdbStore } from '../../../../src/adapters/store/lmdb-store.js';
 import { CHECKSUM_BYTES } from '../../../../src/adapters/store/records/record-checksum.js';
 import { heightKey } from '../../../../src/adapters/store/records/records.js';
 import { parseConfiguration } from '../../../../src/core/protocol/configuration.js';
-import { ChainMaker } from '../../../support/blocks.js';
+import { ChainMaker } from '../../../support/states/blocks.js';
 
 const LANES = ['', 'other'];
 const TOMBSTONE = { name: 'gone', text: 'removed' };

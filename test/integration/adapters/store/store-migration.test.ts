@@ -13,7 +13,7 @@ import { isLegacyTableCurrent } from '../../../../src/adapters/store/keys/legacy
 import { LaneStores } from '../../../../src/adapters/store/lane-stores.js';
 import { openStoreFolder } from '../../../../src/adapters/store/lmdb-reader.js';
 import { downgrade } from '../../../../src/adapters/store/migration/migrate.js';
-import { ChainMaker, keyed } from '../../../support/blocks.js';
+import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { compileProgram } from '../../../support/compile.js';
 import { openStore } from '../../../support/store/open-store.js';
 import { schemaProblems } from '../../../support/schemas.js';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { LaneStores } from '../../../../src/adapters/store/lane-stores.js';
-import { ChainMaker, keyed } from '../../../support/blocks.js';
+import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { compileProgram } from '../../../support/compile.js';
 import { openStore } from '../../../support/store/open-store.js';
 import { inflateStore } from '../../../support/store/sparse-store.js';

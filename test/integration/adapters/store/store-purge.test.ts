@@ -12,8 +12,8 @@ import { LaneStores } from '../../../../src/adapters/store/lane-stores.js';
 import { chainFolder } from '../../../../src/core/backup/layout/files.js';
 import { BackupWriter } from '../../../../src/core/backup/save/save.js';
 import { completeRegistry } from '../../../../src/core/ports/tombstones.js';
-import { damagesIn, prune, tombstoneOf, watcher } from '../../../support/backups.js';
-import { ChainMaker, keyed } from '../../../support/blocks.js';
+import { damagesIn, prune, tombstoneOf, watcher } from '../../../support/states/backups.js';
+import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { eventually } from '../../../support/patience.js';
 import { filesContaining } from '../../../support/search-files.js';
 

@@ -10,7 +10,7 @@ import { openStoreReader, type StoreReader } from '../../../../src/adapters/stor
 import { heightKey } from '../../../../src/adapters/store/records/records.js';
 import { readingAhead } from '../../../../src/core/ports/state-history.js';
 import { generateAgedStore } from '../../../support/store/aged-store.js';
-import { ChainMaker, keyed } from '../../../support/blocks.js';
+import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { openStore } from '../../../support/store/open-store.js';
 
 let dir: string;

@@ -10,7 +10,7 @@ import { open } from 'lmdb';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { openStoreReader } from '../../../../src/adapters/store/lmdb-reader.js';
 import { PageReader, type KeyRange } from '../../../../src/adapters/store/lmdb/page-reader.js';
-import { ChainMaker, keyed } from '../../../support/blocks.js';
+import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { openStore } from '../../../support/store/open-store.js';
 
 let dir: string;

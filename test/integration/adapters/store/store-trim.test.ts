@@ -12,7 +12,7 @@ import { openStoreReader } from '../../../../src/adapters/store/lmdb-reader.js';
 import { downgrade } from '../../../../src/adapters/store/migration/migrate.js';
 import { heightOfKey } from '../../../../src/adapters/store/records/records.js';
 import type { ChainStore, CommittedBlock } from '../../../../src/core/ports/ports.js';
-import { ChainMaker, keyed } from '../../../support/blocks.js';
+import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { ManualClock } from '../../../support/memory/manual-clock.js';
 import { MemoryStore } from '../../../support/memory/memory-store.js';
 import { openStore } from '../../../support/store/open-store.js';

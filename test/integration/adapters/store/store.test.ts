@@ -33,7 +33,7 @@ import { ProvenBlocks } from '../../../../src/adapters/store/integrity/proven.js
 import { downgrade } from '../../../../src/adapters/store/migration/migrate.js';
 import { encodeHeader, encodeReceipt, headerOf } from '../../../../src/adapters/store/records/records.js';
 import { Inbox } from '../../../../src/core/lane/lead/inbox.js';
-import { ChainMaker, keyed, text } from '../../../support/blocks.js';
+import { ChainMaker, keyed, text } from '../../../support/states/blocks.js';
 import { compileProgram } from '../../../support/compile.js';
 import { MemoryStore } from '../../../support/memory/memory-store.js';
 import { ManualClock } from '../../../support/memory/manual-clock.js';

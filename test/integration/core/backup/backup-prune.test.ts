@@ -16,7 +16,7 @@ import type { SourceChain } from '../../../../src/core/backup/source.js';
 import { targetFailed, type BackupTarget } from '../../../../src/core/backup/target.js';
 import { snapshotFolder } from '../../../../src/adapters/snapshot/folder.js';
 import { openStoreFolder } from '../../../../src/adapters/store/lmdb-reader.js';
-import { Lanes, damagesIn, memoryTarget, prune, rangesIn, watcher } from '../../../support/backups.js';
+import { Lanes, damagesIn, memoryTarget, prune, rangesIn, watcher } from '../../../support/states/backups.js';
 import { schemaProblems } from '../../../support/schemas.js';
 import { newHome, runSeq } from '../../../support/spawn-seq.js';
 

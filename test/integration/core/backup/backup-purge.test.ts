@@ -20,7 +20,7 @@ import {
   rangesIn,
   tombstoneOf,
   watcher,
-} from '../../../support/backups.js';
+} from '../../../support/states/backups.js';
 import { fileContains } from '../../../support/search-files.js';
 
 type Target = ReturnType<typeof memoryTarget>;

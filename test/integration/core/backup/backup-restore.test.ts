@@ -16,7 +16,15 @@ import type { BackupTarget } from '../../../../src/core/backup/target.js';
 import { snapshotFolder } from '../../../../src/adapters/snapshot/folder.js';
 import { LaneStores } from '../../../../src/adapters/store/lane-stores.js';
 import { configurationText, parseConfiguration } from '../../../../src/core/protocol/configuration.js';
-import { Lanes, configurationAt, damagesIn, memoryTarget, prune, rangesIn, watcher } from '../../../support/backups.js';
+import {
+  Lanes,
+  configurationAt,
+  damagesIn,
+  memoryTarget,
+  prune,
+  rangesIn,
+  watcher,
+} from '../../../support/states/backups.js';
 
 let base: string;
 beforeEach(() => void (base = mkdtempSync(join(tmpdir(), 'seq-backup-'))));

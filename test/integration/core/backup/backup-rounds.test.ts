@@ -14,7 +14,7 @@ import { targetFailed, type BackupTarget } from '../../../../src/core/backup/tar
 import { snapshotFolder } from '../../../../src/adapters/snapshot/folder.js';
 import { openStoreFolder } from '../../../../src/adapters/store/lmdb-reader.js';
 import type { CommittedBlock } from '../../../../src/core/ports/ports.js';
-import { Lanes, damagesIn, memoryTarget, prune, rangesIn, watcher } from '../../../support/backups.js';
+import { Lanes, damagesIn, memoryTarget, prune, rangesIn, watcher } from '../../../support/states/backups.js';
 import { openStore } from '../../../support/store/open-store.js';
 
 let dir: string;

@@ -23,8 +23,8 @@ import { encodeItems } from '../../../../src/core/format/chain/items.js';
 import { encodeManifest } from '../../../../src/core/format/chain/snapshot.js';
 import { configurationText } from '../../../../src/core/protocol/configuration.js';
 import { beganText } from '../../../../src/core/protocol/provenance.js';
-import { configurationAt, damagesIn, memoryTarget, prune, watcher } from '../../../support/backups.js';
-import { keyed } from '../../../support/blocks.js';
+import { configurationAt, damagesIn, memoryTarget, prune, watcher } from '../../../support/states/backups.js';
+import { keyed } from '../../../support/states/blocks.js';
 
 const SEEDS = Number(process.env['SEQ_TEST_SEEDS'] ?? 20);
 const STEPS = 50;

@@ -16,7 +16,7 @@ import { verifyBackup } from '../../../../src/core/backup/verify/verify.js';
 import { ResidentPages } from '../../../../src/adapters/store/lmdb/resident-pages.js';
 import { BlockTrimmed } from '../../../../src/core/ports/trimmed.js';
 import { DEFAULT_AGREED, type Configuration } from '../../../../src/core/protocol/configuration.js';
-import { ChainMaker, keyed } from '../../../support/blocks.js';
+import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { openStore } from '../../../support/store/open-store.js';
 
 let base: string;

@@ -38,7 +38,7 @@ import { verifyBackup } from '../../../../src/core/backup/verify/verify.js';
 import { laneFile, lanesPath, openEnvironment } from '../../../../src/adapters/store/lmdb/environment.js';
 import { LaneStores } from '../../../../src/adapters/store/lane-stores.js';
 import { heightKey } from '../../../../src/adapters/store/records/records.js';
-import { ChainMaker, keyed } from '../../../support/blocks.js';
+import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { compileProgram } from '../../../support/compile.js';
 import { CONTAINER, mayContain } from '../../../support/network/namespaces.js';
 import { openStore } from '../../../support/store/open-store.js';

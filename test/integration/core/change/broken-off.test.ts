@@ -2,7 +2,7 @@
 // kill -9 in the middle of the commands that change a cluster, on real servers: run again, they finish. Every moment
 // of every one: test/long.
 import { describe, test } from 'vitest';
-import { BROKEN_OFF } from '../../../support/broken-off.js';
+import { BROKEN_OFF } from '../../../support/stories/broken-off.js';
 
 describe('broken off', () => {
   test.each(BROKEN_OFF.filter((row) => row.short).map((row) => [row.name, row] as const))(

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ALL, cluster, done, home, LONG_MS, run, seq, states } from '../../../support/fleet-operator.js';
+import { ALL, cluster, done, home, LONG_MS, run, seq, states } from '../../../support/stories/fleet-operator.js';
 import { client, endAllAfterEach, redis } from '../../../support/live-sequencers.js';
 import { until } from '../../../support/patience.js';
 

@@ -8,7 +8,7 @@ import type { Producer } from '../../../../src/core/ports/ports.js';
 import { childSpawner } from '../../../../src/adapters/child/child-process.js';
 import { ChildHost } from '../../../../src/core/child/child-host.js';
 import { execProducer } from '../../../../src/core/child/exec.js';
-import { ChainMaker } from '../../../support/blocks.js';
+import { ChainMaker } from '../../../support/states/blocks.js';
 import { ManualClock } from '../../../support/memory/manual-clock.js';
 import { MemoryStore } from '../../../support/memory/memory-store.js';
 import { until } from '../../../support/patience.js';

@@ -20,7 +20,7 @@ import type { Item, Producer } from '../../../../src/core/ports/ports.js';
 import { childSpawner, type ChildCommand } from '../../../../src/adapters/child/child-process.js';
 import { ChildHost, type HostOptions } from '../../../../src/core/child/child-host.js';
 import { execProducer, type ExecOptions } from '../../../../src/core/child/exec.js';
-import { ChainMaker, keyed, text } from '../../../support/blocks.js';
+import { ChainMaker, keyed, text } from '../../../support/states/blocks.js';
 import { compileProgram } from '../../../support/compile.js';
 import { MemoryStore } from '../../../support/memory/memory-store.js';
 import { until } from '../../../support/patience.js';

@@ -4,7 +4,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { TALLY } from '../../../../src/lab/plan.js';
-import { ALL, cluster, done, LONG_MS, run, seq, typed, type Nodes } from '../../../support/fleet-operator.js';
+import { ALL, cluster, done, LONG_MS, run, seq, typed, type Nodes } from '../../../support/stories/fleet-operator.js';
 import { eventually } from '../../../support/patience.js';
 import { newHome } from '../../../support/spawn-seq.js';
 import { runUnderAclRule } from '../../../support/servers/under-acl-rule.js';

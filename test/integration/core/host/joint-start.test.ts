@@ -2,7 +2,7 @@
 // `seq run --bootstrap-with` and SEQ_CLUSTER_ID, on which the printed manifests rely, and a mistaken initialisation.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ALL, done, run, seq, type Nodes } from '../../../support/fleet-operator.js';
+import { ALL, done, run, seq, type Nodes } from '../../../support/stories/fleet-operator.js';
 import { afterTest, client, endAllAfterEach, flagsOf, redis, view } from '../../../support/live-sequencers.js';
 import { eventually } from '../../../support/patience.js';
 import { startSequencer } from '../../../support/sequencer-process.js';

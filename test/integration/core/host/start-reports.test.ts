@@ -2,7 +2,7 @@
 // Sequencers that cannot start, on real servers: what they report, and what `cluster init` and a recovery make of it.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ALL, done, home, run, seq, type Nodes } from '../../../support/fleet-operator.js';
+import { ALL, done, home, run, seq, type Nodes } from '../../../support/stories/fleet-operator.js';
 import { afterTest, client, endAllAfterEach, flagsOf, redis, view } from '../../../support/live-sequencers.js';
 import { eventually, until } from '../../../support/patience.js';
 import { freePort } from '../../../../src/lab/free-port.js';

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePort } from '../../../../src/lab/free-port.js';
-import { ALL, cluster, done, home, LONG_MS, run, seq } from '../../../support/fleet-operator.js';
+import { ALL, cluster, done, home, LONG_MS, run, seq } from '../../../support/stories/fleet-operator.js';
 import { flagsOf } from '../../../support/live-sequencers.js';
 import { eventually } from '../../../support/patience.js';
 import { runSeq } from '../../../support/spawn-seq.js';

@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { EIGHTH, releasedBin } from '../../../../scripts/releases.mjs';
-import { AgedCluster } from '../../../support/aged-cluster.js';
-import { digestOfStore, reuseKey, statusAt } from '../../../support/backfill.js';
+import { AgedCluster } from '../../../support/states/aged-cluster.js';
+import { digestOfStore, reuseKey, statusAt } from '../../../support/states/backfill.js';
 import { startGate } from '../../../support/network/feed-gate.js';
 import { eventually } from '../../../support/patience.js';
 

@@ -16,7 +16,7 @@ import type { SeqError } from '../../../../src/core/errors/errors.js';
 import type { CommittedBlock, NodePort } from '../../../../src/core/ports/ports.js';
 import { RedisNode } from '../../../../src/adapters/redis/node.js';
 import { startHttpServer } from '../../../support/network/http-server.js';
-import { text } from '../../../support/blocks.js';
+import { text } from '../../../support/states/blocks.js';
 import { ChainWriter } from '../../../support/store/chain-writer.js';
 import { FakeSequencer } from '../../../support/memory/fake-sequencer.js';
 import { MemoryNode, MemoryServer } from '../../../support/memory/memory-node.js';

@@ -7,7 +7,7 @@ import { snapshotFolder } from '../../../../src/adapters/snapshot/folder.js';
 import { LaneStores } from '../../../../src/adapters/store/lane-stores.js';
 import { encodeExec, itemDigest } from '../../../../src/core/format/chain/items.js';
 import { hashResults } from '../../../../src/core/format/chain/state-history.js';
-import { ChainMaker, text } from '../../../support/blocks.js';
+import { ChainMaker, text } from '../../../support/states/blocks.js';
 import { openStore } from '../../../support/store/open-store.js';
 import { schemaProblems } from '../../../support/schemas.js';
 import { newHome, runSeq, type RunOptions } from '../../../support/spawn-seq.js';

@@ -13,7 +13,7 @@ import { encodeItems } from '../../../../src/core/format/chain/items.js';
 import { checkRetryAge } from '../../../../src/core/lane/lead/retry-age.js';
 import { NOTHING_DONE } from '../../../../src/core/submit/checkpoint.js';
 import { SequencerClient } from '../../../../src/index.js';
-import { keyed } from '../../../support/blocks.js';
+import { keyed } from '../../../support/states/blocks.js';
 import { FakeSequencer } from '../../../support/memory/fake-sequencer.js';
 import { startHttpProxy } from '../../../support/network/http-proxy.js';
 import { startHttpServer } from '../../../support/network/http-server.js';

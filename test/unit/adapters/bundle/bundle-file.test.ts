@@ -11,7 +11,7 @@ import { BundleNode } from '../../../../src/adapters/bundle/node.js';
 import { BundleWriter } from '../../../../src/adapters/bundle/writer.js';
 import { EXIT, SeqError } from '../../../../src/core/errors/errors.js';
 import type { NodeView } from '../../../../src/core/protocol/types.js';
-import { ChainMaker } from '../../../support/blocks.js';
+import { ChainMaker } from '../../../support/states/blocks.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'seq-bundle-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

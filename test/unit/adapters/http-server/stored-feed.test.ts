@@ -6,7 +6,7 @@ import { entryText, parseEntry } from '../../../../src/core/fleet/entries.js';
 import type { StoredLane } from '../../../../src/core/host/directory.js';
 import type { FoundLane } from '../../../../src/core/nodes/discovery/find-lane.js';
 import { failureFrom } from '../../../../src/core/routing/envelope.js';
-import { blocksOf, CHAIN, type CopyShape } from '../../../support/block-copies.js';
+import { blocksOf, CHAIN, type CopyShape } from '../../../support/states/block-copies.js';
 
 const UNKNOWN = '3 removed 0a at=1 by=x';
 const FINAL = `${UNKNOWN} final=20-${CHAIN.at(-1)!.hash.slice(0, 16)}`;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { openStoreReader } from '../../../../src/adapters/store/lmdb-reader.js';
 import { readRecentRecords, RecentRecords } from '../../../../src/adapters/store/records/recent-records.js';
-import { ChainMaker, text } from '../../../support/blocks.js';
+import { ChainMaker, text } from '../../../support/states/blocks.js';
 import { openStore } from '../../../support/store/open-store.js';
 import { newHome } from '../../../support/spawn-seq.js';
 

@@ -6,7 +6,7 @@ import { META } from '../../../../src/adapters/store/chain-file.js';
 import { laneFile, lanesPath, openEnvironment } from '../../../../src/adapters/store/lmdb/environment.js';
 import type { LmdbStore } from '../../../../src/adapters/store/lmdb-store.js';
 import { downgrade } from '../../../../src/adapters/store/migration/migrate.js';
-import { ChainMaker, keyed } from '../../../support/blocks.js';
+import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { openStore } from '../../../support/store/open-store.js';
 import { newHome } from '../../../support/spawn-seq.js';
 

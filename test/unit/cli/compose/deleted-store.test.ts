@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { isStoreDeleted, readStoreOrigin } from '../../../../src/cli/compose/deleted-store.js';
 import { reportsIn, type StoreOrigin } from '../../../../src/core/format/node-records/start-report.js';
 import type { NodeView } from '../../../../src/core/protocol/types.js';
-import { reportCall } from '../../../support/start-reports.js';
+import { reportCall } from '../../../support/states/start-reports.js';
 
 const onLinux = test.runIf(process.platform === 'linux');
 const remove = (path: string): void => rmSync(path, { recursive: true });

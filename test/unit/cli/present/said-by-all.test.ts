@@ -14,7 +14,7 @@ import { epochsOf } from '../../../../src/core/inspect/view/nodes/epochs.js';
 import { inspectCluster } from '../../../../src/core/inspect/view/inspect.js';
 import { summarize } from '../../../../src/core/inspect/view/model.js';
 import { saidByAll } from '../../../../src/core/inspect/view/standstill.js';
-import { portOf, stillClock, type Made } from '../../../support/made-states.js';
+import { portOf, stillClock, type Made } from '../../../support/states/made-states.js';
 import { observe } from '../../../support/terminal/watch-states.js';
 
 const LIMITS: Thresholds = { marginWarn: 1, marginCrit: 0, lagWarn: 2, lagCrit: 5, nodesWarn: 1, nodesCrit: 2 };

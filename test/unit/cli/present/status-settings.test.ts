@@ -1,6 +1,6 @@
 // Where an operator sees the settings that a lane has agreed on.
 import { expect, test } from 'vitest';
-import { statusResultOf } from '../../../support/status-result.js';
+import { statusResultOf } from '../../../support/states/status-result.js';
 import { windowFact } from '../../../../src/cli/present/cluster/dedup-window.js';
 import { fleetSettingsFacts } from '../../../../src/cli/present/cluster/lane-settings.js';
 import { drawTable } from '../../../../src/cli/present/draw-table.js';
@@ -8,7 +8,7 @@ import { inspectCluster } from '../../../../src/core/inspect/view/inspect.js';
 import { reportSettings } from '../../../../src/core/inspect/view/lane-settings.js';
 import { configurationText, DEFAULT_AGREED, newest } from '../../../../src/core/protocol/configuration.js';
 import { settingsFrom } from '../../../../src/core/protocol/open-settings.js';
-import { stillClock } from '../../../support/made-states.js';
+import { stillClock } from '../../../support/states/made-states.js';
 import { MemoryNode, type MemoryServer } from '../../../support/memory/memory-node.js';
 import { renderText } from '../../../support/terminal/render-text.js';
 import { IDENTITY, VirtualCluster } from '../../../support/memory/virtual-cluster.js';

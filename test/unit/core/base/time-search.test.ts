@@ -8,8 +8,8 @@ import { makeBlock } from '../../../../src/core/format/chain/block.js';
 import { systemClock } from '../../../../src/core/base/system-clock.js';
 import { readLocal, type LocalArchive } from '../../../../src/core/read/offline.js';
 import { tailSince, type TailOptions } from '../../../../src/core/read/tail.js';
-import { copiesOf, type CopyShape } from '../../../support/block-copies.js';
-import { ChainMaker, keyed } from '../../../support/blocks.js';
+import { copiesOf, type CopyShape } from '../../../support/states/block-copies.js';
+import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { ChainWriter } from '../../../support/store/chain-writer.js';
 import { MemoryNode, MemoryServer } from '../../../support/memory/memory-node.js';
 

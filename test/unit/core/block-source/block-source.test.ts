@@ -7,8 +7,8 @@ import { catchUpFromPeers } from '../../../../src/core/lane/follow/catch-up.js';
 import { BlockSource, BlockUnavailable, type AnchoredRange } from '../../../../src/core/block-source/block-source.js';
 import { readLocal } from '../../../../src/core/read/offline.js';
 import { belowFloor, readArchives } from '../../../../src/core/read/tail-archive.js';
-import { CHAIN, copiesOf, type CopyShape } from '../../../support/block-copies.js';
-import { ChainMaker } from '../../../support/blocks.js';
+import { CHAIN, copiesOf, type CopyShape } from '../../../support/states/block-copies.js';
+import { ChainMaker } from '../../../support/states/blocks.js';
 
 /** Four blocks make one chunk. */
 const RANGE: AnchoredRange = { from: 1, to: 20, anchor: CHAIN[19]!.hash, chunkBytes: 2000 };

@@ -4,7 +4,7 @@ import type { RemoteStatus } from '../../../../src/core/sequencer-api/sequencer-
 import { BlockCost } from '../../../../src/core/child/block-cost.js';
 import { Suspects } from '../../../../src/core/child/suspects.js';
 import { Batcher } from '../../../../src/core/submit/batch.js';
-import { keyed } from '../../../support/blocks.js';
+import { keyed } from '../../../support/states/blocks.js';
 import { ManualClock } from '../../../support/memory/manual-clock.js';
 
 test.each([

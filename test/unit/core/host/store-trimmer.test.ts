@@ -11,7 +11,7 @@ import { NeededBlocks } from '../../../../src/core/host/trim/needed-blocks.js';
 import { projectedStoreBytes } from '../../../../src/core/host/trim/store-growth.js';
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../../../src/core/timings/config.js';
 import { configurationText, DEFAULT_AGREED } from '../../../../src/core/protocol/configuration.js';
-import { ChainMaker, keyed } from '../../../support/blocks.js';
+import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { ManualClock } from '../../../support/memory/manual-clock.js';
 import { MemoryStore } from '../../../support/memory/memory-store.js';
 

@@ -3,7 +3,7 @@
 // rules, and test/long/freeze-script.test.ts kills the script at every step.
 import { expect, test, vi } from 'vitest';
 import { answerOf, ndjson, routesOf } from '../../../../released/stage.js';
-import { keyedRequest, openFreezeSite } from '../../../../support/freeze-site.js';
+import { keyedRequest, openFreezeSite } from '../../../../support/stories/freeze-site.js';
 import { eventually } from '../../../../support/patience.js';
 import { schemaProblems } from '../../../../support/schemas.js';
 import { runUnderAclRule } from '../../../../support/servers/under-acl-rule.js';

@@ -1,7 +1,7 @@
 // @module-tag slow
 // All nodes have lost their data while nobody ran. A new cluster on them must never pass for the old one.
 import { expect, test } from 'vitest';
-import { ALL, cluster, done, LONG_MS, run, seq } from '../../../../support/fleet-operator.js';
+import { ALL, cluster, done, LONG_MS, run, seq } from '../../../../support/stories/fleet-operator.js';
 import { afterTest, client, endAllAfterEach, flagsOf, redis, view } from '../../../../support/live-sequencers.js';
 import { until } from '../../../../support/patience.js';
 import { startSequencer } from '../../../../support/sequencer-process.js';

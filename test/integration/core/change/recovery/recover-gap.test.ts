@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { SequencerClient } from '../../../../../src/index.js';
-import { ALL, cluster, run, seq as ask, typed } from '../../../../support/fleet-operator.js';
+import { ALL, cluster, run, seq as ask, typed } from '../../../../support/stories/fleet-operator.js';
 import { withLab } from '../../../../support/lab.js';
 import { endAllAfterEach, flagsOf } from '../../../../support/live-sequencers.js';
 import { eventually, until } from '../../../../support/patience.js';

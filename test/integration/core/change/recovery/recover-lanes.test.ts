@@ -16,7 +16,7 @@ import {
   typed,
   type Document,
   type Nodes,
-} from '../../../../support/fleet-operator.js';
+} from '../../../../support/stories/fleet-operator.js';
 import { until } from '../../../../support/patience.js';
 import { newHome, runSeq } from '../../../../support/spawn-seq.js';
 import { client, endAllAfterEach, flagsOf, view } from '../../../../support/live-sequencers.js';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { recoveryExpectation } from '../../../../../src/core/protocol/types.js';
 import { RedisNode } from '../../../../../src/adapters/redis/node.js';
-import { untilHeartbeatsArrive, untilHeartbeatsExpire } from '../../../../support/heartbeats.js';
+import { untilHeartbeatsArrive, untilHeartbeatsExpire } from '../../../../support/states/heartbeats.js';
 import { clusterOf, meddle, probe, untilAdmitted, untilIdentical } from '../../../../support/node-hands.js';
 import { readStreams, withLab, type Lab } from '../../../../support/lab.js';
 import { eventually } from '../../../../support/patience.js';

@@ -9,7 +9,7 @@ import type { LocalStoreChain } from '../../../../../src/core/change/recovery/re
 import { carryOut } from '../../../../../src/core/change/recovery/recover.js';
 import { systemClock, systemRandom } from '../../../../../src/core/base/system-clock.js';
 import { recovererOf, type Answer, type Head } from '../../../../../src/core/protocol/roster.js';
-import { blocksOf, CHAIN, type CopyShape } from '../../../../support/block-copies.js';
+import { blocksOf, CHAIN, type CopyShape } from '../../../../support/states/block-copies.js';
 import { FakeSequencer } from '../../../../support/memory/fake-sequencer.js';
 import { startHttpServer } from '../../../../support/network/http-server.js';
 import { MemoryNode, MemoryServer } from '../../../../support/memory/memory-node.js';

@@ -6,7 +6,7 @@ import { gather, type GatherOptions } from '../../../../../src/core/change/recov
 import { decideRecovery } from '../../../../../src/core/change/recovery/plan.js';
 import { carryOut } from '../../../../../src/core/change/recovery/recover.js';
 import { systemClock, systemRandom } from '../../../../../src/core/base/system-clock.js';
-import { ChainMaker, text } from '../../../../support/blocks.js';
+import { ChainMaker, text } from '../../../../support/states/blocks.js';
 import { FakeSequencer } from '../../../../support/memory/fake-sequencer.js';
 import { startHttpServer } from '../../../../support/network/http-server.js';
 import { MemoryNode, MemoryServer } from '../../../../support/memory/memory-node.js';

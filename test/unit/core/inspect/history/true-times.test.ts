@@ -12,7 +12,7 @@ import { timelineOf } from '../../../../../src/core/inspect/history/timeline.js'
 import { buildReport } from '../../../../../src/core/inspect/view/planner/cluster-report.js';
 import { inspectCluster } from '../../../../../src/core/inspect/view/inspect.js';
 import { trackFindings, type EventLog } from '../../../../../src/tui/model/event-log.js';
-import { portOf, stillClock, type Made } from '../../../../support/made-states.js';
+import { portOf, stillClock, type Made } from '../../../../support/states/made-states.js';
 
 test.each<[string, ageMs: number, failure: string, behind: unknown]>([
   ['a planned stop', 3_600_000, '', undefined],

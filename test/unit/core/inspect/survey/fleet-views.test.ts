@@ -8,7 +8,7 @@ import { HangingServers } from '../../../../../src/core/inspect/survey/hanging.j
 import { judgeDrains, judgeWhole } from '../../../../../src/core/inspect/survey/whole.js';
 import { pause } from '../../../../../src/core/base/pause.js';
 import type { NodePort } from '../../../../../src/core/ports/ports.js';
-import { as, fleet } from '../../../../support/fleet-overview.js';
+import { as, fleet } from '../../../../support/states/fleet-overview.js';
 import { ManualClock } from '../../../../support/memory/manual-clock.js';
 
 const DOUBT = new SeqError({

@@ -15,7 +15,7 @@ import { buildReport, laneFindings } from '../../../../../src/core/inspect/view/
 import { reportCordons } from '../../../../../src/core/inspect/view/sequencers/cordons.js';
 import { inspectCluster } from '../../../../../src/core/inspect/view/inspect.js';
 import { describeWork, workSteps, type UnfinishedWork } from '../../../../../src/core/inspect/view/unfinished.js';
-import { portOf, stillClock, type Made } from '../../../../support/made-states.js';
+import { portOf, stillClock, type Made } from '../../../../support/states/made-states.js';
 
 const NODE = { memory: 'admitted', lock: 'running', holder: 'seq-a', head: 9, block: 'x', epoch: 3 } as const;
 const MADE: Made = {

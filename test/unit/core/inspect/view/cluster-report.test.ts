@@ -28,8 +28,8 @@ import { startFactsIn } from '../../../../../src/core/inspect/view/sequencers/st
 import { judge } from '../../../../../src/core/inspect/view/verdict.js';
 import type { NodeProbe } from '../../../../../src/core/nodes/node-probe.js';
 import { EMPTY_ROSTER } from '../../../../../src/core/protocol/roster.js';
-import { portOf, stillClock, type Made } from '../../../../support/made-states.js';
-import { statusResultOf } from '../../../../support/status-result.js';
+import { portOf, stillClock, type Made } from '../../../../support/states/made-states.js';
+import { statusResultOf } from '../../../../support/states/status-result.js';
 import { fact, reasonText, time } from '../../../../../src/core/inspect/view/text/statements.js';
 import { summariesIn, summaryCall } from '../../../../../src/core/format/node-records/settings-summary.js';
 import { IF_IT_RUNS } from '../../../../../src/core/inspect/view/sequencers/why-unable.js';

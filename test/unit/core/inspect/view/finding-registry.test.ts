@@ -14,7 +14,7 @@ import { FINDINGS, TOPICS } from '../../../../../src/core/inspect/view/findings/
 import { STATES } from '../../../../../src/core/inspect/view/findings/state-divergence.js';
 import { observed, type Observation } from '../../../../../src/core/inspect/view/findings/topic.js';
 import { withServiceFindings } from '../../../../../src/core/inspect/view/service.js';
-import { portOf, stillClock, type Made } from '../../../../support/made-states.js';
+import { portOf, stillClock, type Made } from '../../../../support/states/made-states.js';
 
 const LIMITS = { marginWarn: 1, marginCrit: 0, lagWarn: 2, lagCrit: 5, nodesWarn: 1, nodesCrit: 2 };
 

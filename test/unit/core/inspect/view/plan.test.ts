@@ -11,7 +11,7 @@ import { inspectCluster } from '../../../../../src/core/inspect/view/inspect.js'
 import { planSteps } from '../../../../../src/core/inspect/view/planner/stages.js';
 import { judge } from '../../../../../src/core/inspect/view/verdict.js';
 import { UNATTRIBUTED } from '../../../../../src/core/inspect/view/unfinished.js';
-import { portOf, stillClock, type Made } from '../../../../support/made-states.js';
+import { portOf, stillClock, type Made } from '../../../../support/states/made-states.js';
 import { addSequencer, restart, type Intent } from '../../../../../src/core/inspect/view/findings/intents.js';
 import { plannedSteps } from '../../../../support/planned-steps.js';
 

@@ -6,7 +6,7 @@ import { summarize } from '../../../../../src/core/inspect/view/model.js';
 import { withServiceFindings } from '../../../../../src/core/inspect/view/service.js';
 import type { NodeView } from '../../../../../src/core/protocol/types.js';
 import { applyCall, emptyNodeState, newNodeState } from '../../../../support/memory/memory-node.js';
-import { reportCall } from '../../../../support/start-reports.js';
+import { reportCall } from '../../../../support/states/start-reports.js';
 
 const HOUR_MS = 3_600_000;
 const NO_CHAIN = { chain: undefined, code: 'PORT_IN_USE' };

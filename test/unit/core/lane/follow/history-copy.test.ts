@@ -14,7 +14,7 @@ import { olderBlocks } from '../../../../../src/core/lane/older-blocks.js';
 import { pause } from '../../../../../src/core/base/pause.js';
 import { PeerBusy, PeerLacksLane } from '../../../../../src/core/ports/peer-port.js';
 import type { ProbeResult } from '../../../../../src/core/nodes/probe.js';
-import { CHAIN } from '../../../../support/block-copies.js';
+import { CHAIN } from '../../../../support/states/block-copies.js';
 import { MemoryStore } from '../../../../support/memory/memory-store.js';
 import { ManualClock } from '../../../../support/memory/manual-clock.js';
 

@@ -7,7 +7,7 @@ import type { TermDriver } from '../../../../../src/core/lane/lead/term-driver.j
 import { batchProducer } from '../../../../../src/core/child/batch.js';
 import { Beats } from '../../../../../src/core/host/fleet/beats.js';
 import { BlockItemThrottle } from '../../../../../src/core/host/fleet/block-item-throttle.js';
-import { keyed } from '../../../../support/blocks.js';
+import { keyed } from '../../../../support/states/blocks.js';
 import { ManualClock } from '../../../../support/memory/manual-clock.js';
 import { MemoryStore } from '../../../../support/memory/memory-store.js';
 

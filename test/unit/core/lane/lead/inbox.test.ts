@@ -5,7 +5,7 @@ import { Inbox } from '../../../../../src/core/lane/lead/inbox.js';
 import { InvariantError } from '../../../../../src/core/errors/errors.js';
 import type { Item, SubmitOutcome } from '../../../../../src/core/ports/ports.js';
 import { batchProducer } from '../../../../../src/core/child/batch.js';
-import { ChainMaker, keyed, text } from '../../../../support/blocks.js';
+import { ChainMaker, keyed, text } from '../../../../support/states/blocks.js';
 import { ManualClock } from '../../../../support/memory/manual-clock.js';
 import { MemoryStore } from '../../../../support/memory/memory-store.js';
 

@@ -4,7 +4,7 @@ import {
   reportName,
   reportTtlMs,
   type StartReport,
-} from '../../src/core/format/node-records/start-report.js';
+} from '../../../src/core/format/node-records/start-report.js';
 
 export function reportCall(changes: Partial<StartReport> = {}) {
   const report: StartReport = {

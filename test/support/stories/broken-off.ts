@@ -3,16 +3,16 @@
 // change, as a person would do it, and the row checks the result.
 import { Redis } from 'ioredis';
 import { expect } from 'vitest';
-import { makeBlock } from '../../src/core/format/chain/block.js';
-import type { ScriptName } from '../../src/core/protocol/types.js';
-import { RedisNode } from '../../src/adapters/redis/node.js';
-import { ChainWriter } from './store/chain-writer.js';
-import { withLab, type Lab } from './lab.js';
-import { clusterOf, damageThirdBlock, probe, untilIdentical } from './node-hands.js';
-import { startRedis, type RedisServer } from './servers/redis-server.js';
-import { schemaProblems } from './schemas.js';
-import { newHome, runSeq } from './spawn-seq.js';
-import { strike } from './strike.js';
+import { makeBlock } from '../../../src/core/format/chain/block.js';
+import type { ScriptName } from '../../../src/core/protocol/types.js';
+import { RedisNode } from '../../../src/adapters/redis/node.js';
+import { ChainWriter } from '../store/chain-writer.js';
+import { withLab, type Lab } from '../lab.js';
+import { clusterOf, damageThirdBlock, probe, untilIdentical } from '../node-hands.js';
+import { startRedis, type RedisServer } from '../servers/redis-server.js';
+import { schemaProblems } from '../schemas.js';
+import { newHome, runSeq } from '../spawn-seq.js';
+import { strike } from '../strike.js';
 
 interface Answer {
   code: number | null;

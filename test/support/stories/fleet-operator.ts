@@ -2,12 +2,12 @@
 // schema. All processes end after the test.
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { afterTest, flagsOf, initialise, redis } from './live-sequencers.js';
-import { until } from './patience.js';
-import type { RedisServer } from './servers/redis-server.js';
-import { schemaProblems } from './schemas.js';
-import { startSequencer } from './sequencer-process.js';
-import { newHome, runSeq } from './spawn-seq.js';
+import { afterTest, flagsOf, initialise, redis } from '../live-sequencers.js';
+import { until } from '../patience.js';
+import type { RedisServer } from '../servers/redis-server.js';
+import { schemaProblems } from '../schemas.js';
+import { startSequencer } from '../sequencer-process.js';
+import { newHome, runSeq } from '../spawn-seq.js';
 
 export const home = newHome();
 export const LONG_MS = 300_000;

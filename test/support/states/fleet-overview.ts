@@ -1,10 +1,10 @@
 // The overview of a fleet, without any nodes.
-import { seq } from '../../src/core/errors/steps.js';
-import { findingsOf, type Verdict } from '../../src/core/errors/verdicts.js';
-import type { LaneRow, Overview } from '../../src/core/inspect/survey/overview.js';
-import { judgeWhole } from '../../src/core/inspect/survey/whole.js';
-import { buildReport } from '../../src/core/inspect/view/planner/cluster-report.js';
-import { laneNames } from '../../src/lab/plan.js';
+import { seq } from '../../../src/core/errors/steps.js';
+import { findingsOf, type Verdict } from '../../../src/core/errors/verdicts.js';
+import type { LaneRow, Overview } from '../../../src/core/inspect/survey/overview.js';
+import { judgeWhole } from '../../../src/core/inspect/survey/whole.js';
+import { buildReport } from '../../../src/core/inspect/view/planner/cluster-report.js';
+import { laneNames } from '../../../src/lab/plan.js';
 
 export const as = (verdict: Verdict): Partial<LaneRow> => ({
   verdict,

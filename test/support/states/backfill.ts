@@ -1,7 +1,7 @@
 // What the tests of a new sequencer's backfill share.
 import { createHash } from 'node:crypto';
-import { openStoreReader } from '../../src/adapters/store/lmdb-reader.js';
-import type { RemoteStatus } from '../../src/core/sequencer-api/sequencer-routes.js';
+import { openStoreReader } from '../../../src/adapters/store/lmdb-reader.js';
+import type { RemoteStatus } from '../../../src/core/sequencer-api/sequencer-routes.js';
 
 export async function statusAt({ url }: { url: string }): Promise<Partial<RemoteStatus>> {
   return fetch(`${url}/v1/status`)

@@ -1,7 +1,7 @@
 // Runs `seq chaos` as a person would. The seed comes from the commit, so that no two commits try the same one. The test
 // prints it.
-import { commitSeed } from './commit-seed.js';
-import { newHome, runSeq, type Ran } from './spawn-seq.js';
+import { commitSeed } from '../commit-seed.js';
+import { newHome, runSeq, type Ran } from '../spawn-seq.js';
 
 export const seedOfCommit = (): number => commitSeed() % 2 ** 32;
 

@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
-import { freePort } from '../../src/lab/free-port.js';
-import { waitUntil } from '../../src/lab/processes.js';
-import { generateAgedStore, type AgedOptions, type AgedShape } from './store/aged-store.js';
-import { startRedis, type RedisServer } from './servers/redis-server.js';
+import { freePort } from '../../../src/lab/free-port.js';
+import { waitUntil } from '../../../src/lab/processes.js';
+import { generateAgedStore, type AgedOptions, type AgedShape } from '../store/aged-store.js';
+import { startRedis, type RedisServer } from '../servers/redis-server.js';
 
 const CURRENT_BIN = resolve('bin/run.js');
 const TIMEOUT_MS = 3_600_000;

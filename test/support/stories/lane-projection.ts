@@ -5,12 +5,12 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { SequencerClient } from '../../src/index.js';
-import { laneNames } from '../../src/lab/plan.js';
-import { withLab, type Lab } from './lab.js';
-import { eventually, until } from './patience.js';
-import { startPostgres, type Postgres } from './servers/postgres.js';
-import { newHome, root } from './spawn-seq.js';
+import { SequencerClient } from '../../../src/index.js';
+import { laneNames } from '../../../src/lab/plan.js';
+import { withLab, type Lab } from '../lab.js';
+import { eventually, until } from '../patience.js';
+import { startPostgres, type Postgres } from '../servers/postgres.js';
+import { newHome, root } from '../spawn-seq.js';
 
 export const CONSUMER = join(root, 'examples/lanes-to-postgres.mjs');
 const TOKEN = 'projection-token';

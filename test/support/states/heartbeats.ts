@@ -1,7 +1,7 @@
 // A recovery finds stores by their sequencers' heartbeats, and its digest covers the stores that it has not read. A
 // heartbeat that expires or arrives between the dry run and the confirmation therefore makes the plan stale.
 import { Redis } from 'ioredis';
-import { until } from './patience.js';
+import { until } from '../patience.js';
 
 /** Waits until these servers have no heartbeat of these stopped sequencers in the default lane. */
 export function untilHeartbeatsExpire(urls: readonly string[], ids: readonly string[]): Promise<void> {

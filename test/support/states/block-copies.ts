@@ -1,7 +1,7 @@
 // Copies of one short chain, each with its own defects.
-import type { CommittedBlock } from '../../src/core/ports/ports.js';
-import { BlockTrimmed } from '../../src/core/ports/trimmed.js';
-import type { LocalArchive } from '../../src/core/read/offline.js';
+import type { CommittedBlock } from '../../../src/core/ports/ports.js';
+import { BlockTrimmed } from '../../../src/core/ports/trimmed.js';
+import type { LocalArchive } from '../../../src/core/read/offline.js';
 import { ChainMaker, keyed } from './blocks.js';
 
 export interface CopyShape {

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-const script = fileURLToPath(new URL('../../scripts/rehearse.mjs', import.meta.url));
+const script = fileURLToPath(new URL('../../../scripts/rehearse.mjs', import.meta.url));
 
 export function rehearse(...args: string[]): Promise<string> {
   return new Promise((resolve) => {

@@ -1,7 +1,7 @@
 // Makes chains of valid blocks for tests.
-import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
-import { encodeItems } from '../../src/core/format/chain/items.js';
-import type { CommittedBlock, Item } from '../../src/core/ports/ports.js';
+import { genesisHash, makeBlock } from '../../../src/core/format/chain/block.js';
+import { encodeItems } from '../../../src/core/format/chain/items.js';
+import type { CommittedBlock, Item } from '../../../src/core/ports/ports.js';
 
 export const text = (value: string): Uint8Array => new Uint8Array(Buffer.from(value));
 export const keyed = (...keys: string[]): Item[] => keys.map((key) => ({ key, data: text(`bytes of ${key}`) }));

@@ -1,11 +1,11 @@
 // Generated states of a cluster, for tests that compare what the commands say about them. The way in which a state was
 // made tells what can be committed, not the code under test. The nodes answer like real ones but keep no state.
 import fc from 'fast-check';
-import type { Clock, NodePort } from '../../src/core/ports/ports.js';
-import { configurationText, firstConfiguration } from '../../src/core/protocol/configuration.js';
-import type { Entry, NodeView, Presence } from '../../src/core/protocol/types.js';
-import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
-import { tlsCause } from '../../src/core/net/tls-causes.js';
+import type { Clock, NodePort } from '../../../src/core/ports/ports.js';
+import { configurationText, firstConfiguration } from '../../../src/core/protocol/configuration.js';
+import type { Entry, NodeView, Presence } from '../../../src/core/protocol/types.js';
+import type { NodeProbe } from '../../../src/core/nodes/node-probe.js';
+import { tlsCause } from '../../../src/core/net/tls-causes.js';
 
 export const TTL_MS = 3000;
 

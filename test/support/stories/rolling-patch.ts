@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { SequencerClient } from '../../src/index.js';
-import { bin, environment, root } from './spawn-seq.js';
+import { SequencerClient } from '../../../src/index.js';
+import { bin, environment, root } from '../spawn-seq.js';
 
 const SUBMIT_EVERY_MS = 100;
 

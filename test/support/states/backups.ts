@@ -1,15 +1,15 @@
 // A target and a source of backups in memory, for tests that need many lanes, many rounds or chosen interleavings.
-import { requireCatalog } from '../../src/core/backup/catalog/catalog.js';
-import { firstOf, headOf } from '../../src/core/backup/catalog/holdings.js';
-import { planPrune, pruneBackup } from '../../src/core/backup/prune/prune.js';
-import { readChains } from '../../src/core/backup/read/read.js';
-import type { BackupSource, SourceChain } from '../../src/core/backup/source.js';
-import type { BackupTarget } from '../../src/core/backup/target.js';
-import { verifyBackup } from '../../src/core/backup/verify/verify.js';
-import type { CommittedBlock } from '../../src/core/ports/ports.js';
-import type { Tombstone } from '../../src/core/ports/tombstones.js';
-import { BlockTrimmed } from '../../src/core/ports/trimmed.js';
-import { DEFAULT_AGREED, configurationText } from '../../src/core/protocol/configuration.js';
+import { requireCatalog } from '../../../src/core/backup/catalog/catalog.js';
+import { firstOf, headOf } from '../../../src/core/backup/catalog/holdings.js';
+import { planPrune, pruneBackup } from '../../../src/core/backup/prune/prune.js';
+import { readChains } from '../../../src/core/backup/read/read.js';
+import type { BackupSource, SourceChain } from '../../../src/core/backup/source.js';
+import type { BackupTarget } from '../../../src/core/backup/target.js';
+import { verifyBackup } from '../../../src/core/backup/verify/verify.js';
+import type { CommittedBlock } from '../../../src/core/ports/ports.js';
+import type { Tombstone } from '../../../src/core/ports/tombstones.js';
+import { BlockTrimmed } from '../../../src/core/ports/trimmed.js';
+import { DEFAULT_AGREED, configurationText } from '../../../src/core/protocol/configuration.js';
 import { ChainMaker, keyed } from './blocks.js';
 
 export const watcher = { signal: new AbortController().signal, progress: () => {} };

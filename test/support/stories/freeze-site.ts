@@ -4,11 +4,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
-import { SequencerClient } from '../../src/client/client.js';
-import { answerOf, PATIENT, routesOf, Stage } from '../released/stage.js';
-import { STANDSTILL_MS } from './patience.js';
-import { describeProcessesWith } from './process-report.js';
-import { bin, environment, root } from './spawn-seq.js';
+import { SequencerClient } from '../../../src/client/client.js';
+import { answerOf, PATIENT, routesOf, Stage } from '../../released/stage.js';
+import { STANDSTILL_MS } from '../patience.js';
+import { describeProcessesWith } from '../process-report.js';
+import { bin, environment, root } from '../spawn-seq.js';
 
 const LAYOUTS = {
   'one lane': { setUp: ['cluster init'], flags: [], lanes: [null] },

@@ -1,6 +1,6 @@
 // For tests of slow clusters: callers at a fixed rate, a starved process, and what `seq status` reports about them.
-import type { LoadSummary } from '../../src/core/ports/load.js';
-import type { Lab } from './lab.js';
+import type { LoadSummary } from '../../../src/core/ports/load.js';
+import type { Lab } from '../lab.js';
 
 const MAX_PENDING = 500;
 

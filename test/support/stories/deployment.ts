@@ -1,18 +1,18 @@
 // Sequencers with children, in virtual time.
-import { applyProducer } from '../../src/core/child/apply.js';
-import { ChildHost } from '../../src/core/child/child-host.js';
-import { DEFAULT_TIMING } from '../../src/core/timings/config.js';
-import type { SnapshotPorts } from '../../src/core/ports/snapshots.js';
-import { childFindings } from '../../src/core/inspect/view/findings/children.js';
-import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
-import { mergePresence } from '../../src/core/inspect/view/sequencers/presence.js';
-import type { NodeView } from '../../src/core/protocol/types.js';
-import { MemoryNode } from './memory/memory-node.js';
-import { MemorySnapshots } from './memory/memory-snapshots.js';
-import { MemoryStore } from './memory/memory-store.js';
-import { virtualChild, type Build } from './memory/virtual-child.js';
-import { CLUSTER, IDENTITY, VirtualCluster, type VirtualSequencer } from './memory/virtual-cluster.js';
-import { reasonText } from '../../src/core/inspect/view/text/statements.js';
+import { applyProducer } from '../../../src/core/child/apply.js';
+import { ChildHost } from '../../../src/core/child/child-host.js';
+import { DEFAULT_TIMING } from '../../../src/core/timings/config.js';
+import type { SnapshotPorts } from '../../../src/core/ports/snapshots.js';
+import { childFindings } from '../../../src/core/inspect/view/findings/children.js';
+import type { Facts } from '../../../src/core/inspect/view/findings/facts.js';
+import { mergePresence } from '../../../src/core/inspect/view/sequencers/presence.js';
+import type { NodeView } from '../../../src/core/protocol/types.js';
+import { MemoryNode } from '../memory/memory-node.js';
+import { MemorySnapshots } from '../memory/memory-snapshots.js';
+import { MemoryStore } from '../memory/memory-store.js';
+import { virtualChild, type Build } from '../memory/virtual-child.js';
+import { CLUSTER, IDENTITY, VirtualCluster, type VirtualSequencer } from '../memory/virtual-cluster.js';
+import { reasonText } from '../../../src/core/inspect/view/text/statements.js';
 
 export class Deployment {
   readonly cluster: VirtualCluster;
