@@ -39,7 +39,7 @@ const RUN_BY: [test: string, runs: (block: Block) => boolean][] = [
   ['long/tutorial', script('docs/TUTORIAL.md')],
   ['long/divergence-guide', script('docs/DIVERGENCE.md')],
   ['long/kubernetes', script('docs/KUBERNETES.md')],
-  ['long/own-servers', script('README.md', 'On your own servers')],
+  ['long/own-servers', script('docs/DEPLOYING.md', 'A cluster under systemd')],
   ['long/systemd', script('docs/DEPLOYING.md', 'systemd')],
   [
     'long/deploying',

@@ -1,5 +1,5 @@
-// The README's "On your own servers", as printed, on two hosts with a real systemd. They share a private network
-// namespace, whose loopback interface has the page's addresses, the Redis servers and an S3 server.
+// "A cluster under systemd" of docs/DEPLOYING.md, as printed, on two hosts with a real systemd. They share a private
+// network namespace, whose loopback interface has the page's addresses, the Redis servers and an S3 server.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { blockWith } from '../support/manual/guide-blocks.js';
 import { bucketVariables, weed } from '../support/servers/s3-server.js';
@@ -33,9 +33,9 @@ ${weed} server -ip=127.0.0.1 -ip.bind=127.0.0.1 -dir=. -master.volumeSizeLimitMB
 curl -fsS --retry 90 --retry-delay 1 --retry-all-errors --aws-sigv4 aws:amz:us-east-1:s3 \\
   --user $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY -X PUT $AWS_ENDPOINT_URL/backups`;
 
-const printed = (text: string): string => blockWith('README.md', text).body;
+const printed = (text: string): string => blockWith('docs/DEPLOYING.md', text).body;
 
-describe.skipIf(!mayBoot || weed === null)('README: on your own servers', () => {
+describe.skipIf(!mayBoot || weed === null)('DEPLOYING: a cluster under systemd', () => {
   let a: SystemdHost;
   let b: SystemdHost;
 
@@ -52,8 +52,8 @@ describe.skipIf(!mayBoot || weed === null)('README: on your own servers', () => 
   test('the printed steps → a standby, and a limit on each store', async () => {
     for (const host of [a, b]) await host.run(printed('seq context set'));
     await a.run(printed('seq cluster init'));
-    await a.run(printed('systemctl enable'));
-    await b.run(printed('systemctl enable').replace('10.0.0.11', '10.0.0.12'));
+    await a.run(printed('EnvironmentFile'));
+    await b.run(printed('EnvironmentFile').replace('10.0.0.11', '10.0.0.12'));
     const output = await b.run(printed('seq doctor'));
     expect(output).toContain('SEQUENCED');
     expect(output.match(/--keep 75GiB limits the store/g)).toHaveLength(2);

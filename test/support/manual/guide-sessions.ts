@@ -157,7 +157,7 @@ export const SESSIONS: Session[] = [
     hasServers: true,
     steps: [
       {
-        page: 'README.md',
+        page: 'docs/DEPLOYING.md',
         block: 'seq context set',
         replace: {
           '10.0.0.1': '$R1',
@@ -168,7 +168,7 @@ export const SESSIONS: Session[] = [
           ...BACKUP,
         },
       },
-      { page: 'README.md', block: 'seq cluster init' },
+      { page: 'docs/DEPLOYING.md', block: 'seq cluster init' },
       // test/long/own-servers runs the whole section, under systemd.
       `seq run --id seq-a --store a ${ANY_PORT}`,
       // SCRIPTING.md says that a lane is healthy without a standby.
