@@ -148,6 +148,7 @@ export async function bundle(outdir) {
     entryPoints: [
       ...[join(src, 'cli/start/main.ts'), ...commands].map((path) => `${path}${ENTRY}`),
       join(src, 'adapters/lock/guard.ts'),
+      join(src, 'adapters/isolation/io-main.ts'),
     ],
     outdir,
     outbase: src,

@@ -70,6 +70,7 @@ export const DEPENDENCIES = {
     adapters/peer-client core/fleet core/host core/inspect core/inspect/view core/nodes core/routing
     core/sequencer-api`,
   'adapters/peer-client': 'core/routing core/sequencer-api',
+  'adapters/isolation': 'adapters/backup adapters/snapshot core/backup',
   'adapters/systemd': '',
   'adapters/log': '',
   'adapters/lock': '',
@@ -91,7 +92,7 @@ export const DEPENDENCIES = {
   'cli/run': `
     adapters/http-server adapters/log cli/cluster cli/config cli/support core/backup core/fleet core/host lab`,
   'cli/compose': `
-    adapters/backup adapters/bundle adapters/child adapters/http-server adapters/lock adapters/log
+    adapters/backup adapters/bundle adapters/child adapters/http-server adapters/isolation adapters/lock adapters/log
     adapters/peer-client adapters/snapshot adapters/store adapters/systemd cli/cluster cli/compose/machine.ts
     cli/compose/open-cluster.ts cli/config cli/output cli/present cli/run cli/support client core/backup core/change
     core/child core/fleet core/fuel core/host core/inspect/view core/lane core/lock core/nodes core/read core/replay
@@ -179,7 +180,8 @@ export const PUBLIC_FILES = {
     chain-file files/disk-kind journal/errors lane-stores lmdb-reader migration/migrate migration/take-over-chain
     records/run-record-file restore store-errors`,
   'adapters/child': 'child-process shown-command',
-  'adapters/snapshot': 'folder peer scratch',
+  'adapters/snapshot': 'disk folder peer scratch',
+  'adapters/isolation': 'optional-parts',
   'adapters/http-server': `
     auth/http-files auth/tokens auth/watch-tokens limits/bounds listener/advertised-url listener/listen
     metrics/cluster-reading metrics/fleet-reading server waiting-server watch-leaders`,

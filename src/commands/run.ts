@@ -7,7 +7,6 @@ import { toSeqError } from '../cli/support/terminal/failure.js';
 import { abandonOutput, stdoutIsLog } from '../cli/support/terminal/output.js';
 import { settingFlags } from '../cli/support/flags/setting-flags.js';
 import { RUN_GROUPS, type SettingName } from '../cli/support/flags/settings-table.js';
-import { threadHangs } from '../cli/support/process/hung-threads.js';
 import { Interrupted, onHangup } from '../cli/support/process/interrupt.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { splitDrops } from '../cli/run/again-drops.js';
@@ -88,13 +87,11 @@ export default class Run extends SeqCommand<'run'> {
       else process.env[name] = value;
     // Before anything can write a start report to nodes that are read-only.
     if (setting(around.sources, 'dialect').value !== 'seq') throw readOnlyDialect('seq run');
-    const settings = await runSettings(
-      around.sources,
-      around.clusterSettings(),
-      argv as string[],
-      this.child,
-      this.config.version,
-    ).catch(async (error: unknown) => {
+    const parts = (await import('../cli/compose/run-isolation.js')).isolateOptionalParts();
+    const settings = await runSettings(around.sources, around.clusterSettings(), argv as string[], this.child, {
+      version: this.config.version,
+      secretFiles: parts.secretFiles,
+    }).catch(async (error: unknown) => {
       await (await import('../cli/compose/run-report.js')).reportBadSettings(error, around);
       throw error;
     });
@@ -110,18 +107,19 @@ export default class Run extends SeqCommand<'run'> {
       level: settings.logLevel,
       secrets: settings.secrets,
       colour: this.colour,
+      output: parts.logOutput,
     });
     if (repeated) log.line('info', repeated.summary, { event: 'settings' });
     for (const text of [...unknownVariables(process.env), ...(repeated?.warnings ?? []), ...settings.warnings])
       log.line('warn', text, { event: 'settings' });
     hangup(() => log.line('info', 'SIGHUP ignored while the sequencer is starting', { event: 'hangup' }));
     const close = async (end: { code: StopCode; reason: string }): Promise<void> => {
-      if (await log.close(end)) return;
-      abandonOutput();
-      if (log.hangs) threadHangs();
+      if (!(await log.close(end))) abandonOutput();
     };
     try {
-      await this.nestedStep('running', () => runHost(around, settings, log, this.signal, thisRunMachine(hangup)));
+      await this.nestedStep('running', () =>
+        runHost(around, settings, log, this.signal, thisRunMachine(hangup, parts)),
+      );
       await close({ code: 'STOPPED', reason: 'asked to stop' });
     } catch (error) {
       await close(endOf(error));

@@ -57,6 +57,8 @@ export interface HttpServerOptions {
   token?: string;
   /** The tokens that are taken now, in place of `token`. The first one is sent when forwarding. */
   tokens?: () => readonly [HttpToken, ...HttpToken[]];
+  /** Present while the tokens are about to change. */
+  pendingTokens?: (() => Promise<void> | undefined) | undefined;
   /** A port of its own for health and metrics alone, with connections of its own. */
   admin?: Listen;
   /** `clientCa`: every caller shows a certificate of this authority. The port of `admin` asks for none. */
@@ -107,7 +109,7 @@ export interface HttpServer {
 export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
   const tokens = tokensOf(options);
   const access = new TokenAccess(tokens, () => options.lanes.only && options.lanes.status().lane);
-  const appOptions = { id: options.lanes.status().id, tokens, tls: options.tls };
+  const appOptions = { id: options.lanes.status().id, tokens, pendingTokens: options.pendingTokens, tls: options.tls };
   const { authorize, readable } = access;
   const checkFeed = (request: FastifyRequest): void => authorizeFeed(request, access);
   const protection = { token: tokens !== undefined, tls: options.tls !== undefined };

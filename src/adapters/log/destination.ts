@@ -2,6 +2,7 @@
 // process. Lines wait in a bounded buffer; when it is full, further lines are dropped and counted.
 import { fstatSync, write } from 'node:fs';
 import type { Writable } from 'node:stream';
+import { promisify } from 'node:util';
 
 /** Bytes of lines that wait for a reader. */
 const MOST_WAITING_BYTES = 1024 * 1024;
@@ -12,18 +13,35 @@ export interface LogDestination {
   write(line: string): void;
   /** Lines left out so far. */
   readonly lost: number;
-  /** A thread is writing. */
-  readonly writing: boolean;
   /** Resolves with true when every line was taken, with false when `limitMs` passed before. */
   drained(limitMs: number): Promise<boolean>;
 }
 
+/** Resolves with the number of bytes that were written. */
+type WriteFile = (bytes: Buffer) => Promise<number>;
+
+export interface LogOutput {
+  /** Called if the log goes where a write may block. */
+  openFile(fd: number): WriteFile;
+  /** Returns a function for the end of the write, which gets the reason of a failure. */
+  beginWrite(): (failure?: string) => void;
+}
+
+const OWN_THREAD: LogOutput = {
+  openFile: (fd) => async (bytes) => (await promisify(write)(fd, bytes)).bytesWritten,
+  beginWrite: () => () => undefined,
+};
+
 /** `taken`: called when lines are taken again, with the number of those that were left out meanwhile. */
-export function openDestination(fd: number, taken: (lost: number) => void): LogDestination {
+export function openDestination(
+  fd: number,
+  taken: (lost: number) => void,
+  output: LogOutput = OWN_THREAD,
+): LogDestination {
   const stream = fd === 1 ? process.stdout : fd === 2 ? process.stderr : null;
   return stream === null || isFile(fd) || isSharedTerminal(stream, fd)
-    ? new FileDestination(fd, taken)
-    : new StreamDestination(stream, taken);
+    ? new FileDestination(output.openFile(fd), taken, output)
+    : new StreamDestination(stream, taken, output);
 }
 
 /** Node opens a terminal anew for itself. Where it may not (after su or sudo), every write blocks. */
@@ -41,22 +59,23 @@ function isFile(fd: number): boolean {
 }
 
 /**
- * A file. Another thread writes to it, one piece at a time: a disk that hangs, or is full, stops nobody here. A process
- * that is killed loses what that thread has not written yet, some milliseconds.
+ * A file. It is written one chunk at a time outside this thread, so a disk that hangs or is full stops nobody here. A
+ * process that is killed loses the lines of its last milliseconds.
  */
 class FileDestination implements LogDestination {
   lost = 0;
   private untold = 0;
   private waiting: string[] = [];
   private waitingBytes = 0;
-  writing = false;
+  private writing = false;
   /** The last write broke off within a line. */
   private broken = false;
   private readonly whenDrained: (() => void)[] = [];
 
   constructor(
-    private readonly fd: number,
+    private readonly writeFile: WriteFile,
     private readonly taken: (lost: number) => void,
+    private readonly output: LogOutput,
   ) {}
 
   write(line: string): void {
@@ -94,14 +113,17 @@ class FileDestination implements LogDestination {
   }
 
   private put(bytes: Buffer, at: number, lines: number): void {
-    write(this.fd, bytes, at, bytes.length - at, null, (error, written) => {
+    const end = this.output.beginWrite();
+    const onWritten = (error: NodeJS.ErrnoException | null, written = 0): void => {
+      end(error?.code);
       if (!error && at + written < bytes.length) return this.put(bytes, at + written, lines);
       if (error) this.leaveOut(lines);
       this.broken = error ? this.broken || at > 0 : false;
       this.waitingBytes = this.waiting.reduce((sum, line) => sum + Buffer.byteLength(line), 0);
       if (!error) this.tell();
       this.next();
-    });
+    };
+    this.writeFile(bytes.subarray(at)).then((written) => onWritten(null, written), onWritten);
   }
 
   private tell(): void {
@@ -114,12 +136,12 @@ class FileDestination implements LogDestination {
 /** A pipe, a socket or a terminal. What its reader does not take waits here, and never in a blocked call. */
 class StreamDestination implements LogDestination {
   lost = 0;
-  readonly writing = false;
   private untold = 0;
 
   constructor(
     private readonly stream: Writable & { isTTY?: boolean },
     private readonly taken: (lost: number) => void,
+    private readonly output: LogOutput,
   ) {
     // A terminal blocks its writers by default. Ctrl-S would stop the process.
     const { _handle: handle } = stream as { _handle?: { setBlocking?(on: boolean): void } };
@@ -134,7 +156,9 @@ class StreamDestination implements LogDestination {
       this.untold += 1;
       return;
     }
-    this.stream.write(line, (error) => {
+    const end = this.output.beginWrite();
+    this.stream.write(line, (error?: NodeJS.ErrnoException | null) => {
+      end(error?.code);
       if (error) this.lost += 1;
       else if (this.untold > 0 && this.stream.writableLength <= MOST_WAITING_BYTES / 2) this.tell();
     });

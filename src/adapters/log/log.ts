@@ -6,7 +6,7 @@ import pino, { type DestinationStream, type Logger } from 'pino';
 import { printable, printableDocument } from '../../core/text/printable.js';
 import type { SeqEvent, StopCode } from '../../core/ports/events.js';
 import { Collapser } from './collapse.js';
-import { openDestination, type LogDestination } from './destination.js';
+import { openDestination, type LogDestination, type LogOutput } from './destination.js';
 import { FOR_EVERY_BLOCK, lineOf, type LogLine } from './lines.js';
 import { redactor } from '../../core/text/redact.js';
 import type { HostLog } from '../../core/ports/log.js';
@@ -20,6 +20,8 @@ export interface LogOptions {
   level?: LogLevel;
   /** 1 is stdout. Ignored when `destination` is given. */
   fd?: number;
+  /** How `fd` is written. The default is a thread of this process. */
+  output?: LogOutput;
   /** Readable lines instead of JSON; default: whether `fd` is a terminal. */
   pretty?: boolean;
   colour?: boolean;
@@ -39,8 +41,7 @@ export interface SeqLog extends HostLog {
   close(end: { code: StopCode; reason: string }): Promise<boolean>;
   /** Lines that could not be written. */
   readonly lost: number;
-  /** A thread waits for the disk of the log. */
-  readonly hangs: boolean;
+  readonly hangs?: boolean;
 }
 
 const MAX_KINDS = 64;
@@ -50,15 +51,13 @@ const LAST_LINES_MS = 1000;
 export async function openLog(options: LogOptions): Promise<SeqLog> {
   const { repeatWindowMs = 10_000, now = () => performance.now() } = options;
   let lost = 0;
-  const out = options.destination
-    ? null
-    : openDestination(options.fd ?? 1, (left) =>
-        write({
-          level: 'warn',
-          message: `${left} log ${left === 1 ? 'line was' : 'lines were'} dropped because the log reader was too slow`,
-          fields: { code: 'LOG_LINES_LOST', lost: left },
-        }),
-      );
+  const logLoss = (left: number): void =>
+    write({
+      level: 'warn',
+      message: `${left} log ${left === 1 ? 'line was' : 'lines were'} dropped because the log reader was too slow`,
+      fields: { code: 'LOG_LINES_LOST', lost: left },
+    });
+  const out = options.destination ? null : openDestination(options.fd ?? 1, logLoss, options.output);
   const destination = options.destination ?? (await formatted(out as LogDestination, options));
   const redact = redactor(options.secrets ?? []);
   const logger: Logger = pino(
@@ -97,9 +96,6 @@ export async function openLog(options: LogOptions): Promise<SeqLog> {
   timer.unref();
 
   return {
-    get hangs() {
-      return out?.writing ?? false;
-    },
     get lost() {
       return lost + (out?.lost ?? 0);
     },

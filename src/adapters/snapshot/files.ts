@@ -7,7 +7,7 @@ import { isSafePath, quoted } from '../../core/format/chain/snapshot.js';
 import type { SnapshotFile } from '../../core/ports/snapshots.js';
 
 const MOST_ENTRIES = 50_000;
-const CHUNK_BYTES = 1024 ** 2;
+export const CHUNK_BYTES = 1024 ** 2;
 
 /** Sorted paths, relative to `root`. Throws an Error that names what cannot be part of a snapshot. */
 export async function listTree(root: string): Promise<{ folders: string[]; files: string[] }> {
@@ -28,7 +28,7 @@ export async function listTree(root: string): Promise<{ folders: string[]; files
   return { folders: folders.slice(1).sort(), files: files.sort() };
 }
 
-export async function* chunksOf(path: string): AsyncGenerator<Buffer> {
+async function* chunksOf(path: string): AsyncGenerator<Buffer> {
   const file = await open(path, 'r');
   try {
     for (let left = (await file.stat()).size; left > 0;) {

@@ -33,13 +33,29 @@ export interface NodeAddress {
 /** For all nodes of the process, so that a node that joins later gets the same content as the others. */
 const inForce = new LastValid();
 
+let readText = (path: string): Promise<string> => readFile(path, 'utf8');
+
+/** Replaces how this process reads the password and certificate files of nodes. */
+export function readCredentialsWith(read: typeof readText): void {
+  readText = read;
+}
+
+/** Resolves when no password or certificate is being read again. */
+export function credentialsRead(): Promise<void> {
+  return inForce.settled();
+}
+
 /** The passwords and certificates that could not be used when they were last read. */
 export function unusableCredentials(): Error[] {
   return inForce.problems();
 }
 
-function readSecret(refs: SecretRefs, env: NodeJS.ProcessEnv, what: string): Promise<string | undefined> {
-  const read = (): Promise<string | undefined> => readSecretNow(refs, env, what);
+function readSecret(
+  refs: SecretRefs,
+  env: NodeJS.ProcessEnv,
+  what: string,
+  read = (): Promise<string | undefined> => readSecretNow(refs, env, what),
+): Promise<string | undefined> {
   if (refs.passwordFile === undefined && refs.passwordCommand === undefined) return read();
   return inForce.read(JSON.stringify(['password', refs.passwordFile, refs.passwordCommand]), read, (password) =>
     password?.trim() ? undefined : unreadableSecret(what, `from ${refs.passwordFile ?? 'its command'}`, 'it is empty'),
@@ -60,7 +76,7 @@ function unreadableSecret(what: string, how: string, why: string): SeqError {
 async function readSecretNow(refs: SecretRefs, env: NodeJS.ProcessEnv, what: string): Promise<string | undefined> {
   const failed = (how: string, why: string): SeqError => unreadableSecret(what, how, why);
   if (refs.passwordFile !== undefined) {
-    const text = await readFile(refs.passwordFile, 'utf8').catch((error: NodeJS.ErrnoException) => {
+    const text = await readText(refs.passwordFile).catch((error: NodeJS.ErrnoException) => {
       throw failed(`from ${refs.passwordFile}`, error.code ?? 'unreadable');
     });
     return text.replace(/\r?\n\s*$/, '');
@@ -102,7 +118,7 @@ async function tlsOf(node: NodeSettings, id: string): Promise<NodeAddress['tls']
   const pem = async (path: string | undefined): Promise<string> =>
     path === undefined
       ? ''
-      : readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
+      : readText(path).catch((error: NodeJS.ErrnoException) => {
           throw failed(`${path} could not be read`, error.code ?? 'unreadable', `${path} exists and is readable`);
         });
   const unusable = (files: string, why: string | undefined): SeqError | undefined =>
@@ -152,12 +168,13 @@ function renewalOf(node: NodeSettings, id: string, env: NodeJS.ProcessEnv): Node
 
 function secretReader(refs: SecretRefs, env: NodeJS.ProcessEnv, what: string): () => Promise<string | undefined> {
   let known: { at: number; password: Promise<string | undefined> } | undefined;
-  return () => {
-    if (refs.passwordCommand === undefined || refs.passwordFile !== undefined) return readSecret(refs, env, what);
+  const runCommand = (): Promise<string | undefined> => {
     if (known === undefined || performance.now() - known.at >= COMMAND_EVERY_MS)
-      known = { at: performance.now(), password: readSecret(refs, env, what) };
+      known = { at: performance.now(), password: readSecretNow(refs, env, what) };
     return known.password;
   };
+  const hasCommand = refs.passwordCommand !== undefined && refs.passwordFile === undefined;
+  return () => readSecret(refs, env, what, hasCommand ? runCommand : undefined);
 }
 
 export async function addressOf(node: NodeSettings, id: string, env: NodeJS.ProcessEnv): Promise<NodeAddress> {

@@ -19,7 +19,6 @@ import { watchDescriptors } from '../run/watch-descriptors.js';
 import { watchDisk } from '../support/process/disk-room.js';
 import { Interrupted } from '../support/process/interrupt.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
-import { openTarget } from './backups.js';
 import type { Cluster } from './open-cluster.js';
 import { ownSummary } from '../run/own-summary.js';
 import { retryStart } from '../run/retry-start.js';
@@ -136,7 +135,6 @@ async function runOnce(
         dir: store.dir,
         facts,
         log,
-        openTarget,
         findAbandonedChains: () => findAbandonedChains(store.roster.folder(), { ...hosted, clock }, isRunning),
       });
     closers.push(() => backup?.stop());
@@ -147,11 +145,8 @@ async function runOnce(
     const certificates = () => rotation?.certificates() ?? [];
     const eventLoop = machine.monitorEventLoop?.();
     closers.push(() => eventLoop?.stop());
-    const snapshots = machine.snapshotsOf?.(settings, {
-      dir: store.dir,
-      signal,
-      onClose: (close) => closers.push(close),
-    });
+    const snapshots = machine.snapshotsOf?.(settings, { dir: store.dir, parts: machine.optionalParts });
+    const peerPort = httpPeers(() => files.access());
     const ports: HostPorts = {
       clock: machine.clock,
       random: machine.random,
@@ -173,7 +168,7 @@ async function runOnce(
       makeProducer: await producersOf(machine, settings, agreed, log, store.dir),
       ...(snapshots && { snapshots }),
       utilization: machine.utilization,
-      peerPort: httpPeers(() => files.access()),
+      peerPort: machine.optionalParts?.timedPeers(peerPort) ?? peerPort,
       peerTls: () => files.outgoing,
       ...(files.tokens && { peerToken: () => files.tokens!.current()[0].token }),
       ...(listen && {

@@ -1,12 +1,14 @@
 // What `seq run` needs of its machine besides what every command does: a store, a port, and its processes.
 import type { childSpawner } from '../../adapters/child/child-process.js';
 import { startWaitingServer } from '../../adapters/http-server/waiting-server.js';
+import type { OptionalParts } from '../../adapters/isolation/optional-parts.js';
 import { commitReason } from '../../adapters/store/chain-file.js';
 import { LaneStores } from '../../adapters/store/lane-stores.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { advice } from '../../core/errors/steps.js';
 import { EventLoopMonitor } from '../run/event-loop-monitor.js';
 import { RunningBackup } from '../run/running-backup.js';
+import type { BackupSettings } from '../run/settings.js';
 import { thisMachine, type Machine } from './machine.js';
 import { runRecordsOnDisk, type RunRecords } from './run-last-start.js';
 import { startRunServer } from './run-server.js';
@@ -16,9 +18,14 @@ export interface RunMachine extends Machine {
   openStores: typeof LaneStores.open;
   serve: typeof startRunServer;
   loadChildSpawner(): Promise<typeof childSpawner>;
-  startBackup(...parts: ConstructorParameters<typeof RunningBackup>): Pick<RunningBackup, 'blocksOf' | 'stop'>;
+  startBackup(
+    settings: BackupSettings,
+    host: Omit<ConstructorParameters<typeof RunningBackup>[1], 'openTarget'>,
+  ): Pick<RunningBackup, 'blocksOf' | 'stop'>;
   /** Absent where children take no snapshots. */
   snapshotsOf?: typeof snapshotsOf;
+  /** Absent in virtual time, where no call blocks. */
+  optionalParts?: OptionalParts;
   /** Absent where stores remember nothing of their starts. */
   runRecords?: RunRecords;
   /** Absent where nothing probes the health of a process. */
@@ -31,14 +38,16 @@ export interface RunMachine extends Machine {
   onHangup(listener: () => void): void;
 }
 
-export function thisRunMachine(onHangup: RunMachine['onHangup']): RunMachine {
+export function thisRunMachine(onHangup: RunMachine['onHangup'], optionalParts: OptionalParts): RunMachine {
   return {
     ...thisMachine,
     openStores: (dir, watcher) => LaneStores.open(dir, watcher),
     serve: startRunServer,
     loadChildSpawner: async () => (await import('../../adapters/child/child-process.js')).childSpawner,
-    startBackup: (settings, host) => new RunningBackup(settings, host),
+    startBackup: (settings, host) =>
+      new RunningBackup(settings, { ...host, openTarget: async (name) => optionalParts.backupTarget(name) }),
     snapshotsOf,
+    optionalParts,
     runRecords: runRecordsOnDisk(),
     serveWhileWaiting: startWaitingServer,
     utilization: loopUtilization(),

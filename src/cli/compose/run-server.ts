@@ -48,7 +48,9 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
     listen,
     metrics: { version, certificates, readCluster: clusterReader(cluster, members, facts, expected, fleet) },
     bounds: { holdMs: Math.min(timing.ttlMs + HOLD_BEYOND_LEASE_MS, HOLD_LIMIT_MS) },
-    ...(files.tokens === undefined ? {} : { tokens: () => files.tokens!.current() }),
+    ...(files.tokens === undefined
+      ? {}
+      : { tokens: () => files.tokens!.current(), pendingTokens: () => files.tokens!.pendingChange() }),
     ...(files.certificate ? { tls: files.certificate } : {}),
     ...(admin ? { admin } : {}),
     outgoingTls: () => files.outgoing,

@@ -6,7 +6,7 @@ import { SeqError } from '../../core/errors/errors.js';
 import type { HostLog } from '../../core/ports/log.js';
 import type { HttpFiles } from '../../adapters/http-server/auth/http-files.js';
 import type { HttpServer } from '../../adapters/http-server/server.js';
-import { unusableCredentials, type NodeAddress } from '../cluster/address.js';
+import { credentialsRead, unusableCredentials, type NodeAddress } from '../cluster/address.js';
 
 const POLL_MS = 1000;
 /** Polls between two warnings about the same unusable files. */
@@ -24,9 +24,10 @@ export interface Reloadable {
 }
 
 export async function reload({ files, http, nodes, log, followMovedNames, onReloaded }: Reloadable): Promise<void> {
-  const problems: unknown[] = files.reload();
+  const problems: unknown[] = [...(await files.source.refresh()), ...files.reload()];
   if (files.certificate) http?.useCertificate(files.certificate);
   await Promise.allSettled(nodes.map((node) => Promise.resolve(node.renew?.())));
+  await credentialsRead();
   problems.push(...unusableCredentials());
   for (const problem of problems)
     log.line('warn', `SIGHUP: ${describe(problem)}`, { event: 'hangup', code: codeOf(problem) });

@@ -16,6 +16,7 @@ import type { StartSettings } from '../../core/host/start/ports.js';
 import { targetOf } from '../../core/net/http-call.js';
 import type { LogLevel } from '../../adapters/log/log.js';
 import { lanePattern } from '../../core/fleet/pattern.js';
+import type { SecretFiles } from '../../core/ports/secret-files.js';
 import { HttpFiles } from '../../adapters/http-server/auth/http-files.js';
 import { checkListen, parseListen, type Listen } from '../../adapters/http-server/listener/listen.js';
 import { checkAdvertised } from '../../adapters/http-server/listener/advertised-url.js';
@@ -70,7 +71,7 @@ export async function runSettings(
   cluster: ClusterSettings,
   rest: string[],
   child: string[] | null,
-  version: string,
+  { version, secretFiles }: { version: string; secretFiles?: SecretFiles },
 ): Promise<RunSettings> {
   const { sources, warnings } = withoutEmptyProtection(given);
   const get = <Name extends SettingName>(name: Name): SettingValue<Name> => setting(sources, name).value;
@@ -115,13 +116,16 @@ export async function runSettings(
       'the newest block and its parent must always remain on the nodes',
     );
   const http = get('http');
-  const files = new HttpFiles({
-    tokens: get('http-token-file'),
-    certificate: get('http-cert'),
-    key: get('http-key'),
-    authority: get('http-ca'),
-    clientAuthority: get('http-client-ca'),
-  });
+  const files = await HttpFiles.open(
+    {
+      tokens: get('http-token-file'),
+      certificate: get('http-cert'),
+      key: get('http-key'),
+      authority: get('http-ca'),
+      clientAuthority: get('http-client-ca'),
+    },
+    secretFiles,
+  );
   const listen = http === '' ? null : parseListen(http);
   const admin = get('admin') === '' ? null : parseListen(get('admin'), '--admin');
   // Checked again before binding. It is checked here so that a bad address is reported before the nodes are asked.

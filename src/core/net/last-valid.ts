@@ -1,6 +1,10 @@
 // Keeps the last valid content of secrets and certificates that are read again and again, because a file is missing,
 // empty or half written while it is replaced.
 import { isDeepStrictEqual } from 'node:util';
+import { within } from './within.js';
+
+/** How long a caller waits for a source whose earlier content is known. */
+const FRESH_CONTENT_MS = 100;
 
 interface Entry {
   content: unknown;
@@ -11,12 +15,30 @@ interface Entry {
 
 export class LastValid {
   readonly #entries = new Map<string, Entry>();
+  /** At most one read for each source. `waited` resolves when it has ended, or is no longer worth waiting for. */
+  readonly #reads = new Map<string, { ended: Promise<unknown>; waited: Promise<unknown> }>();
 
   /**
    * The content of `source` that is in force. It rejects only if the source has never been read. Invalid content is
-   * returned until there has been valid content, because a server may not need it, and says so if it does.
+   * returned until there has been valid content, because a server may not need it, and says so if it does. A slow
+   * read goes on in the background, and a later call gets its content.
    */
   async read<T>(source: string, read: () => Promise<T>, faultOf: (content: T) => Error | undefined): Promise<T> {
+    if (!this.#entries.has(source)) return this.#update(source, read, faultOf);
+    if (!this.#reads.has(source)) {
+      const ended = this.#update(source, read, faultOf).finally(() => this.#reads.delete(source));
+      this.#reads.set(source, { ended, waited: within(FRESH_CONTENT_MS, ended) });
+    }
+    await this.#reads.get(source)!.waited;
+    return this.#entries.get(source)!.content as T;
+  }
+
+  /** Resolves when the reads in the background have ended. */
+  async settled(): Promise<void> {
+    await Promise.all([...this.#reads.values()].map(({ ended }) => ended));
+  }
+
+  async #update<T>(source: string, read: () => Promise<T>, faultOf: (content: T) => Error | undefined): Promise<T> {
     try {
       const content = await read();
       const last = this.#entries.get(source);

@@ -4,6 +4,7 @@
 // threads to the store.
 import dns, { type LookupAddress } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';
+import { within } from './within.js';
 
 /** How long a connection waits for a fresh answer before it tries the last known addresses. */
 const FRESH_ANSWER_MS = 100;
@@ -158,21 +159,6 @@ export class Resolver {
     if (this.#entries.size > MAX_NAMES) this.#entries.delete(this.#entries.keys().next().value!);
     return entry;
   }
-}
-
-/** Undefined when the time runs out or the signal is aborted first. The promise must not reject. */
-function within<T>(timeoutMs: number, promise: Promise<T>, signal?: AbortSignal): Promise<T | undefined> {
-  return new Promise((resolve) => {
-    const finish = (value?: T): void => {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', giveUp);
-      resolve(value);
-    };
-    const giveUp = (): void => finish();
-    const timer = setTimeout(giveUp, signal?.aborted ? 0 : Math.max(0, timeoutMs));
-    signal?.addEventListener('abort', giveUp);
-    void promise.then(finish);
-  });
 }
 
 /** The hints with which Node resolves the host of an outgoing socket. */

@@ -63,7 +63,9 @@ class RunInMemory extends Run {
   protected override async perform(): Promise<null> {
     const { machine, log, signal, isSpread } = this.process;
     const around = await this.surroundings();
-    const settings = await runSettings(around.sources, around.clusterSettings(), [], this['child'], CONFIG.version);
+    const settings = await runSettings(around.sources, around.clusterSettings(), [], this['child'], {
+      version: CONFIG.version,
+    });
     if (isSpread) settings.hostname = `host-${settings.id}`;
     await runHost(around, settings, log, signal, machine);
     return null;

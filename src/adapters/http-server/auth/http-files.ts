@@ -1,7 +1,6 @@
 // The files of the HTTP server that are replaced while it runs: tokens, its certificate and key, the authority that
 // signed the other sequencers' certificates, and the authority of callers' certificates. A file that cannot be used is
 // ignored, and its last valid content stays in effect.
-import { readFileSync } from 'node:fs';
 import { advice } from '../../../core/errors/steps.js';
 import {
   authorityIn,
@@ -13,8 +12,10 @@ import {
 import { SeqError } from '../../../core/errors/errors.js';
 import type { ClientTls } from '../../../core/net/http-call.js';
 import { caFault, pairFault } from '../../../core/net/pem.js';
+import type { SecretFiles } from '../../../core/ports/secret-files.js';
 import { readCaFile } from '../listener/listen.js';
-import { TokenFile, versionOf } from './tokens.js';
+import { directFiles } from './direct-files.js';
+import { TokenFile } from './tokens.js';
 
 /** '' for a file that is not in use. */
 export interface HttpFilePaths {
@@ -40,17 +41,26 @@ export class HttpFiles {
   readTlsVersion: string;
 
   /** Throws SeqError 78. */
-  constructor(private readonly paths: HttpFilePaths) {
+  static async open(paths: HttpFilePaths, source: SecretFiles = directFiles): Promise<HttpFiles> {
+    await source.open(Object.values(paths).filter((path) => path !== ''));
+    return new HttpFiles(paths, source);
+  }
+
+  /** Throws SeqError 78. */
+  constructor(
+    private readonly paths: HttpFilePaths,
+    readonly source: SecretFiles = directFiles,
+  ) {
     this.readTlsVersion = this.tlsVersion;
-    this.tokens = paths.tokens === '' ? undefined : new TokenFile(paths.tokens);
+    this.tokens = paths.tokens === '' ? undefined : new TokenFile(paths.tokens, source);
     this.certified = this.readCertificate();
-    this.trusted = this.paths.authority === '' ? undefined : readCaFile(paths.authority);
+    this.trusted = this.paths.authority === '' ? undefined : readCaFile(paths.authority, source);
   }
 
   /** Changes whenever one of the certificate, key or authority files does. */
   get tlsVersion(): string {
     const { certificate, key, authority, clientAuthority } = this.paths;
-    return [certificate, key, authority, clientAuthority].map((path) => path && versionOf(path)).join();
+    return [certificate, key, authority, clientAuthority].map((path) => path && this.source.version(path)).join();
   }
 
   /** The certificates that are in force. */
@@ -104,20 +114,20 @@ export class HttpFiles {
   private readCertificate(): Certificate | undefined {
     const { certificate, key, clientAuthority } = this.paths;
     if (certificate === '') return undefined;
-    const pair = pemPair(certificate, key);
+    const pair = pemPair(certificate, key, this.source);
     if (clientAuthority === '') return pair;
-    return { ...pair, clientCa: readAuthorities(clientAuthority, this.certified?.clientCa) };
+    return { ...pair, clientCa: readAuthorities(clientAuthority, this.certified?.clientCa, this.source) };
   }
 
   private readAuthority(): string | undefined {
     const { authority } = this.paths;
-    return authority === '' ? undefined : readAuthorities(authority, this.trusted);
+    return authority === '' ? undefined : readAuthorities(authority, this.trusted, this.source);
   }
 }
 
 /** A file with a usable beginning is good enough to start with, but does not replace `inForce`. Throws SeqError 78. */
-export function readAuthorities(path: string, inForce: string | undefined): string {
-  const pem = readCaFile(path);
+export function readAuthorities(path: string, inForce: string | undefined, files: SecretFiles = directFiles): string {
+  const pem = readCaFile(path, files);
   const why = caFault(pem);
   if (why === undefined || (certificatesIn(pem).length > 0 && (inForce ?? pem) === pem)) return pem;
   throw new SeqError({
@@ -130,16 +140,20 @@ export function readAuthorities(path: string, inForce: string | undefined): stri
 }
 
 /** Throws SeqError 78. */
-export function pemPair(certificate: string, key: string): { cert: Buffer; key: Buffer } {
-  const pair = { cert: pem(certificate, '--http-cert'), key: pem(key, '--http-key') };
+export function pemPair(
+  certificate: string,
+  key: string,
+  files: SecretFiles = directFiles,
+): { cert: Buffer; key: Buffer } {
+  const pair = { cert: pem(certificate, '--http-cert', files), key: pem(key, '--http-key', files) };
   const why = pairFault(pair);
   if (why === undefined) return pair;
   throw unusable(`--http-cert ${certificate} and --http-key ${key} are not a usable certificate and key pair`, why);
 }
 
-function pem(path: string, flag: string): Buffer {
+function pem(path: string, flag: string, files: SecretFiles): Buffer {
   try {
-    return readFileSync(path);
+    return files.read(path);
   } catch (error) {
     throw unusable(`${flag}: ${path} cannot be read`, (error as Error).message, error);
   }

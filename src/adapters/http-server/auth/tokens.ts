@@ -2,7 +2,6 @@
 // scope may submit, read and get metrics, and `read:t-*` is a scope for the lanes that fit. The file is read again when
 // it changes, so tokens are replaced while the server runs: add the new one below on every sequencer, move it to the
 // top, remove the old one.
-import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
 import { shellWord } from '../../../core/errors/step-lines.js';
@@ -10,6 +9,8 @@ import { advice, program, shellLine, type NextStep } from '../../../core/errors/
 import { SeqError } from '../../../core/errors/errors.js';
 import { lanePattern } from '../../../core/fleet/pattern.js';
 import { HELD_LANE } from '../../../core/format/heartbeat/process-lane.js';
+import type { SecretFiles } from '../../../core/ports/secret-files.js';
+import { directFiles } from './direct-files.js';
 import { readTokenNames } from './token-names.js';
 import { isPlaceholder } from './token-placeholders.js';
 
@@ -40,7 +41,7 @@ const RETRY_MS = 500;
 
 /** The first line's token, for a caller. Throws SeqError 78. */
 export function readTokenFile(path: string): string {
-  return readTokens(path)[0]!.token;
+  return readTokens(path, directFiles)[0]!.token;
 }
 
 /** The tokens of a file that may change. */
@@ -51,8 +52,11 @@ export class TokenFile {
   private refused: { version: string; until: number; problem: SeqError } | undefined;
 
   /** Throws SeqError 78. */
-  constructor(private readonly path: string) {
-    this.version = versionOf(path);
+  constructor(
+    private readonly path: string,
+    private readonly files: SecretFiles = directFiles,
+  ) {
+    this.version = this.files.version(path);
     this.tokens = this.read();
   }
 
@@ -61,7 +65,7 @@ export class TokenFile {
    * cannot be read now, or holds no tokens, changes nothing.
    */
   current(): readonly [HttpToken, ...HttpToken[]] {
-    const version = versionOf(this.path);
+    const version = this.files.version(this.path);
     if (version === this.version) return this.tokens;
     if (version === this.refused?.version && performance.now() < this.refused.until) return this.tokens;
     try {
@@ -72,23 +76,28 @@ export class TokenFile {
     return this.tokens;
   }
 
+  /** Present while a change of the file is not in force yet. Requests wait for it. */
+  pendingChange(): Promise<void> | undefined {
+    return this.files.pendingChange(this.path);
+  }
+
   /** Why the file's present content is not in force. */
   problem(): SeqError | undefined {
     this.current();
     const { refused } = this;
-    return refused?.version === versionOf(this.path) ? refused.problem : undefined;
+    return refused?.version === this.files.version(this.path) ? refused.problem : undefined;
   }
 
   /** Reads the file now. Throws SeqError 78, and keeps what it had. */
   reload(): void {
-    const version = versionOf(this.path);
+    const version = this.files.version(this.path);
     this.tokens = this.read();
     this.version = version;
     this.refused = undefined;
   }
 
   private read(): [HttpToken, ...HttpToken[]] {
-    const tokens = readTokens(this.path);
+    const tokens = readTokens(this.path, this.files);
     if (hasFullAccess(tokens[0])) return tokens;
     throw refusal(
       this.path,
@@ -103,22 +112,13 @@ export function hasFullAccess({ scopes }: HttpToken): boolean {
   return scopes.length >= SCOPES.length;
 }
 
-export function versionOf(path: string): string {
-  try {
-    const { ino, size, mtimeMs, ctimeMs } = statSync(path);
-    return `${ino} ${size} ${mtimeMs} ${ctimeMs}`;
-  } catch {
-    return '';
-  }
-}
-
-function readTokens(path: string): [HttpToken, ...HttpToken[]] {
+function readTokens(path: string, files: SecretFiles): [HttpToken, ...HttpToken[]] {
   const refuse = (message: string, why: string, cause?: unknown) => refusal(path, message, why, cause);
   let text: string;
   try {
-    if (statSync(path).size > MOST_BYTES)
+    if (files.size(path) > MOST_BYTES)
       throw refuse(`the token file ${path} is larger than ${MOST_BYTES} bytes`, 'each token should be one short line');
-    text = readFileSync(path, 'utf8');
+    text = files.read(path).toString();
   } catch (error) {
     if (error instanceof SeqError) throw error;
     throw refuse(`the token file ${path} cannot be read`, (error as Error).message, error);

@@ -1,10 +1,11 @@
 // Checks the address on which the HTTP server is to listen. Loopback is open to every program on the machine. A wider
 // address needs a bearer token or TLS, because everybody who reaches the port can put items into the chain. An unsafe
 // address is refused before anything is bound (exit 78).
-import { readFileSync } from 'node:fs';
 import { advice, program } from '../../../core/errors/steps.js';
 import { SeqError } from '../../../core/errors/errors.js';
 import { isLoopback } from '../../../core/net/loopback.js';
+import type { SecretFiles } from '../../../core/ports/secret-files.js';
+import { directFiles } from '../auth/direct-files.js';
 
 export interface Listen {
   host: string;
@@ -51,9 +52,9 @@ export function checkListen(listen: Listen, protection: { token: boolean; tls: b
 }
 
 /** Throws SeqError 78. */
-export function readCaFile(path: string): string {
+export function readCaFile(path: string, files: SecretFiles = directFiles): string {
   try {
-    return readFileSync(path, 'utf8');
+    return files.read(path).toString();
   } catch (error) {
     throw new SeqError({
       code: 'CERTIFICATE_UNREADABLE',

@@ -88,6 +88,7 @@ export function replaceTls({ server, clientCertificates }: FastifyInstance, tls:
 interface AppOptions {
   id: string;
   tokens?: () => readonly HttpToken[];
+  pendingTokens?: (() => Promise<void> | undefined) | undefined;
   tls?: ServerTls;
 }
 
@@ -150,6 +151,14 @@ export function createApp(
       : null;
   app.decorate('clientCertificates', certificates);
   const guards = guardsOf(options, access);
+  const { pendingTokens } = options;
+  // A script uses a token as soon as it has written it to the file.
+  if (pendingTokens)
+    app.addHook('onRequest', (_request, _reply, done) => {
+      const pending = pendingTokens();
+      if (pending) void pending.then(() => done());
+      else done();
+    });
   app.addHook('onRequest', (request, reply, done) => {
     reply.header(ID_HEADER, id);
     certificates?.checkRequest(request, reply);

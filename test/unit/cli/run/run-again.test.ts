@@ -27,7 +27,7 @@ const NODE = { SEQ_NODE: 'r1=redis://127.0.0.1:1' };
 const recordOf = (store: string): string => join(store, 'last-run.json');
 const shell = (flags: object, env: object): Promise<Surroundings> => surroundings({ ...flags }, { HOME: home, ...env });
 const settingsOf = (around: Surroundings, child: string[] | null = null): Promise<RunSettings> =>
-  runSettings(around.sources, around.clusterSettings(), [], child, '0.0.0');
+  runSettings(around.sources, around.clusterSettings(), [], child, { version: '0.0.0' });
 const again = async (store: string, flags = {}, env = {}, dropped: SettingName[] = []) =>
   loadLastStart((await shell({ store, ...flags }, env)).sources, dropped);
 

@@ -29,7 +29,7 @@ async function settingsWith(flags: object, env: object, settings: object) {
   const contexts = { prod: { nodes: [{ id: 'r1', url: 'redis://127.0.0.1:1' }], settings } };
   const SEQ_CONFIG = file('config.json', JSON.stringify({ current: 'prod', contexts }));
   const around = await surroundings({ id: 'a', ...flags }, { HOME: home, SEQ_CONFIG, ...env });
-  return runSettings(around.sources, around.clusterSettings(), [], null, '0.0.0');
+  return runSettings(around.sources, around.clusterSettings(), [], null, { version: '0.0.0' });
 }
 
 test.each([

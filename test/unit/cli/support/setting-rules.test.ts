@@ -30,7 +30,8 @@ function sourcesOf(...parts: [Origin, Values][]): Sources {
 
 const CLUSTER = { lane: '', nodeTimeoutMs: 100, nodesFrom: '--node' } as ClusterSettings;
 const run = async (sources: Sources) =>
-  (await runSettings({ ...sources, flags: { id: 'a', ...sources.flags } }, CLUSTER, [], null, '0.0.0')).warnings;
+  (await runSettings({ ...sources, flags: { id: 'a', ...sources.flags } }, CLUSTER, [], null, { version: '0.0.0' }))
+    .warnings;
 const status = (sources: Sources): string[] => (fuelSettings(sources), []);
 
 /** An error's code and message, or `warning` or `accepted`. */

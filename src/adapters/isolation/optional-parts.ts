@@ -1,0 +1,193 @@
+// Everything outside the store and the nodes that `seq run` waits for (docs/GUARANTEES.md, "Optional parts"). Each
+// kind of part has an I/O process of its own, and every call is timed, so that the heartbeat can name a part.
+import { targetFailed, type BackupTarget } from '../../core/backup/target.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { advice } from '../../core/errors/steps.js';
+import type { HostFacts } from '../../core/format/heartbeat/presence.js';
+import type { LookUp } from '../../core/net/resolver.js';
+import type { PeerPort } from '../../core/ports/peer-port.js';
+import type { SecretFiles } from '../../core/ports/secret-files.js';
+import { snapshotDisk, type SnapshotDisk } from '../snapshot/disk.js';
+import type { BackupCalls } from './backup-calls.js';
+import { FileMirror } from './file-mirror.js';
+import { IoProcess, NoResponse } from './io-process.js';
+import type { Service } from './messages.js';
+import { PartHealth, TICK_MS, type EndCall } from './part-health.js';
+import { systemCalls, type SystemCalls } from './system-calls.js';
+
+const FILE_TIMEOUT_MS = 10_000;
+/** Above the retries of a resolver, and the time for one file of a bucket on a slow link. */
+const NETWORK_TIMEOUT_MS = 120_000;
+/** These take as long as a snapshot is large, so they have no timeout. */
+const BULK_CALLS: readonly string[] = [
+  'sync',
+  'describeFile',
+  'listTree',
+  'removeTree',
+] satisfies (keyof SnapshotDisk)[];
+const BULK_EXPECTED_MS = 60_000;
+/** Such a path means another file in another process. It is a pipe from the shell, or a file that is open already. */
+const OWN_DESCRIPTOR = /^\/(dev\/(fd\/|stdin$)|proc\/self\/)/;
+
+interface CallOptions {
+  process: IoProcess;
+  service: Service;
+  /** Its name in `seq status`. */
+  part: string;
+  timeoutMs?: number | undefined;
+  expectedMs?: number;
+  /** The code of an error that is a normal outcome. */
+  normalCode?: string;
+}
+
+export class OptionalParts {
+  private readonly health = new PartHealth();
+  private readonly processes = {
+    secrets: new IoProcess('secrets'),
+    names: new IoProcess('names'),
+    snapshots: new IoProcess('snapshots'),
+    backup: new IoProcess('backup'),
+    log: new IoProcess('log', 'inherit'),
+  };
+  private lastListing = 0;
+
+  /** The files of the HTTP server. */
+  readonly secretFiles: SecretFiles = new FileMirror((path, version) => this.readSecret(path, version));
+
+  /** Keeps the facts about the parts up to date. Returns a function that stops it. */
+  report(facts: HostFacts): () => void {
+    const timer = setInterval(() => Object.assign(facts, this.health.tick()), TICK_MS).unref();
+    return () => clearInterval(timer);
+  }
+
+  readonly readSecretText = async (path: string): Promise<string> => (await this.readSecret(path)).bytes!.toString();
+
+  readonly lookUp: LookUp = (host) =>
+    this.remote<SystemCalls>({
+      process: this.processes.names,
+      service: 'system',
+      part: `the DNS lookup of ${host}`,
+      timeoutMs: NETWORK_TIMEOUT_MS,
+    })('lookUp', host);
+
+  /** For a log on stdout. A write has no timeout, because the log drops lines while it waits. */
+  readonly logOutput = {
+    openFile: (): SystemCalls['writeStdout'] => {
+      this.processes.log.start();
+      return (bytes) =>
+        this.processes.log.call({ service: 'system', method: 'writeStdout', args: [bytes] }) as Promise<number>;
+    },
+    beginWrite: (): EndCall => this.health.begin('the log'),
+  };
+
+  snapshotDisk(): SnapshotDisk {
+    const part = 'the snapshot folder';
+    const calls = (Object.keys(snapshotDisk) as (keyof SnapshotDisk)[]).map((method) => {
+      const limits = BULK_CALLS.includes(method) ? { expectedMs: BULK_EXPECTED_MS } : { timeoutMs: FILE_TIMEOUT_MS };
+      const options = { process: this.processes.snapshots, part, normalCode: 'ENOENT', ...limits };
+      const call = (...args: unknown[]): Promise<unknown> =>
+        this.call({ ...options, service: 'snapshots' }, method, args).catch((error: unknown) => {
+          throw error instanceof NoResponse ? snapshotsUnavailable(error) : error;
+        });
+      return [method, call];
+    });
+    return Object.fromEntries(calls) as SnapshotDisk;
+  }
+
+  /** For reading only. The process of `seq backup create` writes. */
+  backupTarget(name: string): BackupTarget {
+    const options = { process: this.processes.backup, service: 'backup' } as const;
+    const call = this.remote<BackupCalls>({ ...options, part: 'the backup', timeoutMs: NETWORK_TIMEOUT_MS });
+    const failed = (error: unknown): never => {
+      throw error instanceof SeqError ? error : targetFailed(name, 'read', error);
+    };
+    const readOnly = (): Promise<never> => Promise.reject(new Error('a sequencer does not write to its backup'));
+    const newListing = (): number => ++this.lastListing;
+    return {
+      name,
+      atOnce: 8,
+      read: (file) => call('read', name, file).catch(failed),
+      async *list(...start) {
+        const id = newListing();
+        try {
+          let page = await call('listPage', name, id, start).catch(failed);
+          yield* page.files;
+          while (!page.isLast) {
+            page = await call('listPage', name, id).catch(failed);
+            yield* page.files;
+          }
+        } finally {
+          options.process.call({ service: 'backup', method: 'closeListing', args: [id] }).catch(() => undefined);
+        }
+      },
+      write: readOnly,
+      remove: readOnly,
+      close: () => undefined,
+    };
+  }
+
+  /** Calls to peers use sockets and have timeouts, so they only need to be timed. */
+  timedPeers(peers: PeerPort): PeerPort {
+    const timed = <T>(url: string, call: Promise<T>): Promise<T> =>
+      this.timed(this.health.begin(`the peer ${url}`), call, ({ code }) => code === 'PEER_UNREACHABLE');
+    return {
+      ...peers,
+      lowestHeights: (url, signal) => timed(url, peers.lowestHeights(url, signal)),
+      async *blocks(url, ...range) {
+        const blocks = peers.blocks(url, ...range);
+        try {
+          for (let next = await timed(url, blocks.next()); !next.done; next = await timed(url, blocks.next()))
+            yield next.value;
+        } finally {
+          await blocks.return(undefined);
+        }
+      },
+    };
+  }
+
+  private readSecret(path: string, version?: string): ReturnType<SystemCalls['readSecret']> {
+    if (OWN_DESCRIPTOR.test(path)) return systemCalls.readSecret(path, version);
+    const options = { process: this.processes.secrets, part: `the file ${path}`, timeoutMs: FILE_TIMEOUT_MS };
+    return this.remote<SystemCalls>({ ...options, service: 'system' })('readSecret', path, version);
+  }
+
+  private remote<Calls extends Record<keyof Calls, (...args: never[]) => Promise<unknown>>>(options: CallOptions) {
+    return <Method extends keyof Calls & string>(method: Method, ...args: Parameters<Calls[Method]>) =>
+      this.call(options, method, args) as ReturnType<Calls[Method]>;
+  }
+
+  private call(options: CallOptions, method: string, args: unknown[]): Promise<unknown> {
+    const { process, service, part, timeoutMs, expectedMs, normalCode } = options;
+    const isFailure = ({ code }: NodeJS.ErrnoException): boolean => code === undefined || code !== normalCode;
+    const end = this.health.begin(part, expectedMs);
+    return this.timed(end, process.call({ service, method, args }, timeoutMs), isFailure);
+  }
+
+  private async timed<T>(
+    end: EndCall,
+    call: Promise<T>,
+    isFailure: (error: NodeJS.ErrnoException) => boolean,
+  ): Promise<T> {
+    try {
+      const value = await call;
+      end();
+      return value;
+    } catch (thrown) {
+      const error = thrown as NodeJS.ErrnoException;
+      end(isFailure(error) ? (error.code ?? error.message) : undefined);
+      throw error;
+    }
+  }
+}
+
+function snapshotsUnavailable(cause: NoResponse): SeqError {
+  return new SeqError({
+    code: 'SNAPSHOT_FAILED',
+    message: 'the snapshot folder is not available',
+    why: cause.message,
+    changed: 'unknown',
+    next: [advice("check the disk of the store's snapshots folder, then try again")],
+    retryable: true,
+    cause,
+  });
+}
