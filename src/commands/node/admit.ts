@@ -54,6 +54,7 @@ export default class NodeAdmit extends ChangeCommand<'node.admit'> {
         ]);
       const plan = await askReplacement({
         ...this.changeOptions(flags, cluster),
+        lane: cluster.identity.lane,
         wanted: cluster.asked.map((node) => node.id),
         why: flags.reason ?? 'reported as damaged',
         timeoutMs: limitMs,

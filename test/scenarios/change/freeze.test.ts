@@ -119,7 +119,7 @@ describe.each(['x', '\u0001', '😀'])('a reason of 100,000 times %j', (characte
   test('node admit --damaged → the node is rebuilt', async () => {
     const site = await start();
     const wanted = [site.nodes[2]!.id];
-    const plan = await site.settle(askReplacement({ ...optionsFor(site), wanted, why: reason }));
+    const plan = await site.settle(askReplacement({ ...optionsFor(site), lane: '', wanted, why: reason }));
     expect(plan.nodes.map(({ id }) => id)).toEqual(wanted);
   });
 

@@ -45,7 +45,7 @@ class Site extends VirtualCluster {
   }
 
   rebuild(wanted: string[], more = {}) {
-    return this.settle(askReplacement({ ...this.command(more), wanted, why: 'a test' }));
+    return this.settle(askReplacement({ ...this.command(more), lane: IDENTITY.lane, wanted, why: 'a test' }));
   }
 
   incarnations() {

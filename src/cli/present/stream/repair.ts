@@ -6,7 +6,7 @@ import { advice, distinct, seq, type GivenStep, type NextStep } from '../../../c
 import { EXIT } from '../../../core/errors/errors.js';
 import { ok, type Assessment } from '../../../core/errors/verdicts.js';
 import type { RepairPlan, RepairStep, Undecidable } from '../../../core/change/repair/plan.js';
-import type { Repaired } from '../../../core/change/repair/repair.js';
+import { isDamageLeft, type Repaired } from '../../../core/change/repair/repair.js';
 import type { Undone } from '../../../core/change/repair/undo.js';
 import { withStandstill } from '../../../core/inspect/view/standstill.js';
 import { formatCount, verb } from '../../../core/inspect/view/text/words.js';
@@ -52,6 +52,8 @@ function judgeStreams(plan: RepairPlan, apply: readonly NextStep[]): Assessment 
     return { verdict: 'WARN', reason, reasonCode: 'REPAIR_NEEDED', next };
   }
   if (open.length === 0) return ok(`nothing to repair; all nodes agree up to height ${goal.height}`);
+  if (undecidable.some((one) => one.class === 'outnumbered' || one.class === 'missing'))
+    return { verdict: 'WARN', reason: open.join('; '), reasonCode: 'UNDECIDABLE', next };
   const reason = ['nothing to repair on the nodes that could be read', ...open].join('; ');
   return { verdict: 'UNKNOWN', reason, reasonCode: 'UNDECIDABLE', next };
 }
@@ -199,28 +201,34 @@ export function repairedResult(repaired: Repaired, dryRun: boolean, command: Giv
       ...shown,
       data: { ...planData(plan), ...shown.verdict!, dryRun, done: null, left: null, warnings },
       warnings,
+      ...(!dryRun && isDamageLeft(plan) && { exit: EXIT.no }),
     };
   }
   const rate = done.ms > 0 ? Math.round((done.blocks * 1000) / done.ms) : 0;
   const open = after === null ? [] : after.undecidable;
   const standing = after?.standstill;
   const left = (after?.steps ?? []).map((step) => `${step.node}: ${step.kind}`).join(', ');
+  const success =
+    `${done.nodes.map((node) => node.node).join(', ')} ${verb(done.nodes, 'was', 'were')} repaired and verified ` +
+    `(by ${plan.hand.by === 'leader' ? done.by : 'this command'}, in epoch ${done.epoch})`;
+  const remaining = after !== null && isDamageLeft(after) ? judgeStreams(after, [seq('repair plan')]) : null;
+  const incomplete = remaining && {
+    verdict: remaining.verdict,
+    reason: `${remaining.reason}; ${success}`,
+    reasonCode: remaining.reasonCode,
+  };
   return {
     data: {
       ...planData(plan),
-      verdict: 'OK',
-      reason: 'repaired',
-      reasonCode: 'OK',
+      ...(incomplete ?? { verdict: 'OK', reason: 'repaired', reasonCode: 'OK' }),
       dryRun,
       done: { by: done.by, epoch: done.epoch, blocks: done.blocks, ms: done.ms, nodes: done.nodes },
       left: after === null ? null : { steps: after.steps.length, undecidable: open },
       warnings,
     },
-    verdict: {
+    verdict: incomplete ?? {
       verdict: open.length === 0 && (after?.steps.length ?? 0) === 0 ? 'OK' : 'WARN',
-      reason:
-        `${done.nodes.map((node) => node.node).join(', ')} ${verb(done.nodes, 'was', 'were')} repaired and verified ` +
-        `(by ${plan.hand.by === 'leader' ? done.by : 'this command'}, in epoch ${done.epoch})`,
+      reason: success,
       reasonCode: 'OK',
     },
     facts: [
@@ -242,7 +250,8 @@ export function repairedResult(repaired: Repaired, dryRun: boolean, command: Giv
       },
       ...openTables(open),
     ],
-    next: [seq('repair verify'), ...(standing?.next ?? [])],
+    next: distinct([...(remaining?.next ?? [seq('repair verify')]), ...(standing?.next ?? [])]),
+    ...(remaining && { exit: EXIT.no }),
     warnings: [...warnings, ...(standing ? [standing.reason] : [])],
   };
 }

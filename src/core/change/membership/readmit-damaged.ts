@@ -1,12 +1,14 @@
 // Asks the leader to set aside the data of damaged nodes that cannot detect the damage themselves (docs/PROTOCOL.md
-// section 8). It does so one node at a time, and waits until each counts under a new incarnation. The leader acts only
-// while the other nodes form a quorum, so the request is made only then.
+// section 8). It does so one node at a time, in the order that `seq repair` would use, and waits until each counts
+// under a new incarnation.
 import { seq } from '../../errors/steps.js';
 import { EXIT, SeqError } from '../../errors/errors.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { requireAccepted, requireExpected, changeOf } from '../../nodes/change-all.js';
 import type { LeaderRow } from '../../inspect/view/cluster-view.js';
 import { inspectCluster, inspectWithProbes } from '../../inspect/view/inspect.js';
+import { gatherEvidence } from '../repair/evidence.js';
+import { orderRebuilds } from '../repair/rebuild-order.js';
 import { inspectNode } from './new-server.js';
 import { type OperatorChange, refused, shortenReason } from '../operator-change.js';
 import { LeaderAsker, refusedByLeader } from '../ask-leader.js';
@@ -15,6 +17,7 @@ const EVERY_MS = 50;
 const WHY = 'the leader can rebuild an admitted node only while the other nodes form a quorum';
 
 export interface AskReplacementOptions extends OperatorChange<ReplacementPlan> {
+  lane: string;
   wanted: readonly string[];
   why: string;
 }
@@ -59,13 +62,31 @@ export async function askReplacement(options: AskReplacementOptions): Promise<Re
       return { id, incarnation: reply.value.incarnation };
     }),
   };
+  const voters = view.nodes.filter((row) => row.admitted).map(({ id }) => id);
+  const order = await safeOrder(options, voters);
+  plan.nodes.sort((a, b) => order.indexOf(a.id) - order.indexOf(b.id));
   if (options.dryRun) return plan;
   await options.confirm(plan);
   for (const [at, node] of plan.nodes.entries()) {
     const current = at === 0 ? leader : ((await expectedLeader(options)) ?? leader);
-    await rebuild(options, node, current, wanted.slice(0, at));
+    await rebuild(options, node, current, order.slice(0, at));
   }
   return plan;
+}
+
+/** Throws if a rebuild needs a block that the leader's store may lack, and that no other node has. */
+async function safeOrder(options: AskReplacementOptions, voters: readonly string[]): Promise<string[]> {
+  const { nodes, wanted } = options;
+  options.step('reading the blocks of every node');
+  const copies = await gatherEvidence({ ...options, reported: wanted, progress: () => undefined });
+  const { order, blocked } = orderRebuilds({ nodes: wanted, voters, quorum: quorumOf(nodes.length), copies });
+  if (blocked[0] === undefined) return order;
+  throw refused(
+    'QUORUM_AT_RISK',
+    blocked[0].why,
+    "the leader's store may lack that block, and only seq repair also asks the other stores",
+    [seq('repair plan')],
+  );
 }
 
 /** The current leader. Null if there is none, or if the operator has made the change conditional on another one. */

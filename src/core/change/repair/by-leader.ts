@@ -12,7 +12,7 @@ import { writeOrder, type RepairOrder } from '../../lane/lead/repair-order.js';
 import { leaveRequest, notTaken, withdrawRequest } from '../ask-leader.js';
 import type { AwaitedChange } from '../operator-change.js';
 import type { TermOutcome } from './by-own-term.js';
-import type { Hand, RepairPlan } from './plan.js';
+import type { Hand, RepairPlan, RepairStep } from './plan.js';
 
 export interface LeaderRepairOptions extends AwaitedChange {
   /** Every node refused: nothing was changed after all. */
@@ -41,22 +41,67 @@ export async function repairByLeader(plan: RepairPlan, options: LeaderRepairOpti
     });
   const { leader } = plan.hand;
   await refuseSecond(leader, options);
-  options.step(`asking ${leader.id} to repair`);
+  const endAt = options.clock.now() + options.timeoutMs;
+  const repaired: string[] = [];
+  let failure = '';
   options.changing('unknown', []);
-  const wish = { kind: 'repair', to: '', plan: writeOrder(orderFor(plan, options)) };
+  for (const [at, steps] of turnsOf(plan).entries()) {
+    const timeoutMs = at === 0 ? options.timeoutMs : Math.round(endAt - options.clock.now());
+    const answer =
+      timeoutMs > 0 ? await ask(leader, orderFor(plan, steps, timeoutMs), { ...options, timeoutMs }) : null;
+    if (answer instanceof SeqError && at === 0) {
+      options.unchanged();
+      throw answer;
+    }
+    if (answer === null) failure = `${leader.id} could not finish within ${options.timeoutMs} ms`;
+    else if (answer instanceof SeqError) failure = answer.message;
+    else if (answer.is === 'done') repaired.push(...steps.map(({ node }) => node));
+    else {
+      if (answer.is === 'partly') repaired.push(...answer.inOrder);
+      failure = `${leader.id} could not finish (${'why' in answer ? answer.why : answerText(answer)})`;
+    }
+    if (failure !== '') break;
+    options.changing('some', [...repaired]);
+  }
+  return {
+    epoch: leader.epoch,
+    owner: leader.owner,
+    height: plan.goal.height,
+    hash: plan.goal.hash,
+    nodes: plan.steps.map(({ node, blocks }) => {
+      const why = obstacleOf(plan, node) ?? (repaired.includes(node) ? '' : failure);
+      return { node, done: why === '', blocks, why };
+    }),
+  };
+}
+
+/**
+ * One request for each stream that is set aside, after one for all other steps. A leader of any release would start
+ * the rebuilds of one request in its own order, and several at once.
+ */
+function turnsOf(plan: RepairPlan): RepairStep[][] {
+  const steps = plan.steps.filter(({ node }) => obstacleOf(plan, node) === undefined);
+  const replacements = plan.rebuilds.map((id) => steps.filter(({ node, kind }) => node === id && kind === 'replace'));
+  return [steps.filter(({ kind }) => kind !== 'replace'), ...replacements].filter((turn) => turn.length > 0);
+}
+
+/** Returns a refusal as an error, which means that this request changed nothing. Throws if there is no answer. */
+async function ask(
+  leader: Asked['leader'],
+  order: RepairOrder,
+  options: LeaderRepairOptions,
+): Promise<LeaderAnswer | SeqError> {
+  options.step(`asking ${leader.id} to repair`);
+  const wish = { kind: 'repair', to: '', plan: writeOrder(order) };
   const { id, replies } = await leaveRequest(options, leader, wish, options.timeoutMs);
   const refusal = notTaken(replies, leader, 'request', seq('repair plan'));
-  if (refusal !== null) {
-    options.unchanged();
-    throw refusal;
-  }
+  if (refusal !== null) return refusal;
   const asked: Asked = { leader, id };
-  options.step(`waiting for ${asked.leader.id} to finish the repair`);
+  options.step(`waiting for ${leader.id} to finish the repair of ${order.nodes.map((node) => node.id).join(', ')}`);
   const askedAt = options.clock.now();
   const answer = await answerOf(asked, options);
   if (answer === null) throw await withdraw(asked, Math.round(options.clock.now() - askedAt), options);
-  if (isRefusal(answer)) throw refusedBy(asked, answer, options);
-  return resultOf(plan, asked, answer);
+  return isRefusal(answer) ? refusedBy(asked, answer) : answer;
 }
 
 /** The leader carries out one repair at a time. */
@@ -78,19 +123,17 @@ function obstacleOf({ obstacles }: RepairPlan, node: string): string | undefined
   return obstacles.find((one) => one.node === node)?.reason;
 }
 
-function orderFor(plan: RepairPlan, { timeoutMs }: LeaderRepairOptions): RepairOrder {
+function orderFor(plan: RepairPlan, steps: readonly RepairStep[], timeoutMs: number): RepairOrder {
   return {
     digest: plan.digest,
     limitMs: timeoutMs,
     chosen: plan.chosen.map(({ height, hash }) => ({ height, hash })),
-    nodes: plan.steps
-      .filter(({ node }) => obstacleOf(plan, node) === undefined)
-      .map((one) => ({
-        id: one.node,
-        replace: one.kind === 'replace',
-        incarnation: one.incarnation,
-        why: one.why.slice(0, 200),
-      })),
+    nodes: steps.map((one) => ({
+      id: one.node,
+      replace: one.kind === 'replace',
+      incarnation: one.incarnation,
+      why: one.why.slice(0, 200),
+    })),
   };
 }
 
@@ -109,8 +152,7 @@ async function withdraw({ leader, id }: Asked, waitedMs: number, options: Leader
   });
 }
 
-function refusedBy({ leader }: Asked, answer: LeaderAnswer, options: LeaderRepairOptions): SeqError {
-  options.unchanged();
+function refusedBy({ leader }: Asked, answer: LeaderAnswer): SeqError {
   const busy = answer.is === 'busy';
   return new SeqError({
     code: busy ? 'REPAIR_UNDER_WAY' : 'REPAIR_REFUSED',
@@ -120,22 +162,6 @@ function refusedBy({ leader }: Asked, answer: LeaderAnswer, options: LeaderRepai
     next: [seq('repair plan')],
     retryable: busy,
   });
-}
-
-function resultOf(plan: RepairPlan, { leader }: Asked, answer: LeaderAnswer): TermOutcome {
-  const done = answer.is === 'done';
-  const inOrder = answer.is === 'partly' ? answer.inOrder : [];
-  const failure = `${leader.id} could not finish (${'why' in answer ? answer.why : answerText(answer)})`;
-  return {
-    epoch: leader.epoch,
-    owner: leader.owner,
-    height: plan.goal.height,
-    hash: plan.goal.hash,
-    nodes: plan.steps.map(({ node, blocks }) => {
-      const why = obstacleOf(plan, node) ?? (done || inOrder.includes(node) ? '' : failure);
-      return { node, done: why === '', blocks, why };
-    }),
-  };
 }
 
 /** The views of the nodes that answer. */

@@ -24,6 +24,7 @@ import {
   type RepairTermOptions,
   type Work,
 } from './own-term-work.js';
+import { RebuildTurns } from './rebuild-turns.js';
 import { probe, votesOf } from '../../nodes/probe.js';
 import { inOrder } from '../../lane/lead/repair-order.js';
 import { TermDriver, type TermHooks } from '../../lane/lead/term-driver.js';
@@ -86,8 +87,9 @@ async function runTerms(
   for (let term = 1; ; term++) {
     work.options.step(`taking the lease for the repair (term ${term})`);
     let hasLed = false;
-    const driver = driverFor(candidacy, work, () => (hasLed = true));
-    const end = await runOne(driver, candidacy.votes, work);
+    const turns = new RebuildTurns(work);
+    const driver = driverFor(candidacy, work, turns, () => (hasLed = true));
+    const end = await runOne(driver, candidacy.votes, turns, work);
     if (hasLed) led.push({ epoch: driver.state.epoch, owner: candidacy.owner, end });
     const last = { driver, end, owner: candidacy.owner };
     if (end.code !== 'RENEW' || term === TERMS) return last;
@@ -110,17 +112,17 @@ async function recordTerms(led: readonly LedTerm[], cluster: string, options: Re
   }
 }
 
-function driverFor(candidacy: Candidacy, work: Work, leading: () => void): TermDriver {
+function driverFor(candidacy: Candidacy, work: Work, turns: RebuildTurns, leading: () => void): TermDriver {
   const { nodes, clock } = work.options;
-  const driver: TermDriver = new TermDriver({
+  return new TermDriver({
     nodes,
     clock,
     store: work.store,
     chain: work.store.localChain(),
     settings: settingsFor(candidacy, work),
-    hooks: { ...hooksFor(work, (index, incarnation, why) => driver.damaged(index, incarnation, why)), leading },
+    hooks: { ...hooksFor(work), leading },
+    paceProbe: (send, node) => turns.paceProbe(send, node),
   });
-  return driver;
 }
 
 function settingsFor({ owner, previousOwner, quorum, configuration }: Candidacy, work: Work): TermSettings {
@@ -146,10 +148,7 @@ function settingsFor({ owner, previousOwner, quorum, configuration }: Candidacy,
   };
 }
 
-function hooksFor(
-  { options, store, steps, doubtful, progress }: Work,
-  damaged: (index: number, incarnation: string, why: string) => void,
-): Omit<TermHooks, 'leading'> {
+function hooksFor({ options, store, steps, progress }: Work): Omit<TermHooks, 'leading'> {
   const total = [...steps.values()].reduce((sum, step) => sum + step.blocks, 0);
   return {
     ready: () => undefined,
@@ -160,15 +159,7 @@ function hooksFor(
       for (const one of blocks) void store.append({ ...one, epoch: 0 });
     },
     request: () => undefined,
-    node: (id, standing) => {
-      const step = doubtful.get(id);
-      if (standing !== 'claimed' || step === undefined) return;
-      damaged(
-        options.nodes.findIndex((node) => node.id === id),
-        step.incarnation,
-        step.why,
-      );
-    },
+    node: () => undefined,
     alarm: (code, reason, node) => options.step(`${code}${node === undefined ? '' : ` on ${node}`}: ${reason}`),
     backfilled: (node, from, head) => {
       const step = steps.get(node);
@@ -184,13 +175,19 @@ function hooksFor(
 }
 
 /** Runs one term until it ends. It steps down when the plan is carried out, or when the command is stopped. */
-async function runOne(driver: TermDriver, votes: Candidacy['votes'], work: Work): Promise<TermEnd> {
+async function runOne(
+  driver: TermDriver,
+  votes: Candidacy['votes'],
+  turns: RebuildTurns,
+  work: Work,
+): Promise<TermEnd> {
   const { nodes, clock, signal } = work.options;
   const onAbort = (): void => driver.stepdown('INTERRUPTED', 'the command was stopped');
   signal?.addEventListener('abort', onAbort, { once: true });
   const running = driver.run(votes);
   let cancel = (): void => undefined;
   const watch = (): void => {
+    if (driver.state.phase === 'leading') turns.advance(driver);
     if (driver.state.phase === 'ended') return;
     if (driver.state.phase === 'leading' && finished(driver, nodes, work.steps))
       driver.stepdown('REPAIRED', 'every node now matches the repair plan');

@@ -11,9 +11,10 @@ import type { Hash, Height, NodeView } from '../../protocol/types.js';
 import { refuseNoAnswer } from '../../inspect/view/nodes/no-answer.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectWithProbes, probeNodes } from '../../inspect/view/inspect.js';
-import { PackedChain, RepairScan, type Contest, type Scanned } from './scan.js';
+import { PackedChain, RepairScan, undamaged, type Contest, type Scanned } from './scan.js';
 import { heldRange, readChunks, settledRange } from '../../inspect/stream/chunks.js';
 import type { Archive } from '../../read/tail-archive.js';
+import { findIntactCopies, type IntactCopies } from './intact-copies.js';
 import { askStores, type StoreCopy } from './store-copies.js';
 
 export interface EvidenceNode extends Scanned {
@@ -26,16 +27,13 @@ export interface EvidenceNode extends Scanned {
   lacks: number;
 }
 
-export interface RepairEvidence {
+export interface RepairEvidence extends IntactCopies {
   view: ClusterView;
   nodes: EvidenceNode[];
   /** The proven committed head. */
   top: { height: Height; hash: Hash };
-  /** Where a node that is filled anew begins. */
-  floor: { height: Height; hash: Hash };
   chain: PackedChain;
   contests: Contest[];
-  nowhere: Height[];
   /** What the sequencers' stores hold at contested heights. */
   stores: StoreCopy[];
 }
@@ -47,7 +45,9 @@ export interface EvidenceOptions {
   clock: Clock;
   signal?: AbortSignal;
   expectedCluster: string;
-  /** Stores and feeds that are asked about contested heights. */
+  /** Nodes that an operator wants rebuilt, even if no damage is found on them. */
+  reported?: readonly string[];
+  /** Stores, feeds and backups. They are asked about contested heights, and for blocks that the nodes cannot spare. */
   archives?: (view: ClusterView) => Promise<Archive[]>;
   progress: (done: number, total: number) => void;
 }
@@ -121,7 +121,7 @@ async function gatherOnce(options: EvidenceOptions): Promise<RepairEvidence | nu
   const top = scan.top !== null && scan.top.height >= known.height ? scan.top : known;
   const rows = probes.map((o): EvidenceNode => {
     const now = later.get(o.id) ?? null;
-    const scanned = scan.nodes.get(o.id) ?? { damage: [], damaged: 0, orphan: null };
+    const scanned = scan.nodes.get(o.id) ?? undamaged();
     const why =
       o.reply.outcome !== 'accepted'
         ? describeReply(o.reply)
@@ -144,40 +144,27 @@ async function gatherOnce(options: EvidenceOptions): Promise<RepairEvidence | nu
         : null;
     return { id: o.id, url: o.url, ...scanned, orphan, view: seen, why, lacks };
   });
-  return {
-    view,
+  const copies = await findIntactCopies({
+    scan,
     nodes: rows,
     top,
-    floor: fillFloor(rows, chain, top, genesis),
-    chain,
-    contests: scan.contests,
-    nowhere: scan.nowhere,
-    stores: [],
-  };
-}
-
-/** The retained range of the nodes in order: the highest floor among those that reach the top. */
-function fillFloor(
-  nodes: readonly EvidenceNode[],
-  chain: PackedChain,
-  top: RepairEvidence['top'],
-  genesis: Hash,
-): RepairEvidence['floor'] {
-  const sound = nodes.filter(
-    (node) =>
-      node.view?.admission === 'admitted' &&
-      node.damaged === 0 &&
-      node.orphan === null &&
-      node.view.head >= top.height &&
-      node.view.floor < top.height,
+    scannedTo: to,
+    leader: leads ? (view.sequencers.find(({ id }) => id === view.leader?.id) ?? view.leader) : null,
+    reported: options.reported ?? [],
+    openArchives: async () => (await options.archives?.(view)) ?? [],
+    signal: options.signal,
+  });
+  // Damage may leave too few copies to prove a block, but the head vouches for it.
+  const contests = scan.contests.filter(
+    ({ kind, height, copies }) =>
+      kind === 'conflict' || height >= top.height || copies.some(({ hash }) => hash !== (chain.get(height) ?? hash)),
   );
-  const height = Math.max(0, ...sound.map((node) => (node.view as NodeView).floor));
-  return { height, hash: chain.get(height) ?? genesis };
+  return { ...copies, view, nodes: rows, top, chain, contests, stores: [] };
 }
 
 async function withStores(evidence: RepairEvidence, options: EvidenceOptions): Promise<RepairEvidence> {
   if (evidence.contests.length === 0 || options.archives === undefined) return evidence;
-  const archives = await options.archives(evidence.view);
+  const archives = evidence.archives.length > 0 ? evidence.archives : await options.archives(evidence.view);
   const heights = evidence.contests.slice(0, 8).map(({ height }) => height);
   return { ...evidence, stores: await askStores(archives, evidence.view, heights, options.signal) };
 }

@@ -45,6 +45,10 @@ export interface Work {
   steps: ReadonlyMap<string, RepairPlan['steps'][number]>;
   /** The steps on nodes whose whole stream is replaced. */
   doubtful: ReadonlyMap<string, RepairPlan['steps'][number]>;
+  /** The voters that are backfilled before any rebuild, because their copies may be needed. */
+  lagging: readonly string[];
+  /** The nodes that have no vote until they are rebuilt. The plan may leave some of them as they are. */
+  distrusted: readonly string[];
   /** Node → blocks written so far. */
   progress: Map<string, number>;
   ttlMs: number;
@@ -87,6 +91,7 @@ export async function prepare(plan: RepairPlan, evidence: RepairEvidence, option
   const settles =
     plan.goal.height > evidence.top.height ||
     plan.steps.some(({ kind }) => kind === 'settle') ||
+    evidence.contests.some(({ height }) => height === plan.goal.height) ||
     plan.chosen.some((one) => one.height === plan.goal.height);
   const base = settles
     ? { height: plan.goal.height - 1, hash: evidence.chain.get(plan.goal.height - 1) ?? evidence.floor.hash }
@@ -97,7 +102,9 @@ export async function prepare(plan: RepairPlan, evidence: RepairEvidence, option
     head: base,
     floor: evidence.floor.height <= base.height ? evidence.floor : base,
     clock: options.clock,
-    sources: sourcesOf(options.nodes, evidence, doubtful),
+    sources: sourcesOf(options.nodes, evidence, plan),
+    archives: evidence.archives,
+    signal: options.signal,
   });
   return {
     plan,
@@ -105,10 +112,22 @@ export async function prepare(plan: RepairPlan, evidence: RepairEvidence, option
     store,
     steps: new Map(plan.steps.map((step) => [step.node, step])),
     doubtful,
+    lagging: evidence.nodes
+      .filter(({ id, view }) => view !== null && view.head < plan.goal.height && isVoter(plan, id))
+      .map(({ id }) => id),
+    distrusted: evidence.nodes
+      .filter(({ id, view }) => view !== null && !isVoter(plan, id))
+      // A node with a vote is left out of the election only if its lock is taken.
+      .filter(({ id, view }) => view?.lock === null || view?.admission !== 'admitted' || plan.rebuilds.includes(id))
+      .map(({ id }) => id),
     progress: new Map(),
     ttlMs: leaseFor(plan, evidence),
     choice: await choiceOf(plan, evidence, options),
   };
+}
+
+function isVoter({ hand }: RepairPlan, node: string): boolean {
+  return hand.by === 'own-term' && hand.nodes.some(({ id }) => id === node);
 }
 
 /** The block that was chosen for the head, if one was. */
@@ -131,9 +150,9 @@ async function choiceOf(
 function leaseFor(plan: RepairPlan, evidence: RepairEvidence): number {
   const bytes = Math.max(0, ...evidence.nodes.map((node) => Number(node.view?.info['used_memory'] ?? 0)));
   const most = Math.max(0, ...plan.steps.map((step) => step.blocks));
-  return Math.round(
-    Math.min(LONGEST_LEASE_MS, LEASE_MS + most / SLOW_BLOCKS_PER_MS + (most > 100 ? bytes / SLOW_BYTES_PER_MS : 0)),
-  );
+  const turns = plan.rebuilds.length + Number(plan.steps.length > plan.rebuilds.length);
+  const turnMs = most / SLOW_BLOCKS_PER_MS + (most > 100 ? bytes / SLOW_BYTES_PER_MS : 0);
+  return Math.round(Math.min(LONGEST_LEASE_MS, LEASE_MS + turns * turnMs));
 }
 
 /** A silent node may be a server that was replaced. The records of other nodes give its new address. */
@@ -149,17 +168,13 @@ export function followMovedNodes(
   }
 }
 
-/** Healthy nodes first: those that hold the whole retained range. */
-function sourcesOf(
-  nodes: readonly NodePort[],
-  evidence: RepairEvidence,
-  doubtful: ReadonlyMap<string, unknown>,
-): NodePort[] {
-  const sound = evidence.nodes.filter((node) => node.view?.admission === 'admitted' && !doubtful.has(node.id));
-  const rank = (view: NodeView): number => view.head * 2 - view.floor;
-  return sound
-    .sort((a, b) => rank(b.view as NodeView) - rank(a.view as NodeView))
-    .map((node) => nodes.find((one) => one.id === node.id) as NodePort);
+/** Any node may supply a block that matches its hash. Healthy nodes that hold the whole retained range come first. */
+function sourcesOf(nodes: readonly NodePort[], evidence: RepairEvidence, { rebuilds }: RepairPlan): NodePort[] {
+  const span = (view: NodeView): number => view.head * 2 - view.floor;
+  return evidence.nodes
+    .flatMap(({ id, view }) => (view === null || view.admission === 'foreign' ? [] : { id, view }))
+    .sort((a, b) => Number(rebuilds.includes(a.id)) - Number(rebuilds.includes(b.id)) || span(b.view) - span(a.view))
+    .map(({ id }) => nodes.find((one) => one.id === id) as NodePort);
 }
 
 async function fetchChosen(chosen: RepairPlan['chosen'][number], options: RepairTermOptions): Promise<Block> {

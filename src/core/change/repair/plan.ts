@@ -2,7 +2,7 @@
 // 9). Pure: evidence in, plan out. A proven block is never given up. Where an invariant is broken, only a person
 // decides, block by block. A node that did not answer stays as it is. A block is written to a free node only when it is
 // proven, or when the next term must adopt it.
-import { seq, type NextStep } from '../../errors/steps.js';
+import { advice, seq, type NextStep } from '../../errors/steps.js';
 import type { ErrorCode } from '../../errors/error-codes.js';
 import { createHash } from 'node:crypto';
 import { quorumOf } from '../../timings/config.js';
@@ -16,6 +16,7 @@ import { mark, sequencerLeads, type EvidenceNode, type RepairEvidence } from './
 import { streamFindings } from '../../inspect/stream/stream-findings.js';
 import { formatCount, formatHeightRange } from '../../inspect/view/text/words.js';
 import { findObstacles, type RepairObstacle } from './obstacles.js';
+import { lostText, orderRebuilds, SUPPLY_BLOCK } from './rebuild-order.js';
 import type { Contest, Copy } from './scan.js';
 import { refuseSilentStores, type SilentStores } from './store-copies.js';
 import { admissionText } from '../../protocol/refusals.js';
@@ -76,6 +77,8 @@ export interface RepairPlan {
   /** Blocks that a person chose, by height. */
   chosen: { height: Height; hash: Hash; holders: string[] }[];
   steps: RepairStep[];
+  /** The nodes of the `replace` and `readmit` steps, in the order in which they are rebuilt, one at a time. */
+  rebuilds: string[];
   undecidable: Undecidable[];
   /** The steps that the leader cannot carry out. */
   obstacles: RepairObstacle[];
@@ -110,7 +113,7 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
       blocked ||= atHead;
       continue;
     }
-    const hash = mine?.hash ?? winner(contest).hash;
+    const hash = mine?.hash ?? (atHead ? undefined : evidence.chain.get(contest.height)) ?? winner(contest).hash;
     if (atHead && !leads) {
       goal = { height: contest.height, hash };
       continue;
@@ -125,17 +128,6 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
               `${hash.slice(0, 8)} was chosen`,
           });
     }
-  }
-  for (const height of evidence.nowhere) {
-    undecidable.push({
-      node: '',
-      height,
-      class: 'missing',
-      why: `height ${height} is committed, but no reachable node holds that block; a sequencer's store must have it`,
-      copies: [],
-      stores: [],
-      next: [seq('stream tail', { from: height, to: height })],
-    });
   }
 
   const configuration = newest(...nodes.map((node) => (node.view?.admission === 'admitted' ? node.view.config : '')));
@@ -160,33 +152,22 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
       if (step !== null) steps.push(step);
     }
   }
-  const distrusted = new Set(steps.filter((step) => step.kind === 'replace').map((step) => step.node));
-  const trusted = nodes.filter((node) => counts(node) && !distrusted.has(node.id));
-  if (distrusted.size > 0 && trusted.length < view.quorum) {
-    for (const step of steps.filter((one) => one.kind === 'replace')) {
-      undecidable.push({
-        node: step.node,
-        height: step.from,
-        class: 'outnumbered',
-        copies: [],
-        stores: [],
-        next: [seq('stream verify')],
-        why:
-          `${step.why}; only ${trusted.length} of the ${view.quorum} nodes needed to confirm the ` +
-          'replacement have data that can be trusted',
-      });
-    }
-  }
-  const kept = trusted.length < view.quorum ? steps.filter((step) => step.kind !== 'replace') : steps;
+  // A leader has the head in its store, so a damaged copy of it costs no vote there.
+  const isTrusted = ({ id, distrust }: EvidenceNode): boolean =>
+    !replaced.has(id) && (distrust === null || (leads && distrust === 'head'));
+  const voters = nodes.filter((node) => counts(node) && isTrusted(node));
+  const possible = possibleSteps(steps, evidence, voters, undecidable);
+  undecidable.push(...possible.withheld);
   // An undecidable height at the head comes before everything else, because a term would have to decide it.
-  const written = blocked && !leads ? [] : kept;
-  const hand = handOf(evidence, trusted);
+  const written = blocked && !leads ? [] : possible.steps;
+  const hand = handOf(evidence, voters, steps);
   const plan = {
     cluster: view.cluster,
     hand,
     goal,
     chosen,
     steps: written,
+    rebuilds: written.length === 0 ? [] : possible.rebuilds,
     undecidable,
     obstacles: hand.by === 'leader' ? findObstacles(view, written) : [],
     copiesOnly: evidence.contests.length === 0 && written.every(isCopy),
@@ -194,6 +175,69 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
     standstill: saidByAll(view),
   };
   return { digest: digestOf(evidence, plan), ...plan };
+}
+
+/** Divides the steps into those that are safe now and those that are not. `open`: what is already undecidable. */
+function possibleSteps(
+  steps: readonly RepairStep[],
+  evidence: RepairEvidence,
+  voters: readonly EvidenceNode[],
+  open: readonly Undecidable[],
+): { steps: RepairStep[]; rebuilds: string[]; withheld: Undecidable[] } {
+  const { view, lost } = evidence;
+  const leads = sequencerLeads(view);
+  // A stream with one of two conflicting blocks stays until the operator has chosen.
+  const contested = new Set(open.flatMap(({ copies }) => copies.flatMap(({ nodes }) => nodes)));
+  // A leader re-admits nodes without being asked. Without a leader or a quorum, the whole repair is refused.
+  const readmitted = steps
+    .filter(({ kind }) => kind === 'readmit' && (leads || voters.length < view.quorum))
+    .map(({ node }) => node);
+  const { order, blocked } = orderRebuilds({
+    nodes: steps
+      .filter((step) => isRebuild(step) && !contested.has(step.node) && !readmitted.includes(step.node))
+      .map(({ node }) => node),
+    voters: [...voters.map(({ id }) => id), ...(leads ? readmitted : [])],
+    quorum: view.quorum,
+    copies: evidence,
+  });
+  const none = { copies: [], stores: [] };
+  const withheld = blocked.flatMap(({ node, cause, why }): Undecidable[] => {
+    const step = steps.find((one) => one.node === node)!;
+    const blockedStep = { ...none, node, height: step.from, why: `${node} needs a rebuild (${step.why}), but ${why}` };
+    if (cause === 'lost-block') return [];
+    if (cause === 'last-copy') return [{ ...blockedStep, class: 'missing', next: SUPPLY_BLOCK }];
+    return [{ ...blockedStep, class: 'outnumbered', next: stepsToQuorum(evidence, node, open) }];
+  });
+  if (lost !== null)
+    withheld.push({
+      ...none,
+      node: '',
+      height: lost.height,
+      class: 'missing',
+      why: lostText(lost),
+      next: SUPPLY_BLOCK,
+    });
+  const rebuilds = [...readmitted, ...order];
+  const isPossible = (step: RepairStep): boolean =>
+    isRebuild(step) ? rebuilds.includes(step.node) : step.from > (lost?.height ?? 0);
+  return { steps: steps.filter(isPossible), rebuilds, withheld };
+}
+
+const START_A_SEQUENCER = advice(
+  'start a sequencer (seq run), which can lead because its store has the newest block, and then repair again',
+);
+
+/** What gives a damaged node a quorum of other voters. Nodes that could not be used have their own steps. */
+function stepsToQuorum({ view }: RepairEvidence, node: string, open: readonly Undecidable[]): readonly NextStep[] {
+  if (open.length > 0) return open.flatMap(({ next }) => next);
+  if (view.configured <= view.quorum)
+    return [advice('add nodes, so that the others form a quorum (seq cluster resize)')];
+  if (sequencerLeads(view)) return [seq('node admit', { on: node, damaged: true })];
+  return [...(standstill(view)?.next ?? []), START_A_SEQUENCER];
+}
+
+function isRebuild({ kind }: RepairStep): boolean {
+  return kind === 'replace' || kind === 'readmit';
 }
 
 function isCopy({ kind, removes }: RepairStep): boolean {
@@ -437,7 +481,7 @@ function chooseBlocks(evidence: RepairEvidence, wish: RepairWish): RepairPlan['c
   });
 }
 
-function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[]): Hand {
+function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[], steps: readonly RepairStep[]): Hand {
   const status = [seq('status')];
   const admitted = nodes.filter((node) => node.view?.admission === 'admitted').length;
   const { leader } = view;
@@ -496,6 +540,18 @@ function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[
         `expire in ${leftMs} ms`,
       next: status,
       retryable: true,
+    };
+  }
+  if (trusted.length < view.quorum) {
+    const causes = nodes
+      .filter((node) => !trusted.includes(node))
+      .map(({ id, why }) => `${id}: ${steps.find(({ node }) => node === id)?.why ?? (why || 'it cannot be used')}`);
+    return {
+      by: 'nobody',
+      code: 'NO_QUORUM',
+      why: `only ${trusted.length} of the ${view.quorum} nodes needed for a quorum can vote (${causes.join('; ')})`,
+      next: [...(stands?.next ?? []), START_A_SEQUENCER],
+      retryable: false,
     };
   }
   const free = trusted.filter((node) => (node.view as NodeView).lock === null);

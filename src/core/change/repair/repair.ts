@@ -31,6 +31,14 @@ export interface Repaired {
   warnings: string[];
 }
 
+/** Whether the nodes that could be read are still damaged. A node that lags behind a leader is catching up. */
+export function isDamageLeft({ steps, undecidable, hand }: RepairPlan): boolean {
+  return (
+    steps.some(({ kind }) => hand.by !== 'leader' || kind !== 'backfill') ||
+    undecidable.some((one) => one.class !== 'silent' && one.class !== 'foreign')
+  );
+}
+
 export async function plannedRepair(
   options: EvidenceOptions & RepairWish,
 ): Promise<{ plan: RepairPlan; evidence: RepairEvidence }> {

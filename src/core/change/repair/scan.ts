@@ -1,6 +1,6 @@
 // Scans the streams of all nodes for a repair (docs/PROTOCOL.md section 9). It yields the committed chain as hashes,
 // what each node lacks or holds instead, and heights with conflicting blocks. Its input is pieces in ascending order.
-// It keeps 32 bytes a height. Pure.
+// It keeps 32 bytes a height, and one for each node. Pure.
 import { readLedger, type NodeLedger } from '../../protocol/ledger.js';
 import { sequencerOf, type Entry, type Epoch, type Hash, type Height, type NodeView } from '../../protocol/types.js';
 import type { Chunk } from '../../inspect/stream/chunks.js';
@@ -36,6 +36,11 @@ export interface Scanned {
   /** Why this node's stream is damaged, lowest height first; at most `DAMAGE_KEPT`. */
   damage: { height: Height; why: string; isHole?: boolean }[];
   damaged: number;
+  /**
+   * Damage that is worse than a missing or corrupt entry below the head. `contradiction`: the node has a valid block
+   * or an epoch that does not belong to its chain.
+   */
+  distrust: 'head' | 'contradiction' | null;
   /** The uncommitted block at its head, where another block is committed. */
   orphan: Orphan | null;
 }
@@ -71,18 +76,34 @@ export class PackedChain {
 export class RepairScan {
   readonly nodes = new Map<string, Scanned>();
   readonly contests: Contest[] = [];
-  /** Committed, not trimmed, and on no node that counts. */
-  readonly nowhere: Height[] = [];
   top: { height: Height; hash: Hash } | null = null;
   /** Nodes that did not answer every piece. */
   readonly unread = new Set<string>();
+  /** For each node, 1 at every height of `chain` at which it holds the proven block intact. */
+  private readonly held = new Map<string, Uint8Array>();
+  /** The intact entries at each height that is unproven, or whose predecessor is. The head may yet vouch for them. */
+  private readonly unproven = new Map<Height, { node: string; hash: Hash; parent: Hash }[]>();
 
   constructor(
     private readonly views: ReadonlyMap<string, NodeView>,
     private readonly n: number,
     readonly chain: PackedChain,
   ) {
-    for (const id of views.keys()) this.nodes.set(id, { damage: [], damaged: 0, orphan: null });
+    for (const id of views.keys()) {
+      this.nodes.set(id, undamaged());
+      this.held.set(id, new Uint8Array(Math.max(0, chain.to - chain.from + 1)));
+    }
+  }
+
+  /** Whether the node has an intact copy of the block that `chain` names. The node need not be admitted. */
+  holds(node: string, height: Height): boolean {
+    if (this.held.get(node)?.[height - this.chain.from] === 1) return true;
+    return this.unproven.get(height)?.some((one) => one.node === node && one.hash === this.chain.get(height)) ?? false;
+  }
+
+  /** The parent of the block that `chain` names, where the scan could not prove that parent. */
+  parentOf(height: Height): Hash | undefined {
+    return this.unproven.get(height)?.find(({ hash }) => hash === this.chain.get(height))?.parent;
   }
 
   take(chunk: Chunk): void {
@@ -93,10 +114,11 @@ export class RepairScan {
       if (verdict.evidence !== null && verdict.hash !== null) {
         this.chain.set(height, verdict.hash);
         this.top = { height, hash: verdict.hash };
-        if (verdict.holders.length === 0 && verdict.trimmed.length === 0) this.nowhere.push(height);
       }
-      for (const bad of verdict.damaged) this.damage(bad.node, height, bad.why);
-      for (const node of verdict.missing) this.damage(node, height, 'there is a hole', true);
+      for (const { node, why } of verdict.damaged)
+        this.damage(node, height, why, isCorrupt(chunk, node, height) ? 'corrupt' : 'contradiction');
+      for (const node of [...verdict.missing, ...verdict.unknown.filter((id) => isRecorded(chunk, id, height))])
+        this.damage(node, height, 'there is a hole', 'hole');
       for (const orphan of verdict.orphans) this.orphan(orphan.node, height, orphan, chunk);
       if (verdict.verdict === 'conflict' || (verdict.evidence === null && verdict.candidates.length > 0)) {
         this.contests.push({
@@ -112,6 +134,21 @@ export class RepairScan {
         });
       }
     }
+    this.noteHolders(chunk);
+  }
+
+  private noteHolders({ from, to, entries }: Chunk): void {
+    const hashes = Array.from({ length: to - from + 2 }, (_, at) => this.chain.get(from - 1 + at));
+    for (const [node, ofNode] of entries) {
+      const held = this.held.get(node)!;
+      for (const { height, hash, parent } of ofNode) {
+        if (height < from || height > to) continue;
+        const proven = hashes[height - from + 1];
+        if (hash === proven) held[height - this.chain.from] = 1;
+        if (proven === undefined || hashes[height - from] === undefined)
+          this.unproven.set(height, [...(this.unproven.get(height) ?? []), { node, hash, parent }]);
+      }
+    }
   }
 
   /** Nodes without a stream of this cluster are not read at all. */
@@ -124,13 +161,15 @@ export class RepairScan {
     const scanned = this.nodes.get(node) as Scanned;
     if (height >= (this.views.get(node) as NodeView).head)
       scanned.orphan = { height, hash, epoch, owner: ownerOf(chunk, node, height) };
-    else this.damage(node, height, `block ${hash.slice(0, 8)} differs from the committed block`);
+    else this.damage(node, height, `block ${hash.slice(0, 8)} differs from the committed block`, 'contradiction');
   }
 
-  private damage(node: string, height: Height, why: string, isHole = false): void {
+  private damage(node: string, height: Height, why: string, kind: 'hole' | 'corrupt' | 'contradiction'): void {
     const scanned = this.nodes.get(node) as Scanned;
     scanned.damaged += 1;
-    if (scanned.damage.length < DAMAGE_KEPT) scanned.damage.push({ height, why, isHole });
+    if (scanned.damage.length < DAMAGE_KEPT) scanned.damage.push({ height, why, isHole: kind === 'hole' });
+    if (kind === 'contradiction') scanned.distrust = kind;
+    else if (height >= (this.views.get(node) as NodeView).head) scanned.distrust ??= 'head';
   }
 
   /**
@@ -144,7 +183,7 @@ export class RepairScan {
       entry.height === view.head && entry.epoch === view.headEpoch && entry.hash !== view.headHash
         ? `the stream has block ${entry.hash.slice(0, 8)}, but the node has recorded ` +
           `${view.headHash.slice(0, 8)} as its newest block`
-        : entry.height < view.head && entry.epoch > view.epoch
+        : (entry.height < view.head || entry.epoch === view.headEpoch) && entry.epoch > view.epoch
           ? `the block's epoch ${entry.epoch} is above the node's epoch ${view.epoch}`
           : undefined;
     const bad = ledger.entries.filter((entry) => wrong(entry) !== undefined);
@@ -158,6 +197,23 @@ export class RepairScan {
       ],
     };
   }
+}
+
+export function undamaged(): Scanned {
+  return { damage: [], damaged: 0, distrust: null, orphan: null };
+}
+
+/** Whether the entry fails its own hash, as opposed to a valid block in the wrong place. */
+function isCorrupt({ ledgers }: Chunk, node: string, height: Height): boolean {
+  return ledgers.some((one) => one.id === node && one.answered && one.damaged.some((bad) => bad.height === height));
+}
+
+/** Whether the node's record says that it holds this height. The ledger sees only holes between two entries. */
+function isRecorded({ ledgers }: Chunk, node: string, height: Height): boolean {
+  const ledger = ledgers.find(({ id }) => id === node);
+  return (
+    ledger?.answered === true && ledger.facts !== null && ledger.facts.floor < height && height <= ledger.facts.head
+  );
 }
 
 function ownerOf(chunk: Chunk, node: string, height: Height): string {

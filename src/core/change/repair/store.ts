@@ -1,6 +1,7 @@
 // The committed chain as a repair's term needs it, without a disk. Hashes come from the evidence. Payloads are read
-// from nodes, a batch at a time, and checked against the hashes. It holds one batch and the term's own commits, never
-// the whole retained range.
+// from nodes or archives, a batch at a time, and checked against the hashes. It holds one batch and the term's own
+// commits, never the whole retained range.
+import { BlockSource, type BlockCopy } from '../../block-source/block-source.js';
 import type { ChainStore, Clock, CommittedBlock, NodePort } from '../../ports/ports.js';
 import type { LocalChain } from '../../protocol/term-state.js';
 import type { Hash, Height } from '../../protocol/types.js';
@@ -17,18 +18,23 @@ export interface RepairStoreOptions {
   floor: { height: Height; hash: Hash };
   /** Nodes to read from, best first. */
   sources: readonly NodePort[];
+  /** Stores and backups, for the blocks that no node has intact. */
+  archives: readonly BlockCopy[];
   clock: Clock;
+  signal: AbortSignal | undefined;
 }
 
 export class RepairStore implements Pick<ChainStore, 'get' | 'prefetch'> {
   private readonly cache = new Map<Height, CommittedBlock>();
   private readonly own = new Map<Height, CommittedBlock>();
   private top: { height: Height; hash: Hash; timestamp: number; epoch: number };
+  private readonly archives: BlockSource;
   private size = 0;
   private cached = 0;
 
   constructor(private readonly options: RepairStoreOptions) {
     this.top = { ...options.head, timestamp: 0, epoch: 0 };
+    this.archives = new BlockSource(options.archives, { signal: options.signal });
   }
 
   head(): { height: Height; hash: Hash; timestamp: number; epoch: number } {
@@ -108,15 +114,27 @@ export class RepairStore implements Pick<ChainStore, 'get' | 'prefetch'> {
       let taken = 0;
       for (const entry of read.value.entries) {
         if (entry.height !== from + taken || entry.data === undefined || entry.hash !== this.hashAt(entry.height))
-          break;
+          continue;
         const { height, hash, parent, timestamp, epoch, data } = entry;
-        this.cache.set(height, { height, hash, parent, timestamp, epoch, data });
-        this.cached += data.byteLength + 256;
-        this.size = Math.max(this.size * 0.9, data.byteLength);
+        this.keep({ height, hash, parent, timestamp, epoch, data });
         taken += 1;
       }
       if (taken > 0) return;
     }
+    try {
+      for await (const block of this.archives.readKnown(from, to, (height) => this.hashAt(height) ?? '')) {
+        this.keep(block);
+        if (block.height - from + 1 >= this.room()) return;
+      }
+    } catch {
+      // The term asks again for a block that is still missing, until its lease ends.
+    }
+  }
+
+  private keep(block: CommittedBlock): void {
+    this.cache.set(block.height, block);
+    this.cached += block.data.byteLength + 256;
+    this.size = Math.max(this.size * 0.9, block.data.byteLength);
   }
 
   private room(): number {

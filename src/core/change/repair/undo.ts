@@ -281,6 +281,7 @@ function planUndo(evidence: RepairEvidence, { block, holders }: { block: Block; 
     goal: { height: block.height, hash: block.hash },
     chosen: [{ height: block.height, hash: block.hash, holders }],
     steps,
+    rebuilds: [],
     undecidable,
     obstacles: [],
     copiesOnly: false,

@@ -75,7 +75,7 @@ export interface TermDriverOptions {
   /** What is known of the links to the nodes. */
   rates?: LinkRates;
   /** Says when the probe of a lost node is sent. Absent: at once. */
-  paceProbe?: (send: () => void) => void;
+  paceProbe?: (send: () => void, node: number) => void;
 }
 
 export class TermDriver {
@@ -257,7 +257,7 @@ export class TermDriver {
         if (effect.call.script !== 'inspect' || !this.paceProbe) return this.call(effect);
         return this.paceProbe(() => {
           if (this.state.phase !== 'ended') this.call(effect);
-        });
+        }, effect.node);
       case 'backfill':
         // A store that reads its blocks from elsewhere fetches them first. A store that has them causes no wait.
         if (this.store.prefetch)
