@@ -11,6 +11,7 @@
 -- An unfinished admission filled in committed blocks only. They are kept if they end at resume_head with resume_hash
 -- and the server has not restarted since. Otherwise they are dropped; with keep_ms 1, what was set aside earlier is
 -- dropped too. The reply says where filling resumes.
+-- A stream whose only fault is that its server has restarted is listed as expendable (common/expendable.lua).
 -- The configuration that names the new incarnation (config) is noted with it. A configuration that is earlier than the one
 -- this node knows is refused.
 -- KEYS 1 lock · 2 epoch · 3 admission · 4 stream · 5 orphans
@@ -34,6 +35,7 @@ local resume_head_text, resume_hash, config = ARGV[10], ARGV[11], ARGV[12]
 -- include common/owners.lua
 -- include common/run_id.lua
 -- include common/configuration.lua
+-- include common/expendable.lua
 
 local NONCES_KEPT = 16
 
@@ -116,6 +118,21 @@ used[#used + 1] = nonce
 local kept = table.concat(used, ' ', math.max(1, #used - NONCES_KEPT + 1))
 local aside = record[15]
 
+local has_restarted = record[3] and string.sub(record[3], 1, 40) ~= string.sub(run, 1, 40)
+local is_expendable = has_restarted and replaces == '' and not pending and head and floor and length == head - floor
+
+local function list_as_expendable(key)
+  local index = expendable_index()
+  if not index then return end
+  -- Released ACL rules lack MEMORY USAGE. A stream of unknown size counts as one byte.
+  local may_measure = not redis.acl_check_cmd or redis.acl_check_cmd('MEMORY', 'USAGE', key)
+  local bytes = may_measure and tonumber(redis.pcall('MEMORY', 'USAGE', key, 'SAMPLES', 0)) or 1
+  free_expendable(index, 0)
+  local total = (must('ZRANGE', index, -1, -1, 'WITHSCORES')[2] or 0) + bytes
+  must('ZADD', index, string.format('%d', total), string.format('%d %s', bytes, key))
+  if must('PTTL', index) < keep then must('PEXPIRE', index, keep_ms) end
+end
+
 local time = redis.call('TIME')
 local challenge = time[1] .. '.' .. time[2]
 local first = redis.pcall('DEL', admission_key)
@@ -134,6 +151,7 @@ elseif must('EXISTS', stream_key) == 1 then
   must('RENAME', stream_key, orphans_key .. ':' .. nonce)
   must('PEXPIRE', orphans_key .. ':' .. nonce, keep_ms)
   aside = nonce
+  if is_expendable then list_as_expendable(orphans_key .. ':' .. nonce) end
 end
 must('HSET', admission_key, 'cluster', cluster, 'node', node_field(record[1] and record[2], config), 'run', run, 'claimant', claimant or '',
   'head', keeps and record[6] or floor_text, 'head_epoch', head_epoch_text, 'head_hash', keeps and record[8] or new_floor_hash, 'floor', floor_text, 'floor_hash', new_floor_hash,

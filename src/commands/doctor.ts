@@ -11,7 +11,7 @@ import { nodeFreeBytes } from '../cli/support/process/disk-room.js';
 import { aclResult, doctorResult, type DoctorData } from '../cli/present/cluster/doctor.js';
 import { compareSettings } from '../cli/present/cluster/setting-differences.js';
 import type { ResultOf } from '../cli/present/result.js';
-import { retentionFindings, shortWindowFindings, statusFindings } from '../core/inspect/doctor/doctor-lanes.js';
+import { retentionFindings, riskFindings, statusFindings } from '../core/inspect/doctor/doctor-lanes.js';
 import { diagnose, factsOf } from '../core/inspect/doctor/doctor.js';
 import type { CheckedNode, DoctorFinding } from '../core/inspect/doctor/doctor-finding.js';
 import type { NodePort } from '../core/ports/ports.js';
@@ -87,7 +87,7 @@ export default class Doctor extends SeqCommand<'doctor'> {
       lane: cluster.settings.lane,
       judged,
       ofLanes: [
-        ...shortWindowFindings(reading),
+        ...riskFindings(reading),
         ...(isPattern ? retentionFindings(others?.survey?.retainBytes ?? [], factsOf(checked)) : []),
       ],
       retainBytes: (await this.setting('retain-bytes')).value,

@@ -199,15 +199,15 @@ export const broken = [
     // The rule of the releases up to 0.7.0.
     name: 'trimmed-without-second-copy',
     file: 'lane/local-chain.ts',
-    from: 'copies?.trimTo(ordinary, next.size) ?? ordinary',
-    to: 'ordinary',
+    from: 'copies?.trimTo(ordinary, next.size) ?? [ordinary]',
+    to: '[ordinary]',
     args: ['--copies', '--seeds', '12'],
     by: 'second-copy',
   },
   {
     name: 'refilled-without-uncopied-blocks',
     file: 'lane/local-chain.ts',
-    from: 'copies?.refillFloor(ordinary) ?? ordinary',
+    from: 'copies?.refillFloor(ordinary, node) ?? ordinary',
     to: 'ordinary',
     args: ['--copies', '--seeds', '12'],
     by: 'second-copy',

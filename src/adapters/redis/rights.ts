@@ -98,8 +98,9 @@ export function harmlessCalls(keys: NodeKeys, channel: string): [command: string
 /**
  * No start may depend on these, because released rules lack them. SCAN finds every lane for a change of the nodes,
  * HSCAN indexes a large registry in steps, and UNSUBSCRIBE ends the hints of a lane that has left the process.
+ * MEMORY USAGE tells how much room a stream that was set aside would make.
  */
-const OPTIONAL_COMMANDS = ['scan', 'hscan', 'unsubscribe'];
+const OPTIONAL_COMMANDS = ['scan', 'hscan', 'unsubscribe', 'memory|usage'];
 
 export function keyPattern({ lock }: NodeKeys): string {
   return `~${lock.slice(0, -'leader:lock'.length)}*`;

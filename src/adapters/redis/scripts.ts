@@ -335,9 +335,20 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
   },
   announce: {
     keys: ['admission', 'sequencers', 'sequencer', 'history'],
-    args: ['ttl_ms', 'id', 'history', '…pairs'],
-    build: (call) => [String(call.ttlMs), call.presence.id, call.history ?? '', ...presencePairs(call.presence)],
-    parse: ([used, most, time]) => ({ usedMemory: whole(used), maxMemory: whole(most), timeMs: whole(time) }),
+    args: ['ttl_ms', 'id', 'history', 'needs_room', '…pairs'],
+    build: (call) => [
+      String(call.ttlMs),
+      call.presence.id,
+      call.history ?? '',
+      call.needsRoom ? '1' : '0',
+      ...presencePairs(call.presence),
+    ],
+    parse: ([used, most, time, expendable]) => ({
+      usedMemory: whole(used),
+      maxMemory: whole(most),
+      timeMs: whole(time),
+      ...(whole(expendable) > 0 && { expendableMemory: whole(expendable) }),
+    }),
   },
   term_log: {
     keys: ['admission', 'terms'],

@@ -182,6 +182,9 @@ export const sequencerRow = fields(
       bytes: integer,
       lastsMs: number.nullable().describe('The time until a limit is reached, at the pace of the newest blocks.'),
     }).describe('What this leader keeps on the nodes beyond the ordinary retention, until it has a second copy.'),
+    noRoomBy: text.describe(
+      'The limit that leaves no node room for blocks without a second copy: maxmemory or retain-bytes.',
+    ),
     singleCopy: fields({
       ...heights,
       limit: text.describe('cap, off, retain-blocks, retain-bytes, maxmemory or keep'),

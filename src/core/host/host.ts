@@ -6,7 +6,7 @@ import { SeqError } from '../errors/errors.js';
 import type { EmitEvent, SeqEvent, StopCode } from '../ports/events.js';
 import type { ChainStore } from '../ports/ports.js';
 import { aborted } from '../base/pause.js';
-import { UncopiedBudget } from '../lane/copies/uncopied-budget.js';
+import { UncopiedBudgets } from '../lane/copies/uncopied-budget.js';
 import { BackfillBudget } from '../lane/follow/backfill-budget.js';
 import type { UncopiedOptions } from '../lane/options.js';
 import type { Sequencer } from '../lane/sequencer.js';
@@ -75,7 +75,7 @@ export class Host {
     this.startedAtMs = clock.wall();
     this.backfillBudget = new BackfillBudget(ports.facts, ports.storeBytes);
     this.uncopied = settings.uncopied && {
-      budget: new UncopiedBudget(settings.uncopied.capBytes, settings.lanes !== ''),
+      budgets: new UncopiedBudgets(settings.uncopied.capBytes, settings.lanes !== ''),
       hasBlockLimit: settings.uncopied.hasBlockLimit,
       isRetired: (id) => this.roster?.isRetired(id) ?? false,
     };

@@ -140,7 +140,7 @@ export class Leader {
     presences.announceSoon();
   }
 
-  /** Only claimed nodes count for this term. Another node may be full of data that was set aside there. */
+  /** Only claimed nodes narrow the retention. Another node may be full of data that was set aside there. */
   learnMemory(facts: MemoryFact[], askedAt: Height): void {
     const { leadership, role, retention, blockBuilder } = this.parts;
     const { driver } = leadership;
@@ -149,7 +149,7 @@ export class Leader {
     const counts = ({ node }: MemoryFact): boolean =>
       claimed.some(({ id }) => id === node) || retention.refusedBy(node);
     retention.learn(facts.filter(counts), askedAt);
-    this.parts.copies?.learnMemory(facts.filter(counts));
+    this.parts.copies?.learnMemory(facts);
     if (retention.effectiveAt > this.options.store.head().height) blockBuilder.requireHeight(retention.effectiveAt);
   }
 

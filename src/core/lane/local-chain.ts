@@ -4,15 +4,16 @@
 // lost. Blocks without a second copy stay longer (copies/).
 import type { Limits } from '../timings/config.js';
 import type { ChainStore } from '../ports/ports.js';
-import type { LocalChain } from '../protocol/term-state.js';
+import type { NodeIndex } from '../protocol/node-progress.js';
+import type { LocalChain, Trim } from '../protocol/term-state.js';
 import type { Height } from '../protocol/types.js';
 
 /** Lowers the floor of the ordinary retention. */
 export interface ExtraRetention {
-  /** The height to which the append of a block with this payload trims. */
-  trimTo(ordinaryFloor: Height, nextBytes: number): Height;
+  /** The height to which the append of a block with this payload trims each node. */
+  trimTo(ordinaryFloor: Height, nextBytes: number): readonly Height[];
   /** The height above which an empty node is filled. */
-  refillFloor(ordinaryFloor: Height): Height;
+  refillFloor(ordinaryFloor: Height, node: NodeIndex): Height;
   /** Whether an append would release blocks. */
   canShrink(): boolean;
 }
@@ -28,7 +29,12 @@ export function localChain(
   const hashAt = (height: number) =>
     height === 0 ? genesis : (store.header(height)?.hash ?? store.header(height + 1)?.parent);
   let waits = false;
-  let trim: ReturnType<LocalChain['trimFor']>;
+  let last: Trim | undefined;
+  const trimAt = (to: Height): Trim | undefined => {
+    if (last?.to === to) return last;
+    const hash = to > 0 ? hashAt(to) : undefined;
+    return (last = hash === undefined ? undefined : { to, hash });
+  };
   return {
     head: () => store.head(),
     first: () => store.first(),
@@ -40,20 +46,19 @@ export function localChain(
       const due = Math.min(floor, next.height - 2); // never past last committed − 1
       const ordinary = Math.min(due, synced());
       waits = ordinary < due;
-      const to = copies?.trimTo(ordinary, next.size) ?? ordinary;
-      if (trim?.to === to) return trim;
-      const hash = to > 0 ? hashAt(to) : undefined;
-      trim = hash === undefined ? undefined : { to, hash };
-      return trim;
+      const floors = copies?.trimTo(ordinary, next.size) ?? [ordinary];
+      const highest = Math.max(...floors);
+      const trim = trimAt(highest);
+      return trim && floors.some((to) => to < highest) ? { ...trim, byNode: floors.map(trimAt) } : trim;
     },
     trimWaits: () => waits || copies?.canShrink() === true,
-    retainedFloor() {
+    retainedFloor(node) {
       const { retainBlocks, retainBytes } = limits();
       const ordinary = Math.max(
         0,
         Math.min(store.retainedFloor({ blocks: retainBlocks, bytes: retainBytes }), store.head().height - 1),
       );
-      const height = copies?.refillFloor(ordinary) ?? ordinary;
+      const height = copies?.refillFloor(ordinary, node) ?? ordinary;
       return { height, hash: hashAt(height) ?? genesis };
     },
   };

@@ -10,14 +10,14 @@ import type { BackedBlocks, Bound } from '../ports/trimmed.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { Schedule } from '../ports/schedule.js';
 import type { SnapshotPorts } from '../ports/snapshots.js';
-import type { UncopiedBudget } from './copies/uncopied-budget.js';
+import type { UncopiedBudgets } from './copies/uncopied-budget.js';
 import type { CatchUpOptions } from './follow/catch-up.js';
 import type { BackfillBudget } from './follow/backfill-budget.js';
 import type { Inbox } from './lead/inbox.js';
 
 /** How the lanes of a process retain blocks that have no second copy. */
 export interface UncopiedOptions {
-  budget: UncopiedBudget;
+  budgets: UncopiedBudgets;
   /** The operator has set `--retain-blocks`, which is then a maximum. */
   hasBlockLimit: boolean;
   /** Whether the store of this sequencer was forgotten, so that nobody expects it back. */

@@ -193,6 +193,7 @@ function makePresences(options: SequencerOptions, parts: Parts): Presences {
     nodes: () => parts.membership.nodes,
     presence: () => presenceOf(options, parts),
     history: () => parts.child.states?.carried(),
+    needsRoom: () => Boolean(parts.copies?.tails?.blocks),
     news: () => newsOf(options, parts),
     onMemory: (facts, askedAt) => parts.leader.learnMemory(facts, askedAt),
     onTime: (heard) => parts.clocks.hear(heard),

@@ -21,6 +21,8 @@ export interface PresencesOptions {
   presence(): Announcement<SequencerFacts>;
   /** What the nodes keep of the child's history beyond this record. */
   history?(): string | undefined;
+  /** Whether the nodes are to make room for blocks without a second copy. */
+  needsRoom?(): boolean;
   schedule: Schedule;
   /** A random number below 1, so that the lanes of a host do not all write at once. */
   spread: number;
@@ -144,10 +146,11 @@ export class Presences {
     const facts = { ...said.facts, ...more, format: FORMAT_LEVEL, recordTtlMs: schedule.times.recordTtlMs };
     const presence = presenceRecord({ ...said, id: schedule.recordId(said.id, nodes), facts });
     const history = this.options.history?.();
+    const needsRoom = this.options.needsRoom?.();
     const sentAt = clock.now();
     const times: HeardTime[] = [];
     const replies = await tellAll(nodes, async (node) => {
-      const reply = await node.call({ script: 'announce', presence, ttlMs, history }, timing.nodeTimeoutMs);
+      const reply = await node.call({ script: 'announce', presence, ttlMs, history, needsRoom }, timing.nodeTimeoutMs);
       if (reply.outcome === 'accepted')
         times.push({ node: node.id, timeMs: reply.value.timeMs, sentAt, heardAt: clock.now() });
       if (times.length > nodes.length / 2) onQuorum?.();

@@ -14,7 +14,7 @@ import type {
 } from '../ports/ports.js';
 import type { Height } from '../protocol/types.js';
 import type { HandOver } from '../ports/schedule.js';
-import type { UncopiedTail } from './copies/uncopied-tail.js';
+import type { TailsByNode } from './copies/tails-by-node.js';
 import type { DiskWatch } from './disk-watch.js';
 import { handOver, type HandOverOrder } from './hand-over.js';
 import type { SequencerOptions } from './options.js';
@@ -55,8 +55,8 @@ export class Sequencer implements SequencerApi {
   }
 
   /** Undefined unless it leads. */
-  get uncopiedTail(): Pick<UncopiedTail, 'blocks' | 'yieldTo'> | undefined {
-    return this.parts.copies?.tail;
+  get uncopiedTail(): Pick<TailsByNode, 'blocks' | 'yieldTo'> | undefined {
+    return this.parts.copies?.tails;
   }
 
   /** It leads, or is being promoted. */

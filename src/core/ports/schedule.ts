@@ -17,6 +17,8 @@ export const MOST_BLOCK_ITEMS = 16_384;
 export interface MemoryUse {
   usedMemory: number;
   maxMemory: number;
+  /** The part of `usedMemory` in streams that were set aside after a restart, which the node deletes on request. */
+  expendableMemory?: number;
 }
 
 /** Where a function takes `urgent`, it means that a submission waits, so the call goes ahead of others. */

@@ -64,7 +64,7 @@ export function beginAdmission(context: StepContext, node: NodeIndex, view?: Nod
   const joins = isCandidate(state, node);
   if (!joins && !isMember(state, node)) return;
   const progress = state.nodes[node]!;
-  const window = chain.retainedFloor();
+  const window = chain.retainedFloor(node);
   // A node that is short of memory starts over. What it set aside earlier is dropped: the other nodes have the
   // committed blocks.
   const short = view !== undefined && view.admission === 'admitting' && shortOfMemory(view);

@@ -256,7 +256,8 @@ function nextFor(state: TermState, node: NodeIndex, chain: LocalChain): number {
 function write(context: StepContext, node: NodeIndex, inflight: Inflight): void {
   const { state, now, out } = context;
   const { owner, ttlMs } = state.settings;
-  const { block, repair, trim } = inflight;
+  const { block, repair } = inflight;
+  const trim = inflight.trim?.byNode ? inflight.trim.byNode[node] : inflight.trim;
   const progress = state.nodes[node]!;
   callSent(progress, { id: state.nextId, kind: 'write', height: block.height, hash: block.hash, startedAt: now });
   out.push({
@@ -282,7 +283,7 @@ function write(context: StepContext, node: NodeIndex, inflight: Inflight): void 
 function catchUp(context: StepContext, node: NodeIndex, from: number): void {
   const { state, now, chain, out } = context;
   const progress = state.nodes[node]!;
-  const window = chain.retainedFloor();
+  const window = chain.retainedFloor(node);
   if (progress.head < window.height && window.height <= state.committed.height) {
     callSent(progress, { id: state.nextId, kind: 'rebase', height: window.height, startedAt: now });
     out.push({

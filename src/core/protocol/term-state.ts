@@ -66,6 +66,15 @@ export function nodeName({ ids }: Pick<TermSettings, 'ids'>, node: number): stri
   return ids?.[node] ?? `node ${node + 1}`;
 }
 
+/** Removes the blocks up to `to`, whose hash becomes the node's floor hash. */
+export interface Trim {
+  to: Height;
+  hash: Hash;
+}
+
+/** `byNode` replaces the common trim while the nodes differ in their room for blocks without a second copy (I20). */
+export type Trims = Trim & { byNode?: readonly (Trim | undefined)[] };
+
 /** The local chain, as the protocol needs it. It has committed blocks only. */
 export interface LocalChain {
   head(): { height: Height; hash: Hash; timestamp: number };
@@ -77,11 +86,11 @@ export interface LocalChain {
    * The floor of the retained range on the nodes after `height` is appended (exact retention), and its hash; undefined
    * when nothing is to be trimmed.
    */
-  trimFor(next: Header & { size: number }): { to: Height; hash: Hash } | undefined;
+  trimFor(next: Header & { size: number }): Trims | undefined;
   /** Whether the last `trimFor` left blocks on the nodes that only wait for this disk, or for another append. */
   trimWaits?(): boolean;
-  /** The present floor of the retained range. A node that lies below it is rebased to it. */
-  retainedFloor(): { height: Height; hash: Hash };
+  /** The present floor of the range that this node is to retain. If the node lies below it, it is rebased to it. */
+  retainedFloor(node: NodeIndex): { height: Height; hash: Hash };
   /**
    * A block that was read from a node before, with its hash checked. It is not known to be committed. The term need not
    * read the block again.
@@ -93,7 +102,7 @@ type Phase = 'promoting' | 'claiming' | 'adopting' | 'settling' | 'leading' | 'e
 
 export interface Inflight {
   block: Block;
-  trim: { to: Height; hash: Hash } | undefined;
+  trim: Trims | undefined;
   /** True for a block that is proposed again: it supersedes lower epochs from the start. */
   repair: boolean;
   startedAt: number;

@@ -221,7 +221,14 @@ export type NodeCall =
   | { script: 'clear_hold'; expect?: Expectation }
   | { script: 'request_leader'; request: LeaderRequest; ttlMs: number; expect?: Expectation }
   | { script: 'clear_request'; id: string }
-  | { script: 'announce'; presence: Omit<Presence, 'pttlMs'>; ttlMs: number; history?: string | undefined }
+  | {
+      script: 'announce';
+      presence: Omit<Presence, 'pttlMs'>;
+      ttlMs: number;
+      history?: string | undefined;
+      /** Blocks without a second copy wait on the nodes, so streams that were set aside after a restart may go. */
+      needsRoom?: boolean | undefined;
+    }
   /** Adds records to the term log or the event log, and reads the newest `read` records. The default is `terms`. */
   | { script: 'term_log'; log?: LogName; add: readonly string[]; maxRecords: number; read: number }
   | { script: 'audit'; record: Record<string, string>; maxRecords: number }
@@ -342,7 +349,7 @@ export interface CallResult {
   request_leader: Record<string, never>;
   clear_request: Record<string, never>;
   /** The server's memory in bytes. maxMemory 0: no limit, or not known. */
-  announce: { usedMemory: number; maxMemory: number; timeMs: number };
+  announce: { usedMemory: number; maxMemory: number; expendableMemory?: number; timeMs: number };
   /** `digest` covers the whole log. It is '' when nothing was read. */
   term_log: { digest: string; records: string[] };
   audit: Record<string, never>;

@@ -227,6 +227,8 @@ const LEADER = {
   uncopiedLastsMs: number,
   /** How many more blocks it would retain for a standby that lags. */
   spareBlocks: number,
+  /** The limit that leaves no node room for blocks without a second copy. */
+  noRoomBy: oneOf(...UNCOPIED_LIMITS),
   /** The blocks that the nodes have trimmed without their expected second copy, and why. */
   singleCopy: range,
   singleCopyLimit: oneOf(...UNCOPIED_LIMITS),

@@ -14,13 +14,11 @@ export function statusFindings({ own, others, isPattern, report }: ClusterReadin
   return findings.map((one) => ({ ...one, reason: findingText(one, own.name), isOfOtherLanes: one.lane !== own.name }));
 }
 
-/** The doctor omits notices about past events, but a short window is a risky setting. */
-export function shortWindowFindings({ own, report }: ClusterReading): DoctorFinding[] {
+/** The doctor omits notices about past events, but not those about a present risk. */
+export function riskFindings({ own, report }: ClusterReading): DoctorFinding[] {
   return report.notices
-    .filter(({ code }) => code === 'DEDUP_WINDOW_SHORT')
-    .map((one) =>
-      toDoctorFinding({ code: 'DEDUP_WINDOW_SHORT', what: findingText(one, own.name), fix: one.next[0] ?? null }),
-    );
+    .filter(({ code }) => code === 'DEDUP_WINDOW_SHORT' || code === 'NO_ROOM_TO_HOLD')
+    .map((one) => toDoctorFinding({ code: one.code, what: findingText(one, own.name), fix: one.next[0] ?? null }));
 }
 
 /** Retention is a limit for each lane. Their sum is what a server may be asked to hold. */

@@ -3,24 +3,29 @@
 // that the nodes have trimmed without a second copy.
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import type { ChainStore } from '../../ports/ports.js';
-import type { Cancel, MemoryUse } from '../../ports/schedule.js';
+import type { Cancel } from '../../ports/schedule.js';
 import type { HeightRange, UncopiedLimit } from '../../format/heartbeat/copy-reports.js';
 import type { SequencerFacts } from '../../format/heartbeat/presence.js';
 import { admittedViews, probe, type ProbeResult } from '../../nodes/probe.js';
+import type { NodeIndex } from '../../protocol/node-progress.js';
 import type { Height } from '../../protocol/types.js';
 import type { Leadership } from '../lead/leadership.js';
 import type { Membership } from '../lead/membership.js';
-import type { Retention } from '../lead/retention.js';
+import type { MemoryFact, Retention } from '../lead/retention.js';
 import type { ExtraRetention } from '../local-chain.js';
 import type { SequencerOptions, UncopiedOptions } from '../options.js';
 import type { Presences } from '../presence.js';
+import { isOverShare, roomBytes } from './memory-room.js';
 import { coverageOf, isFollowing, OtherStores, type Coverage, type OtherStore } from './other-stores.js';
-import { memoryHeadroom, UncopiedTail } from './uncopied-tail.js';
+import { heldFloor, TailsByNode, type NodeRange } from './tails-by-node.js';
+import type { Forecast } from './uncopied-tail.js';
 
 /** The heartbeats are read again after this share of the ordinary retention, before old heights would delay a trim. */
 const PROBE_SHARE = 1 / 4;
 /** The backup starts early when the blocks without a copy take this share of all that the nodes may retain. */
 const EARLY_BACKUP_SHARE = 1 / 2;
+/** A node whose room is below this share of `--retain-uncopied` counts as having none. */
+const MIN_ROOM_SHARE = 1 / 32;
 
 export interface SecondCopyParts {
   leadership: Leadership;
@@ -31,13 +36,13 @@ export interface SecondCopyParts {
 
 /** The state of one period as leader, which outlasts the renewals of its term. */
 interface Tenure {
-  tail: UncopiedTail;
+  tails: TailsByNode;
   inheritedFloor: Height;
   /** The nodes have trimmed no block up to here that lacks its second copy. Undefined before the first probe. */
   safeTo?: Height;
   /** The trimmed blocks above `safeTo`, as of the last probe. */
   singleCopy?: HeightRange | undefined;
-  forecast?: ReturnType<UncopiedTail['forecast']> | undefined;
+  forecast?: Forecast | undefined;
   probedAt: number;
   appendedAt: number;
   /** The share of the ordinary retention that was appended since the last probe. */
@@ -66,8 +71,8 @@ export class SecondCopy implements ExtraRetention {
   }
 
   /** Undefined unless this sequencer leads. */
-  get tail(): UncopiedTail | undefined {
-    return this.tenure?.tail;
+  get tails(): TailsByNode | undefined {
+    return this.tenure?.tails;
   }
 
   /** Returns false if too few nodes have answered to learn anything. */
@@ -80,42 +85,46 @@ export class SecondCopy implements ExtraRetention {
     return true;
   }
 
-  learnMemory(nodes: readonly MemoryUse[]): void {
-    if (nodes.length > 0) this.tail?.learnMemory(nodes);
+  learnMemory(facts: readonly MemoryFact[]): void {
+    const before = this.noRoomBy();
+    this.tails?.learnMemory(facts);
+    if (this.noRoomBy() !== before) this.parts.presences.checkSoon();
   }
 
-  trimTo(ordinaryFloor: Height, nextBytes: number): Height {
+  trimTo(ordinaryFloor: Height, nextBytes: number): Height[] {
     const { clock, limits } = this.options;
     const tenure = (this.tenure ??= this.beginTenure());
     tenure.appendedAt = clock.now();
     tenure.appendedShare += Math.max(1 / limits.retainBlocks, nextBytes / limits.retainBytes);
-    const floor = tenure.tail.advance(ordinaryFloor, nextBytes);
+    const floors = tenure.tails.advance(ordinaryFloor, nextBytes);
     this.scheduleCheck(tenure);
-    return floor;
+    return floors;
   }
 
-  refillFloor(ordinaryFloor: Height): Height {
+  refillFloor(ordinaryFloor: Height, node: NodeIndex): Height {
     if (this.disabledBy() !== undefined) return ordinaryFloor;
-    const floor = Math.max(this.tail?.floor ?? this.claimedFloor(), this.options.store.first() - 1);
+    const floor = Math.max(this.tails?.floorOf(node) ?? heldFloor(this.ranges()), this.options.store.first() - 1);
     return Math.min(ordinaryFloor, floor);
   }
 
   canShrink(): boolean {
-    return this.tail?.canShrink() ?? false;
+    return this.tails?.canShrink() ?? false;
   }
 
   onLeadershipEnded(): void {
     this.tenure?.cancelCheck?.();
-    this.tenure?.tail.close();
+    this.tenure?.tails.close();
     this.tenure = undefined;
   }
 
   facts(): SequencerFacts {
-    const { tail, forecast, singleCopy } = this.tenure ?? {};
-    if (tail === undefined) return {};
+    if (this.tenure === undefined) return {};
+    const { tails, forecast, singleCopy } = this.tenure;
+    const tail = tails.longest;
     return {
       spareBlocks: forecast?.spareBlocks,
-      uncopiedCapBytes: this.uncopied.budget.capBytes,
+      uncopiedCapBytes: this.uncopied.budgets.capBytes,
+      noRoomBy: this.noRoomBy(),
       uncopiedBlocks: tail.blocks || undefined,
       uncopiedBytes: tail.bytes || undefined,
       uncopiedLastsMs: forecast?.lastsMs,
@@ -126,34 +135,49 @@ export class SecondCopy implements ExtraRetention {
 
   /** Changes when a resting lane of a fleet must write its heartbeat, whose replies also have the nodes' memory. */
   get news(): string {
-    const { tail, singleCopy, forecast } = this.tenure ?? {};
-    const isShort = Boolean(tail?.blocks) && memoryHeadroom(this.options.schedule.nodeMemory?.() ?? []) < 0;
-    return [singleCopy?.from, singleCopy?.to, forecast?.lastsMs === undefined, isShort].join();
+    if (this.tenure === undefined) return '';
+    const { tails, singleCopy, forecast } = this.tenure;
+    const memory = this.options.schedule.nodeMemory?.() ?? [];
+    const overShare = tails.blocks > 0 ? memory.filter(isOverShare).length : 0;
+    const withoutRoom = memory.filter((node) => roomBytes(node) < this.minRoomBytes).length;
+    const isHolding = forecast?.lastsMs !== undefined;
+    return [singleCopy?.from, singleCopy?.to, isHolding, overShare, withoutRoom, this.noRoomBy()].join();
+  }
+
+  private get minRoomBytes(): number {
+    return this.uncopied.budgets.capBytes * MIN_ROOM_SHARE;
+  }
+
+  /** Why no node could hold blocks for a standby that stopped now, although the holding is turned on. */
+  private noRoomBy(): UncopiedLimit | undefined {
+    if (this.tenure === undefined || this.disabledBy() !== undefined) return undefined;
+    if (this.tenure.tails.roomBytes < this.minRoomBytes) return 'maxmemory';
+    return this.tenure.forecast?.isAtRetainBytes ? 'retain-bytes' : undefined;
   }
 
   private beginTenure(): Tenure {
-    const { store, limits, clock } = this.options;
-    const floor = Math.max(this.claimedFloor(), store.first() - 1);
-    const tail = new UncopiedTail({
+    const { store, nodes, limits, clock } = this.options;
+    const tails = new TailsByNode({
       store,
-      floor,
-      budget: this.uncopied.budget,
+      nodes,
+      budgets: this.uncopied.budgets,
+      ranges: () => this.ranges(),
+      isShortOfMemory: () => this.parts.retention.shortage !== null,
       retainBytes: limits.retainBytes,
       releasableTo: () => this.coverage.releasableTo,
       disabledBy: () => this.disabledBy(),
     });
-    return { tail, inheritedFloor: floor, probedAt: -Infinity, appendedAt: clock.now(), appendedShare: 0 };
+    const inheritedFloor = tails.longest.floor;
+    return { tails, inheritedFloor, probedAt: -Infinity, appendedAt: clock.now(), appendedShare: 0 };
   }
 
-  private claimedFloor(): Height {
-    const nodes = this.parts.leadership.driver?.state.nodes ?? [];
-    return Math.max(0, ...nodes.filter(({ standing }) => standing === 'claimed').map(({ floor }) => floor));
+  private ranges(): readonly NodeRange[] {
+    return this.parts.leadership.driver?.state.nodes ?? [];
   }
 
   private disabledBy(): UncopiedLimit | undefined {
     if (this.uncopied.hasBlockLimit) return 'retain-blocks';
-    if (this.uncopied.budget.capBytes === 0) return 'off';
-    return this.parts.retention.shortage === null ? undefined : 'maxmemory';
+    return this.uncopied.budgets.capBytes === 0 ? 'off' : undefined;
   }
 
   private get isInFleet(): boolean {
@@ -171,7 +195,8 @@ export class SecondCopy implements ExtraRetention {
   private scheduleCheck(tenure: Tenure): void {
     if (tenure.cancelCheck !== undefined) return;
     const { schedule, timing } = this.options;
-    const { tail, singleCopy, appendedShare, safeTo = 0 } = tenure;
+    const { singleCopy, appendedShare, safeTo = 0 } = tenure;
+    const tail = tenure.tails.longest;
     const mayLackCopy = tail.blocks > 0 || singleCopy || tail.floor > Math.max(safeTo, this.coverage.copiedTo);
     if (!this.isInFleet || mayLackCopy || appendedShare >= PROBE_SHARE)
       tenure.cancelCheck = schedule.tick(() => this.check(tenure), timing.pollMs);
@@ -199,7 +224,7 @@ export class SecondCopy implements ExtraRetention {
 
   private review(tenure: Tenure, copiedBefore: Height): void {
     const { clock, store, backup } = this.options;
-    const { tail } = tenure;
+    const tail = tenure.tails.longest;
     const { copiedTo } = this.coverage;
     const stores = this.stores();
     const safeBefore = tenure.safeTo ?? Math.min(tenure.inheritedFloor, this.presumedCopiedTo(stores));

@@ -10,6 +10,21 @@ export interface BudgetShare {
   bytesPerMs: number;
 }
 
+/** Each server has a budget of its own, because the servers differ in how much room they have. */
+export class UncopiedBudgets {
+  private readonly byUrl = new Map<string, UncopiedBudget>();
+
+  constructor(
+    readonly capBytes: number,
+    private readonly isFleet: boolean,
+  ) {}
+
+  of(url: string): UncopiedBudget {
+    if (!this.byUrl.has(url)) this.byUrl.set(url, new UncopiedBudget(this.capBytes, this.isFleet));
+    return this.byUrl.get(url)!;
+  }
+}
+
 export class UncopiedBudget {
   /** The sums of all shares. */
   readonly total: BudgetShare = { bytes: 0, bytesPerMs: 0 };

@@ -1,10 +1,11 @@
-// The blocks that a leader leaves on the nodes beyond the ordinary retention, because they have no second copy yet
+// The blocks that a leader leaves on one node beyond the ordinary retention, because they have no second copy yet
 // (I20, docs/PROTOCOL.md section 6). It only lowers the height to which an append trims, so no commit waits for it.
 import type { ChainStore } from '../../ports/ports.js';
 import type { MemoryUse } from '../../ports/schedule.js';
 import type { UncopiedLimit } from '../../format/heartbeat/copy-reports.js';
 import type { Height } from '../../protocol/types.js';
 import { BlockSizes } from './block-sizes.js';
+import { headroomBytes, roomBytes } from './memory-room.js';
 import type { BudgetShare, UncopiedBudget } from './uncopied-budget.js';
 
 /** Redis stores a block's hashes and other fields beside its payload, and rounds each allocation up. */
@@ -12,7 +13,6 @@ const ENTRY_OVERHEAD_BYTES = 400;
 const ALLOCATION_FACTOR = 1.25;
 /** Redis serves no other call while it trims. */
 const MAX_RELEASED_BLOCKS = 4096;
-const MAXMEMORY_SHARE = 1 / 2;
 /** Forecasts use the size and the pace of this many blocks. */
 const SAMPLED_BLOCKS = 32;
 
@@ -21,34 +21,39 @@ export function nodeBytes(blocks: number, payloadBytes: number): number {
   return blocks * ENTRY_OVERHEAD_BYTES + Math.ceil(payloadBytes * ALLOCATION_FACTOR);
 }
 
-/** How much the fullest node may still grow for uncopied blocks. It is negative if that node must shrink. */
-export function memoryHeadroom(nodes: readonly MemoryUse[]): number {
-  const limited = nodes.filter(({ maxMemory }) => maxMemory > 0);
-  return Math.min(...limited.map(({ usedMemory, maxMemory }) => maxMemory * MAXMEMORY_SHARE - usedMemory));
+export interface Forecast {
+  spareBlocks: number;
+  lastsMs: number | undefined;
+  /** The node retains all the payload that `--retain-bytes` allows. */
+  isAtRetainBytes?: boolean;
 }
 
 export interface UncopiedTailOptions {
   store: Pick<ChainStore, 'head' | 'header'>;
   budget: UncopiedBudget;
   retainBytes: number;
-  /** The floor of the nodes when this sequencer began to lead. */
+  /** The floor of the node when this sequencer began to lead. */
   floor: Height;
   /** The blocks up to this height need not wait on the nodes. */
   releasableTo(): Height;
   /** Why no block may be retained beyond the ordinary range. */
   disabledBy(): UncopiedLimit | undefined;
+  /** Some node is so full that the leader has reduced the ordinary retention. */
+  isShortOfMemory?(): boolean;
 }
 
 export class UncopiedTail {
-  /** The nodes were told to trim up to here. It never decreases. */
+  /** The node was told to trim up to here. It never decreases. */
   floor: Height;
   /** The limit that last made it give up a block which was still needed. */
   limitedBy: UncopiedLimit | undefined;
+  /** What all lanes of the process could retain on the node, if it deleted its expendable streams. */
+  roomBytes = Infinity;
   /** The floor of the ordinary retention. The tail is the blocks `floor + 1` to `ordinaryFloor`. */
   private ordinaryFloor: Height = 0;
   /** The store must delete the blocks below this height to stay within a `--keep` size. */
   private keepFloor: Height = 0;
-  /** What all lanes of the process may retain before a node of this lane reaches its share of maxmemory. */
+  /** What all lanes of the process may retain before the node reaches its share of maxmemory. */
   private memoryCapBytes = Infinity;
   private readonly share: BudgetShare = { bytes: 0, bytesPerMs: 0 };
   private readonly sizes: BlockSizes;
@@ -64,6 +69,11 @@ export class UncopiedTail {
 
   get bytes(): number {
     return this.share.bytes;
+  }
+
+  /** What all lanes of the process may retain on the node now. */
+  get capBytes(): number {
+    return Math.min(this.options.budget.capBytes, this.memoryCapBytes);
   }
 
   /** Returns the height to which the next append trims. `nextBytes` is the payload of that block. */
@@ -85,15 +95,17 @@ export class UncopiedTail {
     this.keepFloor = keepFloor;
   }
 
-  learnMemory(nodes: readonly MemoryUse[]): void {
-    this.memoryCapBytes = Math.max(0, this.options.budget.total.bytes + memoryHeadroom(nodes));
+  learnMemory(node: MemoryUse): void {
+    const { bytes } = this.options.budget.total;
+    this.memoryCapBytes = Math.max(0, bytes + headroomBytes(node));
+    this.roomBytes = bytes + roomBytes(node);
   }
 
   /**
    * How many more blocks like the newest ones fit, and for how long at their pace. `idleMs` is the age of the head.
    * It also tells the budget this lane's pace, because the lanes of a process use up the cap together.
    */
-  forecast(idleMs: number): { spareBlocks: number; lastsMs: number | undefined } {
+  forecast(idleMs: number): Forecast {
     const { store, budget, retainBytes, disabledBy } = this.options;
     const head = store.head();
     const sample = Array.from({ length: SAMPLED_BLOCKS }, (_, i) => store.header(head.height - i) ?? []).flat();
@@ -106,7 +118,9 @@ export class UncopiedTail {
     const byCap = ((this.allowance() - this.bytes) * ownPart) / blockBytes;
     const byPayload = retainBytes / payload - (head.height - this.floor);
     const spareBlocks = Math.max(0, Math.floor(Math.min(byCap, byPayload)));
-    return { spareBlocks, lastsMs: this.blocks === 0 ? undefined : Math.round(spareBlocks * intervalMs) };
+    const lastsMs = this.blocks === 0 ? undefined : Math.round(spareBlocks * intervalMs);
+    const isAtRetainBytes = this.blocks === 0 && this.floor > 0 && byPayload < 1 && this.isPayloadFull(payload);
+    return { spareBlocks, lastsMs, isAtRetainBytes };
   }
 
   /** The next leader counts these blocks against its own cap. */
@@ -120,6 +134,9 @@ export class UncopiedTail {
     let limit = disabledBy();
     if (limit !== undefined || ordinaryFloor <= this.floor)
       return { floor: Math.max(this.floor, ordinaryFloor), limit };
+    // A node that is far above its share may be about to refuse writes.
+    if (this.memoryCapBytes === 0 && this.options.isShortOfMemory?.())
+      return { floor: ordinaryFloor, limit: 'maxmemory' };
     const highest = Math.min(ordinaryFloor, this.floor + MAX_RELEASED_BLOCKS);
     let floor = Math.max(this.floor, Math.min(highest, releasableTo()));
     if (floor === highest) return { floor, limit };
@@ -135,14 +152,20 @@ export class UncopiedTail {
     return { floor, limit };
   }
 
+  /** The forecast assumes that all retained blocks are like the newest ones. This measures them. */
+  private isPayloadFull(nextBytes: number): boolean {
+    const { store, retainBytes } = this.options;
+    this.sizes.measureAbove(this.floor);
+    return this.sizes.payload(this.floor, store.head().height) + nextBytes > retainBytes;
+  }
+
   private account(bytesPerMs?: number): void {
     if (this.blocks > 0) this.sizes.measureAbove(this.floor);
     this.options.budget.update(this.share, this.blocks === 0 ? 0 : this.bytesAbove(this.floor), bytesPerMs);
   }
 
   private allowance(): number {
-    const { budget } = this.options;
-    return budget.allowance(this.share, Math.min(budget.capBytes, this.memoryCapBytes));
+    return this.options.budget.allowance(this.share, this.capBytes);
   }
 
   private bytesAbove(floor: Height): number {

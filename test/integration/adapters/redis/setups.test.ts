@@ -170,8 +170,9 @@ describe('setups: an ACL user', () => {
       for (const [, command] of code.matchAll(/(?:redis\.p?call|must)\('([A-Z]+)'/g)) used.add(command!.toLowerCase());
       for (const [, command] of code.matchAll(/look\(\w+, '([A-Z]+)'/g)) used.add(command!.toLowerCase());
     }
+    // begin_admission does without MEMORY USAGE (test/lua/expendable.test.ts).
     // read_lanes does without HSCAN where it is denied (lanes-removed.test.ts), so that released rules stay valid.
-    expect([...used].filter((command) => !granted.has(command))).toEqual(['hscan']);
+    expect([...used].filter((command) => !granted.has(command))).toEqual(['memory', 'hscan']);
   });
 });
 

@@ -32,10 +32,27 @@ const FINDINGS = {
       meaning: 'A limit that you have set made the nodes trim blocks that no standby or backup is known to have.',
       causes: [
         '--retain-blocks or --retain-bytes is set, or --retain-uncopied is 0',
-        'a node has reached half of its maxmemory',
+        'every node has reached half of its maxmemory',
         "the leader's store has reached the size of its --keep",
       ],
       todo: [COPY_THEM, 'to prevent it, raise or remove the limit in the message'],
+    },
+  },
+  NO_ROOM_TO_HOLD: {
+    kind: 'notice',
+    explanation: {
+      meaning:
+        'No node has room for blocks beyond its ordinary retention. If the standby or the backup falls further ' +
+        "behind than that, only the leader's store has the blocks in between.",
+      causes: [
+        'every node uses half of its maxmemory or more',
+        'the streams that a repair or a recovery has set aside use that memory for a day',
+        'the retained blocks have reached --retain-bytes',
+      ],
+      todo: [
+        'before you stop a standby, raise the limit in the message',
+        'or keep the leader running until the standby has returned and caught up',
+      ],
     },
   },
   BACKFILL_SUSPENDED: {
@@ -75,7 +92,13 @@ export const COPIES: Topic<typeof FINDINGS> = {
   rule({ facts, options }) {
     const leader = activeLeader(facts);
     const trimmed = leader?.singleCopy ? [singleCopy(leader, withoutRetired(facts, options))] : [];
-    return [...trimmed, ...facts.sequencers.flatMap(lostBackup), ...facts.sequencers.flatMap(suspendedBackfill)];
+    const noRoom = leader?.noRoomBy && !leader.singleCopy ? noRoomToHold(leader, withoutRetired(facts, options)) : [];
+    return [
+      ...trimmed,
+      ...noRoom,
+      ...facts.sequencers.flatMap(lostBackup),
+      ...facts.sequencers.flatMap(suspendedBackfill),
+    ];
   },
 };
 
@@ -99,6 +122,16 @@ function singleCopy(leader: SequencerRow, facts: Facts): Observation {
   ];
   if (isChosen) return observed('SINGLE_COPY_BY_LIMIT', reason, [], []);
   return observed('SINGLE_COPY', reason, [], [...makeCopy(leader, facts), seq('explain', 'SINGLE_COPY')]);
+}
+
+function noRoomToHold({ noRoomBy, backup }: SequencerRow, { sequencers, absent }: Facts): Observation[] {
+  if (sequencers.length + absent.length < 2 && !backup) return [];
+  const [cause, remedy] =
+    noRoomBy === 'maxmemory'
+      ? ['every node uses about half of its maxmemory or more', 'raise maxmemory on the nodes']
+      : ['the retained blocks have reached --retain-bytes', 'raise --retain-bytes of every sequencer'];
+  const reason = ['the nodes have no room to hold extra blocks while a standby or the backup is away', cause];
+  return [observed('NO_ROOM_TO_HOLD', reason, [], [advice(`before you stop a standby, ${remedy}`)])];
 }
 
 function makeCopy(leader: SequencerRow, { sequencers, absent }: Facts): Intent[] {

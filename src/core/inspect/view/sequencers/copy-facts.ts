@@ -14,6 +14,8 @@ export interface CopyFacts {
   backup?: { ageMs: number; saved: Heights | null; lost: Heights | null };
   /** What a leader retains on the nodes beyond the ordinary range. */
   uncopied?: { blocks: number; bytes: number; lastsMs: number | null };
+  /** The limit that leaves no node room for blocks without a second copy. */
+  noRoomBy?: UncopiedLimit;
   /** What the nodes have trimmed without a second copy. `isChosen`: the operator has set that limit. */
   singleCopy?: Heights & { limit: UncopiedLimit; isChosen: boolean; capBytes: number };
 }
@@ -34,6 +36,8 @@ export function copyFacts(presence: Presence): CopyFacts {
     const lastsMs = factOf(presence, 'uncopiedLastsMs') ?? null;
     facts.uncopied = { blocks, bytes: factOf(presence, 'uncopiedBytes') ?? 0, lastsMs };
   }
+  const noRoomBy = factOf(presence, 'noRoomBy');
+  if (noRoomBy !== undefined) facts.noRoomBy = noRoomBy;
   const trimmed = factOf(presence, 'singleCopy');
   if (trimmed !== undefined) {
     const limit = factOf(presence, 'singleCopyLimit') ?? 'cap';

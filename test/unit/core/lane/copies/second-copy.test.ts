@@ -44,7 +44,7 @@ test.each([
   ['maxmemory', 1000, Infinity, -1, 0],
 ])('limited by %s (cap %i, payload %d, memory for %d) → %i blocks stay', (limit, cap, retainBytes, free, blocks) => {
   const { tail, append } = lane(budgetOf(cap), { retainBytes });
-  tail.learnMemory([{ usedMemory: 1e6, maxMemory: free === Infinity ? 0 : 2 * (1e6 + free * BLOCK_BYTES) }]);
+  tail.learnMemory({ usedMemory: 1e6, maxMemory: free === Infinity ? 0 : 2 * (1e6 + free * BLOCK_BYTES) });
   append(200);
   expect([tail.limitedBy ?? 'nothing', tail.blocks]).toEqual([limit, blocks]);
 });
