@@ -17,6 +17,7 @@ import type { Clock } from '../../core/ports/ports.js';
 import { TLS_CAUSES } from '../../core/net/tls-causes.js';
 import { sleep } from '../../core/base/pause.js';
 import { CONNECTIONS, s3Settings } from './s3-settings.js';
+import { ListingEvidence, orderedListing, type ReadPage } from '../../core/backup/ordered-listing.js';
 import { fileArchived, targetFailed, type BackupTarget, type Doing } from '../../core/backup/target.js';
 
 /** The SDK gives up after three attempts within a second. These pauses follow, about a minute together. */
@@ -60,6 +61,13 @@ function isListing({ Name, IsTruncated, KeyCount, Contents }: ListObjectsV2Outpu
 /** Some servers give every object this type, but no file of a backup begins with a tag. */
 function isWebPage(contentType: string | undefined, bytes: Buffer): boolean {
   return contentType?.startsWith('text/html') === true && /^\s*</.test(bytes.toString('utf8', 0, 256));
+}
+
+const evidenceByBucket = new Map<string, ListingEvidence>();
+
+function evidenceOf(bucket: string): ListingEvidence {
+  if (!evidenceByBucket.has(bucket)) evidenceByBucket.set(bucket, new ListingEvidence());
+  return evidenceByBucket.get(bucket)!;
 }
 
 /** `name` is `s3://BUCKET[/PREFIX]`. */
@@ -138,27 +146,27 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
     }
   }
 
+  const readPage: ReadPage = async ({ prefix, after, token }) => {
+    const StartAfter = after === undefined ? undefined : base + after;
+    const asked = { Bucket, Prefix: base + prefix, StartAfter, ContinuationToken: token };
+    const page = await ask('read', async () => {
+      const answer = await client.send(new ListObjectsV2Command(asked));
+      if (!isListing(answer)) throw new Error(NOT_S3);
+      if (answer.IsTruncated && !answer.NextContinuationToken)
+        throw targetFailed(name, 'read', 'the server truncated a listing, and gave no continuation token');
+      return answer;
+    });
+    const files = (page.Contents ?? []).map(({ Key = '', Size = 0 }) => ({
+      name: Key.slice(base.length),
+      bytes: Size,
+    }));
+    return { files, token: page.NextContinuationToken || undefined };
+  };
+
   return {
     name,
     atOnce: CONNECTIONS,
-    async *list(prefix, after) {
-      const StartAfter = after === undefined ? undefined : base + after;
-      let ContinuationToken: string | undefined;
-      do {
-        const asked = { Bucket, Prefix: base + prefix, StartAfter, ContinuationToken };
-        const page = await ask('read', async () => {
-          const answer = await client.send(new ListObjectsV2Command(asked));
-          if (!isListing(answer)) throw new Error(NOT_S3);
-          if (answer.IsTruncated && !answer.NextContinuationToken)
-            throw targetFailed(name, 'read', 'the server truncated a listing, and gave no continuation token');
-          return answer;
-        });
-        for (const { Key = '', Size = 0 } of page.Contents ?? [])
-          // Some servers also give names that sort before `StartAfter`.
-          if (Key > (StartAfter ?? '')) yield { name: Key.slice(base.length), bytes: Size };
-        ContinuationToken = page.NextContinuationToken;
-      } while (ContinuationToken);
-    },
+    list: orderedListing(name, readPage, evidenceOf(name)),
     read: (file) => ask('read', () => get(file)),
     async write(file, Body) {
       const ContentMD5 = settings.needsMd5 ? createHash('md5').update(Body).digest('base64') : undefined;
