@@ -18,7 +18,6 @@ local cluster, node_id, ttl_ms, id, history, needs_room = ARGV[1], ARGV[2], ARGV
 -- include common/numbers.lua
 -- include common/refusals.lua
 -- include common/writes.lua
--- include common/expendable.lua
 
 local DAY_MS, KEPT = 86400000, 64
 
@@ -66,6 +65,9 @@ if history ~= '' then must('SET', history_key, history) end
 must('ZADD', sequencers_key, string.format('%d', ttl == 0 and 0 or now), id)
 must('ZREMRANGEBYSCORE', sequencers_key, '-inf', string.format('(%d', now - DAY_MS))
 must('ZREMRANGEBYRANK', sequencers_key, 0, -(KEPT + 1))
+
+-- include common/expendable.lua
+
 local streams = limit > 0 and expendable_index()
 if streams then
   local freed

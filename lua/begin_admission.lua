@@ -35,7 +35,6 @@ local resume_head_text, resume_hash, config = ARGV[10], ARGV[11], ARGV[12]
 -- include common/owners.lua
 -- include common/run_id.lua
 -- include common/configuration.lua
--- include common/expendable.lua
 
 local NONCES_KEPT = 16
 
@@ -121,6 +120,13 @@ local aside = record[15]
 local has_restarted = record[3] and string.sub(record[3], 1, 40) ~= string.sub(run, 1, 40)
 local is_expendable = has_restarted and replaces == '' and not pending and head and floor and length == head - floor
 
+local time = redis.call('TIME')
+local challenge = time[1] .. '.' .. time[2]
+local first = redis.pcall('DEL', admission_key)
+if type(first) == 'table' then return first end
+
+-- include common/expendable.lua
+
 local function list_as_expendable(key)
   local index = expendable_index()
   if not index then return end
@@ -133,10 +139,6 @@ local function list_as_expendable(key)
   if must('PTTL', index) < keep then must('PEXPIRE', index, keep_ms) end
 end
 
-local time = redis.call('TIME')
-local challenge = time[1] .. '.' .. time[2]
-local first = redis.pcall('DEL', admission_key)
-if type(first) == 'table' then return first end
 local head_epoch_text = '0'
 if keeps then
   head_epoch_text, floor_text, new_floor_hash = record[7], record[9], record[10]

@@ -23,7 +23,7 @@ local cluster, node_id, brief = ARGV[1], ARGV[2], ARGV[3]
 -- for all lanes
 local INFO_FIELDS = {
   server = { 'redis_version', 'valkey_version', 'server_name', 'redis_mode', 'uptime_in_seconds', 'tcp_port' },
-  memory = { 'used_memory', 'maxmemory', 'maxmemory_policy' },
+  memory = { 'used_memory', 'mem_not_counted_for_evict', 'maxmemory', 'maxmemory_policy' },
   persistence = { 'loading', 'aof_enabled', 'aof_last_write_status', 'aof_last_bgrewrite_status', 'aof_delayed_fsync', 'rdb_last_bgsave_status',
     'rdb_last_save_time', 'rdb_changes_since_last_save' },
   replication = { 'role', 'connected_slaves' },

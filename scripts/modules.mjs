@@ -193,8 +193,8 @@ export const PUBLIC_FILES = {
   'adapters/backup': 'folder-target peer-source s3-settings s3-target',
   'core/backup': `
     ahead catalog/catalog catalog/current catalog/holdings catalog/listed-lanes catalog/lost-notes catalog/recoveries
-    catalog/surplus errors layout/chain-state layout/files layout/segments layout/snapshots prune/expire prune/prune
-    prune/prune-schedule ranges read/backed-blocks read/read read/read-history restore/restore-plan
+    catalog/surplus errors layout/chain-state layout/files layout/segments layout/snapshots ordered-listing prune/expire
+    prune/prune prune/prune-schedule ranges read/backed-blocks read/read read/read-history restore/restore-plan
     restore/restore-refusal save/save save/saved-ranges source target verify/prove-snapshots verify/verify`,
 };
 

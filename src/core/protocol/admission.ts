@@ -128,7 +128,8 @@ function resumable(
 
 function shortOfMemory({ info }: NodeView): boolean {
   const most = Number(info['maxmemory'] ?? 0);
-  return most > 0 && Number(info['used_memory'] ?? 0) > 0.9 * most;
+  const counted = Number(info['used_memory'] ?? 0) - Number(info['mem_not_counted_for_evict'] ?? 0);
+  return most > 0 && counted > 0.9 * most;
 }
 
 /**

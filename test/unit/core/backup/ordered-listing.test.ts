@@ -69,7 +69,8 @@ describe.each(Object.keys(BUCKETS).flatMap((kind) => [3, 1000].map((size) => [ki
     test('what was saved is verified and read, before and after a prune', async () => {
       const target = bucket(BUCKETS[kind]!, pageSize);
       const lanes = new Lanes(['', 'a', 'a-b']);
-      const writer = new BackupWriter({ wall: () => 0 });
+      let nowMs = 1;
+      const writer = new BackupWriter({ wall: () => (nowMs += 2) }, { repeats: true });
       for (const head of [40, 80]) {
         for (let round = 0; round < 20; round++) await writer.save(target, lanes.grow(2).source(), watcher);
         const expected = [[], Array(3).fill(`1-${head}`)];
