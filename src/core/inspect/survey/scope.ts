@@ -1,5 +1,6 @@
 // The lanes that a command surveys: those of `--lanes`, or the lane of its settings. Another lane that cannot commit
 // decides the verdict on the default lane. `status`, `check all`, `doctor` and `wait --for healthy` learn that here.
+import { anySignal } from '../../base/any-signal.js';
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { seq } from '../../errors/steps.js';
 import { isWorse, type Finding, type Verdict } from '../../errors/verdicts.js';
@@ -174,12 +175,10 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     // A warning may be about a node that hangs. It must still be shown within the time of the command.
     const late = AbortSignal.timeout(own === 'OK' ? SURVEY_MS : Math.ceil(Math.min(SURVEY_MS, this.timeoutMs / 4)));
     const notRead = { survey: null, sources: own === 'OK' ? [{ lane: null, findings: [NOT_READ] }] : [] };
-    const reading = this.readOthers(own, coverage, hosts, AbortSignal.any([this.signal, late])).catch(
-      (error: unknown) => {
-        if (error !== late.reason) throw error;
-        return notRead;
-      },
-    );
+    const reading = this.readOthers(own, coverage, hosts, anySignal(this.signal, late)).catch((error: unknown) => {
+      if (error !== late.reason) throw error;
+      return notRead;
+    });
     // A call to a node is not interrupted.
     return Promise.race([reading, aborted(late).then(() => notRead)]);
   }
