@@ -1,6 +1,7 @@
 // The calls with which a sequencer reads its backup. They run in an I/O process, together with the S3 library.
 import { systemClock } from '../../core/base/system-clock.js';
 import type { BackupTarget, ListedFile } from '../../core/backup/target.js';
+import type { CertificateSource } from '../../core/net/certificates.js';
 import { folderTarget } from '../backup/folder-target.js';
 
 const MAX_PAGE_FILES = 1000;
@@ -14,6 +15,7 @@ export interface BackupCalls {
   /** `start` is given for the first page of the listing `id`. */
   listPage(target: string, id: number, start?: ListArguments): Promise<{ files: ListedFile[]; isLast: boolean }>;
   closeListing(id: number): Promise<void>;
+  s3Certificates(): Promise<CertificateSource[]>;
 }
 
 let opened: Promise<BackupTarget> | undefined;
@@ -45,6 +47,7 @@ export const backupCalls: BackupCalls = {
     } while (files.length < MAX_PAGE_FILES && systemClock.now() < endAt);
     return { files, isLast: false };
   },
+  s3Certificates: async () => (await import('../backup/s3-settings.js')).s3Certificates(),
   async closeListing(id) {
     const listing = listings.get(id);
     listings.delete(id);

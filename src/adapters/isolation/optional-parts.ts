@@ -4,6 +4,7 @@ import { targetFailed, type BackupTarget } from '../../core/backup/target.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { advice } from '../../core/errors/steps.js';
 import type { HostFacts } from '../../core/format/heartbeat/presence.js';
+import type { CertificateSource } from '../../core/net/certificates.js';
 import type { LookUp } from '../../core/net/resolver.js';
 import type { PeerPort } from '../../core/ports/peer-port.js';
 import type { SecretFiles } from '../../core/ports/secret-files.js';
@@ -124,6 +125,12 @@ export class OptionalParts {
       remove: readOnly,
       close: () => undefined,
     };
+  }
+
+  /** It reads the AWS profile and the CA bundle. */
+  s3Certificates(): Promise<CertificateSource[]> {
+    const options = { process: this.processes.backup, part: "the check of the bucket's certificate" };
+    return this.remote<BackupCalls>({ ...options, service: 'backup', timeoutMs: NETWORK_TIMEOUT_MS })('s3Certificates');
   }
 
   /** Calls to peers use sockets and have timeouts, so they only need to be timed. */

@@ -36,7 +36,7 @@ export function startRotation(options: RotationOptions): Rotation | undefined {
   const ofNode = ({ id, url }: NodePort): Promise<CertificateSource[]> =>
     network.nodeCertificates({ ...atAddress(addresses.find((one) => one.id === id) ?? addresses[0]!, url), id });
   const ofBackup = async (): Promise<CertificateSource[]> =>
-    backup?.target.startsWith('s3://') ? (await import('../../adapters/backup/s3-settings.js')).s3Certificates() : [];
+    (backup?.target.startsWith('s3://') && machine.optionalParts?.s3Certificates()) || [];
   const read = async (): Promise<CertificateSource[]> => [
     ...(await Promise.all([...members().map(ofNode), ofBackup()])).flat(),
     ...files.certificates(),

@@ -3,7 +3,7 @@ import type { Clock } from '../ports/ports.js';
 
 /**
  * Resolves after `ms`, or as soon as one of the signals is aborted. It never rejects: the caller checks the signals.
- * A loop passes them one by one, because on Node 20 each `AbortSignal.any` stays in its signals while they live.
+ * A loop passes them one by one, because on Node 20 each `anySignal` stays in its signals while they live.
  */
 export function pause(clock: Clock, ms: number, ...signals: (AbortSignal | undefined)[]): Promise<void> {
   return new Promise((resolve) => {
@@ -15,6 +15,14 @@ export function pause(clock: Clock, ms: number, ...signals: (AbortSignal | undef
     };
     const cancel = clock.after(ms, done);
     for (const signal of signals) signal?.addEventListener('abort', done, { once: true });
+  });
+}
+
+/** The outcome of `work`, or undefined if it has none after `ms`. The work is not cancelled. */
+export function settledWithin<T>(clock: Clock, ms: number, work: Promise<T>): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const cancel = clock.after(ms, () => resolve(undefined));
+    void work.then(resolve, reject).then(cancel);
   });
 }
 

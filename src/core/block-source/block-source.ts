@@ -1,10 +1,11 @@
 // One verified source of committed blocks over several copies: stores, peers, backups and nodes (docs/PROTOCOL.md
 // section 7). No copy is trusted. When a copy cannot supply a block, the next copy continues at that height.
-import type { CommittedBlock } from '../ports/ports.js';
+import type { Clock, CommittedBlock } from '../ports/ports.js';
 import { BlockPending } from '../ports/store-backfill.js';
 import { BelowBackup, BlockTrimmed } from '../ports/trimmed.js';
 import { blockHash } from '../format/chain/block.js';
 import type { Hash, Height } from '../protocol/types.js';
+import { OpenReads, SILENCE_MS } from './open-reads.js';
 
 export interface BlockCopy {
   /** For messages: `the store DIR`, `seq-b at URL`. */
@@ -60,6 +61,8 @@ export class BlockUnavailable extends Error {
 export interface BlockSourceOptions {
   /** After an abort, reads throw the signal's reason. */
   signal?: AbortSignal | undefined;
+  /** With it, the next copy is asked while one is silent, and the first that supplies the block continues. */
+  silenceClock?: Clock | undefined;
   /** Called when a copy has failed or conflicts, and another copy continues. The message may quote a peer. */
   onFailover?: ((message: string, fault: CopyFault) => void) | undefined;
 }
@@ -209,41 +212,61 @@ export class BlockSource {
     { from, to, hashAt }: { from: Height; to: Height; hashAt: HashLookup },
     excluded: readonly CopyFault[],
   ): AsyncGenerator<SuppliedBlock> {
-    const { signal } = this.options;
+    const { signal, silenceClock } = this.options;
+    const reads = new OpenReads<BlockCopy>();
     let height = from;
     let parent: Hash | undefined;
     let faults: CopyFault[] = [];
     const faultFor = (copy: BlockCopy): CopyFault | undefined =>
       [...excluded, ...faults].find((fault) => fault.copy === copy);
-    while (height <= to) {
-      signal?.throwIfAborted();
-      const copy = this.preferred.find((one) => faultFor(one) === undefined);
-      if (copy === undefined)
-        throw new BlockUnavailable(
-          height,
-          this.copies.flatMap((one) => faultFor(one) ?? []),
-        );
-      const start = height;
-      let fault: CopyFault | undefined;
-      try {
-        for await (const block of copy.read(height, to, signal)) {
-          fault = checkBlock(copy, block, { height, parent, hash: hashAt(height) });
-          if (fault !== undefined || signal?.aborted) break;
-          if (height === start) {
-            for (const skipped of faults) this.report(skipped, copy);
-            faults = [];
-            this.preferred = [copy, ...this.preferred.filter((one) => one !== copy)];
-          }
-          yield { block, copy };
-          parent = block.hash;
-          if (++height > to) return;
+    /** The copy that has supplied the previous block, while its read is open. */
+    let supplier: BlockCopy | undefined;
+    let isSilent = false;
+    try {
+      while (height <= to) {
+        signal?.throwIfAborted();
+        const asked = reads.copies;
+        const [copy] = this.preferred.filter((one) => faultFor(one) === undefined && !asked.includes(one));
+        if (copy === undefined && asked.length === 0)
+          throw new BlockUnavailable(
+            height,
+            this.copies.flatMap((one) => faultFor(one) ?? []),
+          );
+        if (copy !== undefined && (isSilent || asked.length === 0))
+          reads.open(copy, () => copy.read(height, to, signal));
+        const answer = await reads.next(copy && silenceClock);
+        signal?.throwIfAborted();
+        if (answer === undefined) {
+          isSilent = true;
+          continue;
         }
-      } catch (error) {
-        const kind = error instanceof BlockTrimmed || error instanceof NotReached ? 'absent' : 'failed';
-        fault = faultOf(copy, height, kind, error);
+        const { copy: source, block, error } = answer;
+        const end = source === supplier ? `ends at height ${height - 1}` : `has no block ${height}`;
+        const fault = block
+          ? checkBlock(source, block, { height, parent, hash: hashAt(height) })
+          : faultOf(source, height, kindOf(error), error ?? `the source ${end}`);
+        if (fault !== undefined) {
+          faults.push(fault);
+          await reads.close(source);
+          continue;
+        }
+        for (const silent of reads.copies.filter((one) => one !== source)) {
+          faults.push(faultOf(silent, height, 'failed', `no response within ${SILENCE_MS} ms`));
+          await reads.close(silent);
+        }
+        if (source !== supplier) {
+          for (const skipped of faults) this.report(skipped, source);
+          this.preferred = [source, ...this.preferred.filter((one) => one !== source)];
+        }
+        faults = [];
+        supplier = source;
+        isSilent = false;
+        yield { block: block!, copy: source };
+        parent = block!.hash;
+        height += 1;
       }
-      const end = height === start ? `has no block ${height}` : `ends at height ${height - 1}`;
-      faults.push(fault ?? faultOf(copy, height, 'absent', `the source ${end}`));
+    } finally {
+      for (const copy of reads.copies) await reads.close(copy);
     }
   }
 
@@ -270,6 +293,11 @@ function checkBlock(
   if (hash === undefined || block.hash === hash) return undefined;
   const message = `its block ${height} is ${block.hash.slice(0, 12)}, but the committed block is ${hash.slice(0, 12)}`;
   return faultOf(copy, height, 'conflict', message);
+}
+
+/** Undefined stands for a read that has ended without an error. */
+function kindOf(error: unknown): CopyFault['kind'] {
+  return error === undefined || error instanceof BlockTrimmed || error instanceof NotReached ? 'absent' : 'failed';
 }
 
 function faultOf(copy: BlockCopy, height: Height, kind: CopyFault['kind'], cause: unknown): CopyFault {

@@ -61,11 +61,14 @@ async function findCopy(height: Height, hash: Hash, search: HeadSearch): Promise
     const announced = records.filter((one) => one.id !== settings.id && one.height >= height).map(feedOf);
     const peers = [...new Set([...announced, ...peersOf(settings, seat)])].filter((url) => url !== '');
     const backup = ports.backedBlocks?.(seat.identity);
-    return await new BlockSource([
-      ...nodes.map((node) => nodeCopy(node, TIMES.storeRepairMs)),
-      ...peers.map((url) => peerCopy(url, peerPort, signal)),
-      ...(backup ? [backupCopy(backup)] : []),
-    ]).find(height, (block) => block.hash === hash);
+    return await new BlockSource(
+      [
+        ...nodes.map((node) => nodeCopy(node, TIMES.storeRepairMs)),
+        ...peers.map((url) => peerCopy(url, peerPort, signal)),
+        ...(backup ? [backupCopy(backup)] : []),
+      ],
+      { silenceClock: ports.clock },
+    ).find(height, (block) => block.hash === hash);
   } finally {
     await Promise.all(nodes.map((node) => node.close()));
   }

@@ -1,13 +1,18 @@
 // Gives readers the committed blocks from any height on, each one as soon as it is synced and reported (I10).
 import { advice } from '../errors/steps.js';
 import { SeqError } from '../errors/errors.js';
-import type { ChainStore, CommittedBlock } from '../ports/ports.js';
+import type { ChainStore, Clock, CommittedBlock } from '../ports/ports.js';
 import type { BackedBlocks } from '../ports/trimmed.js';
 import type { Height } from '../protocol/types.js';
+import { settledWithin } from '../base/pause.js';
 import { olderBlocks } from './older-blocks.js';
+
+/** How long a reader waits for the next block of the backup. It is below the time after which a peer gives up. */
+const BACKUP_WAIT_MS = 8000;
 
 export interface BlockFeedOptions {
   store: ChainStore;
+  clock: Clock;
   backup?: BackedBlocks | undefined;
   /** The sequencer runs with `--keep`. */
   bounded?: boolean | undefined;
@@ -63,7 +68,7 @@ export class BlockFeed {
         } else if (this.options.store.damaged?.has(height)) {
           throw damagedBlock(height);
         } else if (height < this.options.store.first()) {
-          for await (const older of olderBlocks(this.options, height)) {
+          for await (const older of this.older(height)) {
             if (signal.aborted) return;
             yield older;
             height++;
@@ -78,6 +83,32 @@ export class BlockFeed {
       signal.removeEventListener('abort', wake);
     }
   }
+
+  /** A listing that outlasts its reader goes on, and serves that reader's retry. */
+  private async *older(from: Height): AsyncGenerator<CommittedBlock> {
+    const blocks = olderBlocks(this.options, from);
+    try {
+      for (let height = from; ; height++) {
+        const next = await settledWithin(this.options.clock, BACKUP_WAIT_MS, blocks.next());
+        if (next === undefined) throw silentBackup(height);
+        if (next.done) return;
+        yield next.value;
+      }
+    } finally {
+      blocks.return(undefined).catch(() => undefined);
+    }
+  }
+}
+
+function silentBackup(height: Height): SeqError {
+  return new SeqError({
+    code: 'BACKUP_UNREACHABLE',
+    message: `block ${height} is below this sequencer's store, and could not be read from its backup`,
+    why: `the backup did not respond within ${BACKUP_WAIT_MS} ms`,
+    changed: 'nothing',
+    next: [advice('retry, or use another sequencer; seq status shows whether the backup still hangs')],
+    retryable: true,
+  });
 }
 
 function damagedBlock(height: Height): SeqError {

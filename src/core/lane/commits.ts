@@ -41,6 +41,7 @@ export class Commits {
     this.times = new RecentBlockTimes(() => clock.wall(), schedule.tracedBlocks);
     this.feed = new BlockFeed({
       store,
+      clock,
       backup: options.backup,
       bounded: options.keep !== undefined,
       reached: () => this.pipeline.height,

@@ -90,7 +90,7 @@ export class StoreRepairs {
     // The current reader of the store must finish first: a repaired block must not appear in the middle of its read.
     await Promise.resolve();
     while (store.damaged !== undefined && store.damaged.size > 0 && !this.signal.aborted) {
-      const source = new BlockSource(await this.copies(), { signal: this.signal });
+      const source = new BlockSource(await this.copies(), { signal: this.signal, silenceClock: clock });
       for (const height of [...store.damaged.keys()]) await this.repair(height, source);
       if (store.damaged.size > 0) await pause(clock, TIMES.storeRepairMs);
     }

@@ -145,6 +145,7 @@ export class BringUp {
       anew: mayBeginAnew ? this.anew() : undefined,
       peerPort,
       signal: this.signal,
+      silenceClock: clock,
       onFailover: (why, fault) => emit({ type: 'copy-skipped', source: fault.copy.name, height: fault.height, why }),
       onRead: (height) => progress.advance('verifying', height, to.height),
       apply: (block, backfillTo) => {

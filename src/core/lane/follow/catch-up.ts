@@ -17,12 +17,15 @@ import {
   type BlockSourceOptions,
   type CopyFault,
 } from '../../block-source/block-source.js';
+import { SILENCE_MS } from '../../block-source/open-reads.js';
+import { settledWithin } from '../../base/pause.js';
+import { TIMES } from '../../timings/times.js';
 import { describeCause } from './describe-cause.js';
 
 /** A longer range is read twice. This holds the default de-duplication window of a quiet lane. */
 const CHUNK_BYTES = 48 * MIB;
 
-export interface CatchUpOptions extends Pick<BlockSourceOptions, 'onFailover'> {
+export interface CatchUpOptions extends Pick<BlockSourceOptions, 'onFailover' | 'silenceClock'> {
   head(): { height: Height; hash: Hash };
   /** Proven by a node: the block at its floor. */
   to: { height: Height; hash: Hash };
@@ -135,22 +138,36 @@ class CatchUp {
 
   /** The lowest stored block of the copies that respond. They all need the same blocks, so one answer tells that. */
   private async askStart(takes: 'stored' | 'needed'): Promise<Height> {
-    const { anew, to, head, signal } = this.options;
+    const { anew, to, head, signal, silenceClock } = this.options;
     const height = head().height + 1;
     const faults: CopyFault[] = [];
     let lowest = Infinity;
-    for (const copy of this.copies) {
-      if (copy.begins === undefined) continue;
+    let decided: Height | undefined;
+    const ask = async (copy: CatchUpCopy): Promise<void> => {
       try {
-        const start = Math.min((await copy.begins())[takes], anew?.needed ?? 1, to.height);
-        // A peer whose own store is still empty answers 1.
-        if (takes === 'needed' && start > 1) return start;
+        const start = Math.min((await copy.begins!())[takes], anew?.needed ?? 1, to.height);
+        // A peer whose own store is still empty answers 1. No copy stores a block below 1.
+        if (takes === 'needed' ? start > 1 : start === 1) decided ??= start;
         lowest = Math.min(lowest, start);
       } catch (error) {
-        if (signal.aborted) return 1;
         faults.push({ copy, height, kind: 'failed', error: error as Error });
       }
+    };
+    const waitFor = (work: Promise<unknown>, ms: number): Promise<unknown> =>
+      silenceClock ? settledWithin(silenceClock, ms, work) : work;
+    const asked: Promise<void>[] = [];
+    for (const copy of this.copies.filter(({ begins }) => begins !== undefined)) {
+      if (decided !== undefined || signal.aborted) break;
+      asked.push(ask(copy));
+      await waitFor(asked.at(-1)!, SILENCE_MS);
     }
+    // A silent copy may have the lowest block, so it gets as long as a peer does. It gets longer if none has answered.
+    const all = Promise.all(asked);
+    let hasEnded: unknown;
+    while (decided === undefined && !signal.aborted && !hasEnded)
+      hasEnded = (await waitFor(all, TIMES.peerStatusMs)) ?? lowest < Infinity;
+    if (signal.aborted) return 1;
+    if (decided !== undefined) return decided;
     if (lowest < Infinity) return lowest;
     // A former peer may have the blocks, but cannot be asked where they begin.
     if (faults.length === 0 || faults.length < this.copies.length) return 1;

@@ -1,12 +1,19 @@
 // The block source and its readers: every yielded block is on the trusted chain, and a bad copy is named and skipped.
+import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { backupForeign } from '../../../../src/core/backup/errors.js';
 import type { CommittedBlock } from '../../../../src/core/ports/ports.js';
 import { catchUpFromPeers } from '../../../../src/core/lane/follow/catch-up.js';
-import { BlockSource, BlockUnavailable, type AnchoredRange } from '../../../../src/core/block-source/block-source.js';
+import {
+  BlockSource,
+  BlockUnavailable,
+  type AnchoredRange,
+  type BlockCopy,
+} from '../../../../src/core/block-source/block-source.js';
 import { readLocal } from '../../../../src/core/read/offline.js';
 import { belowFloor, readArchives } from '../../../../src/core/read/tail-archive.js';
+import { ManualClock } from '../../../support/memory/manual-clock.js';
 import { CHAIN, copiesOf, type CopyShape } from '../../../support/states/block-copies.js';
 import { ChainMaker } from '../../../support/states/blocks.js';
 
@@ -187,4 +194,44 @@ test.each<[string, CopyShape, number]>([
     readLocal([{ ...store!, read }, other!], range, (why) => backupForeign('', why)),
   );
   expect([blocks, error === undefined]).toEqual([CHAIN.slice(0, count), count === 20]);
+});
+
+/** Supplies the blocks below `silentAt`, and the others only after `resume`. */
+function silentCopy(silentAt: number, resume: Promise<void> = new Promise(() => undefined)): BlockCopy {
+  return {
+    name: 'silent',
+    async *read(from, to) {
+      for (const block of CHAIN.slice(from - 1, to)) {
+        if (block.height >= silentAt) await resume;
+        yield block;
+      }
+    },
+  };
+}
+
+test.each<[string, number, CopyShape[], string[]]>([
+  ['from the start', 1, [{}], ['silent 1']],
+  ['in the middle', 7, [{}], ['silent 7']],
+  ['and the next one is trimmed', 1, [{ first: 8 }, {}], ['silent 1']],
+])('a copy is silent %s → a healthy one continues after a second', async (_, silentAt, shapes, expected) => {
+  const clock = new ManualClock();
+  const named: string[] = [];
+  const source = new BlockSource([silentCopy(silentAt), ...copiesOf(shapes)], {
+    silenceClock: clock,
+    onFailover: (_message, { copy, height }) => named.push(`${copy.name} ${height}`),
+  });
+  const read = collect(source.readAnchored(RANGE));
+  await setImmediate();
+  await clock.advance(1000);
+  expect([await read, named]).toEqual([{ blocks: CHAIN }, expected]);
+});
+
+test('only a slow copy has the blocks → it is waited for', async () => {
+  const clock = new ManualClock();
+  const slow = silentCopy(3, new Promise((resume) => clock.after(5000, resume)));
+  const source = new BlockSource([slow, ...copiesOf([{ first: 8 }])], { silenceClock: clock });
+  const read = collect(source.readAnchored(RANGE));
+  await setImmediate();
+  await clock.advance(5000);
+  expect(await read).toEqual({ blocks: CHAIN });
 });
