@@ -87,9 +87,17 @@ export const REPAIR = {
     todo: ['run `seq repair plan` to see what would change', 'run `seq repair` to apply that plan'],
   },
   UNDECIDABLE: {
-    meaning: 'The repair skips a node because its stream could not be read.',
-    causes: ['the node did not respond', 'the server belongs to another cluster or program'],
-    todo: ['run `seq doctor` to check the node', 'when the node responds again, run `seq repair plan` again'],
+    meaning: 'The repair skips a node, because its stream could not be read or cannot be rebuilt safely.',
+    causes: [
+      'the node did not respond',
+      'the server belongs to another cluster or program',
+      'too few other nodes can vote',
+      'a block has no intact copy, or the node holds the last one',
+    ],
+    todo: [
+      'if the node did not respond, run `seq doctor` to check it, and then `seq repair plan` again',
+      'if a block is needed, start a sequencer, or repair with --store',
+    ],
   },
   REPAIR_LOST: {
     meaning: 'The repair could not acquire the lease, so it wrote no blocks.',

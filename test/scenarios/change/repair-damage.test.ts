@@ -108,6 +108,7 @@ async function damaged(damage: Damage, leads = false) {
 }
 
 const REPAIRABLE: [string, Damage][] = [
+  ['one node is out', [['cut'], [], []]],
   ['two nodes, different blocks', [[], [8], [12]]],
   ['two nodes, the same block', [[], [8], [8]]],
   ['every node', [[4], [8], [12]]],
@@ -129,6 +130,18 @@ describe.each([false, true])('with a leader: %s', (leads) => {
     if (!leads) expect(site.seen).toEqual({ uncopied: new Set(), rebuilding: 1 });
   });
 });
+
+test.each(['entries', 'record'])(
+  'a resting leader has not noticed that a node lost its %s → one repair',
+  async (lost) => {
+    const site = new Site({ rests: true, timing: { ttlMs: 30_000 } });
+    site.start('a');
+    await site.clock.advance(3500);
+    Object.assign(site.servers[0]!.state, lost === 'record' ? { record: null } : { entries: [] });
+    expect((await site.repair()).data.done).toMatchObject({ nodes: [{ node: 'r1', done: true }] });
+    await site.expectClean();
+  },
+);
 
 test('five corrupt nodes under a leader → one rebuild at a time', async () => {
   const site = await damaged([[1], [2], [3], [4], [5]], true);

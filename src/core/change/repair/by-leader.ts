@@ -130,7 +130,8 @@ function orderFor(plan: RepairPlan, steps: readonly RepairStep[], timeoutMs: num
     chosen: plan.chosen.map(({ height, hash }) => ({ height, hash })),
     nodes: steps.map((one) => ({
       id: one.node,
-      replace: one.kind === 'replace',
+      // A leader that has not written since a node lost its data would otherwise report that node as repaired.
+      replace: one.kind === 'replace' || (one.kind === 'readmit' && one.incarnation !== ''),
       incarnation: one.incarnation,
       why: one.why.slice(0, 200),
     })),

@@ -122,10 +122,12 @@ async function gatherOnce(options: EvidenceOptions): Promise<RepairEvidence | nu
   const rows = probes.map((o): EvidenceNode => {
     const now = later.get(o.id) ?? null;
     const scanned = scan.nodes.get(o.id) ?? undamaged();
+    // A node without a vote is rebuilt whatever it holds. What could not be read of it counts as no copy.
+    const isUnread = now === null || (scan.unread.has(o.id) && now.admission === 'admitted');
     const why =
       o.reply.outcome !== 'accepted'
         ? describeReply(o.reply)
-        : scan.unread.has(o.id) || now === null
+        : isUnread
           ? 'its stream could not be read to the end'
           : '';
     const seen = why === '' ? now : null;

@@ -148,6 +148,7 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
         replaced: replaced.get(node.id),
         contests: evidence.contests,
         counts: counts(node),
+        named: (configuration && incarnationNamed(configuration, node.id)) ?? '',
       });
       if (step !== null) steps.push(step);
     }
@@ -262,6 +263,8 @@ function stepFor(
     isUncommitted: boolean;
     /** It is admitted, with the incarnation that the configuration names. */
     counts: boolean;
+    /** The incarnation that the configuration names. */
+    named: string;
   },
 ): RepairStep | null {
   const { goal, floor, leads } = plan;
@@ -288,6 +291,8 @@ function stepFor(
     return {
       ...base,
       ...anew,
+      // A node that lost its record shows no incarnation, but a leader may still count on the named one.
+      incarnation: view.admission === 'admitting' ? '' : view.incarnation || plan.named,
       kind: 'readmit',
       class: 'forgotten',
       removes: view.length > 0 ? setAside : '',
@@ -398,9 +403,12 @@ function openQuestion(node: EvidenceNode, view: ClusterView): Undecidable | null
   return null;
 }
 
-/** What `seq status` names for this node. */
+/** What `seq status` names for this node. A repair has just skipped the node, so another one would not help. */
 function judgedNext({ id }: EvidenceNode, { findings }: ClusterView): readonly NextStep[] | undefined {
-  return findings.find(({ nodes, next }) => nodes.includes(id) && next.length > 0)?.next;
+  return findings
+    .filter(({ nodes }) => nodes.includes(id))
+    .map(({ next }) => next.filter((step) => step.kind !== 'seq' || !step.command.startsWith('repair')))
+    .find((next) => next.length > 0);
 }
 
 /** No leader can repair a node that holds what no term can have made. `seq status` says how to delete it. */
