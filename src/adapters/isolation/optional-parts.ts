@@ -139,7 +139,8 @@ export class OptionalParts {
       this.timed(this.health.begin(`the peer ${url}`), call, ({ code }) => code === 'PEER_UNREACHABLE');
     return {
       ...peers,
-      lowestHeights: (url, signal) => timed(url, peers.lowestHeights(url, signal)),
+      lowestHeights: (url, signal) =>
+        this.timed(this.health.begin(`the peer ${url}`), peers.lowestHeights(url, signal), () => !signal.aborted),
       async *blocks(url, ...range) {
         const blocks = peers.blocks(url, ...range);
         try {

@@ -127,6 +127,7 @@ async function runOnce(
     closers.push(() => closing.abort());
     const facts: HostFacts = { host: settings.hostname, store: store.roster.dir, producer: settings.producer };
     closers.push(await watchDisk(store.dir, facts), watchDescriptors(facts));
+    if (machine.optionalParts) closers.push(machine.optionalParts.report(facts));
     const hosted = await hostCluster(cluster, agreed, settings);
     const isRunning = (lane: string): boolean => host.lane(lane) !== undefined;
     const backup =

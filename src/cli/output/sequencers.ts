@@ -157,6 +157,8 @@ export const sequencerRow = fields(
     tokenDeniedBy: texts.describe('The leaders that reject its token, and those that reject its client certificate.'),
     certificateDeniedBy: texts,
     tokenFileProblem: text.describe('Why its token file cannot be loaded.'),
+    unresponsiveParts: text.describe('The optional parts, such as its backup or its log, that do not respond.'),
+    degradedParts: text.describe('The optional parts that are slow or fail.'),
     backupFailure: text.describe('Why its latest backup run failed.'),
     backupProgress: text.describe('The progress, rate and time left of a backup run that takes long.'),
     lastFailover: optionalFields({ code: text, cause: text }).describe(

@@ -215,6 +215,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     options.hostFacts?.tokenDeniedBy?.join(),
     options.hostFacts?.certificateDeniedBy?.join(),
     options.hostFacts?.tokenFileProblem,
+    options.hostFacts?.unresponsiveParts,
     options.hostFacts?.backupBehind,
     options.hostFacts?.overBound,
     options.hostFacts?.diskLow,

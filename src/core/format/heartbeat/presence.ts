@@ -138,6 +138,9 @@ const HOST = {
   certificateDeniedBy: ids,
   /** Why its token file cannot be loaded. */
   tokenFileProblem: text,
+  /** The optional parts that do not respond, and those that are slow or fail, in words. */
+  unresponsiveParts: text,
+  degradedParts: text,
   /** The certificate in use that expired first, and the next one whose warning period has begun, in words. */
   certificateExpired: text,
   certificateExpiring: text,

@@ -5,6 +5,7 @@ import { CLUSTER } from './cluster.js';
 import { COPIES } from './copies.js';
 import { CORDON } from './cordon.js';
 import { CREDENTIALS } from './credentials.js';
+import { OPTIONAL_PARTS } from './optional-parts.js';
 import { DELETED_STORE } from './deleted-store.js';
 import { ERRORS } from './errors.js';
 import { FAILOVERS } from './flapping.js';
@@ -46,6 +47,7 @@ export const TOPICS = [
   FREEZE,
   GROUPS,
   CREDENTIALS,
+  OPTIONAL_PARTS,
   PARTIAL_AUTO_RECOVER,
   HOST_SETTINGS,
   COPIES,

@@ -223,6 +223,8 @@ const OPTIONAL_FACTS = [
   'tokenDeniedBy',
   'certificateDeniedBy',
   'tokenFileProblem',
+  'unresponsiveParts',
+  'degradedParts',
   'nodeProblems',
 ] as const;
 
