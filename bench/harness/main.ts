@@ -46,6 +46,7 @@ const ORDER = [
   'backup',
   'history',
   'half-alive',
+  'isolation',
   'readmission',
   'copies',
   'standby',
