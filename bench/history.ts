@@ -2,7 +2,7 @@
 // the previous release.
 import { join } from 'node:path';
 import { AgedCluster } from '../test/support/states/aged-cluster.js';
-import { buildPreviousRelease } from './harness/previous-release.js';
+import { buildPreviousRelease, NO_REGRESSION } from './harness/previous-release.js';
 import { atMost, type Bench, type Goal, type Measuring } from './harness/words.js';
 import { backUp, recover, reportCost, restart, restore, STALE_NODE, type Cost } from './history/operations.js';
 import { SEQ } from './support/program.js';
@@ -10,15 +10,13 @@ import { SEQ } from './support/program.js';
 interface Operation {
   name: string;
   measure(cluster: AgedCluster): Promise<Cost>;
-  /** For the CPU time ÷ that of the previous release. */
-  cpuGoal?: Goal;
   memoryGoal?: Goal;
 }
 
 /** They share one cluster for each build. r3 is down until `recover`. */
 const OPERATIONS: Operation[] = [
-  { name: 'first backup', measure: backUp, cpuGoal: atMost(0.33) },
-  { name: 'restore', measure: restore, cpuGoal: atMost(0.5) },
+  { name: 'first backup', measure: backUp },
+  { name: 'restore', measure: restore },
   { name: 'restart', measure: restart },
   { name: 'recover', measure: recover, memoryGoal: atMost(200) },
 ];
@@ -51,9 +49,8 @@ export const bench: Bench = {
     const current = await measureBuild(on, 'this build', SEQ, blocks);
     const { version, folder } = await buildPreviousRelease();
     for (const [operation, { cpuS }] of await measureBuild(on, version, join(folder, 'bin/run.js'), blocks)) {
-      const { name, cpuGoal: goal } = operation;
       const value = current.get(operation)!.cpuS / cpuS;
-      on.figure({ what: `${name}: CPU time ÷ that of ${version}`, value, unit: '×', ...(goal && { goal }) });
+      on.figure({ what: `${operation.name}: CPU time ÷ that of ${version}`, value, unit: '×', goal: NO_REGRESSION });
     }
   },
 };

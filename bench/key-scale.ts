@@ -69,9 +69,9 @@ async function measureLargeWindow(on: Measuring, previous: Previous, what: strin
     await startAllLanes(build, previous.bin, lanes);
     const old = await measureRestart(build, previous.bin, lanes);
     on.figure({ what: `${what}: restart, this build`, value: current.ms, unit: 'ms', goal: atMost(2 * old.ms) });
-    on.figure({ what: `${what}: restart, previous release`, value: old.ms, unit: 'ms' });
+    on.figure({ what: `${what}: restart, ${previous.version}`, value: old.ms, unit: 'ms' });
     on.figure({ what: `${what}: memory, this build`, value: current.mb, unit: 'MB', goal: atMost(old.mb + 100) });
-    on.figure({ what: `${what}: memory, previous release`, value: old.mb, unit: 'MB' });
+    on.figure({ what: `${what}: memory, ${previous.version}`, value: old.mb, unit: 'MB' });
     await build.stopSequencer(0, 'SIGTERM');
     const value = await timed(() => startAllLanes(build, SEQ, lanes));
     on.figure({ what: `${what}: first start after an upgrade`, value, unit: 'ms' });

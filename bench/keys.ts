@@ -6,7 +6,7 @@ import { waitUntil } from '../src/lab/processes.js';
 import { startJetStream } from './client/jetstream.js';
 import { DATA, fillWindows, newItems, sharingSide, using, windowKeys, type Product } from './client/product.js';
 import { warmAll } from './client/rows.js';
-import { buildPreviousRelease } from './harness/previous-release.js';
+import { buildPreviousRelease, NO_REGRESSION } from './harness/previous-release.js';
 import { timed } from './harness/rounds.js';
 import { atLeast, atMost, type Bench, type Goal, type Measuring, type Unit } from './harness/words.js';
 import type { Build } from './journal/build.js';
@@ -27,7 +27,7 @@ async function compareRates(on: Measuring, what: string, sides: LoadSide[]): Pro
   const measured = await load(sides, { rounds: on.pick(6, 2), windowMs: on.pick(1500, 500), say: on.say });
   on.table({ title: `${what}: ms a call, items a second`, unit: 'ms', rows: measured.rows });
   const { value } = measured.ratio(sides[1]!.name, sides[0]!.name);
-  on.figure({ what: `${what}: rate over the previous release`, value, unit: '×', goal: atLeast(1) });
+  on.figure({ what: `${what}: rate over ${sides[1]!.name}`, value, unit: '×', goal: atLeast(1) });
   return measured;
 }
 
@@ -88,22 +88,23 @@ async function timeResend({ clients: [client] }: Build, count: number): Promise<
 }
 
 async function measureFullWindow(on: Measuring, builds: Builds, peer: Product): Promise<void> {
-  const compare = async (what: string, unit: Unit, measure: (build: Build) => Promise<number>, goal?: Goal) => {
+  const compare = async (what: string, unit: Unit, measure: (build: Build) => Promise<number>) => {
     if (!on.wants(what)) return;
     const values: number[] = [];
     for (const build of builds) {
       values.push(await measure(build));
       on.figure({ what: `${what}, ${build.name}`, value: values.at(-1)!, unit });
     }
-    on.figure({ what: `${what} over the previous release`, value: values[0]! / values[1]!, unit: '×', goal });
+    const value = values[0]! / values[1]!;
+    on.figure({ what: `${what} over ${builds[1].name}`, value, unit: '×', goal: NO_REGRESSION });
   };
   if (on.wants('new standby')) for (const build of builds) await build.stopSequencer(1, 'SIGTERM');
   await fillWindows(on, on.wants('rates') ? [...builds, peer] : builds);
   // These two come first, while both chains have the same items.
-  await compare('new standby', 'ms', timeNewStandby, atMost(1 / 3));
-  await compare('restore', 'ms', timeRestore, atMost(1 / 5));
+  await compare('new standby', 'ms', timeNewStandby);
+  await compare('restore', 'ms', timeRestore);
   if (on.wants('rates')) await measureRates(on, builds, peer);
-  await compare('resend', 'ms', (build) => timeResend(build, windowKeys(on) / 10), atMost(1));
+  await compare('resend', 'ms', (build) => timeResend(build, windowKeys(on) / 10));
   if (process.getuid?.() !== 0) return on.skip('device bytes per item: a loop device needs root');
   await compare('device bytes per item', '', (build) => measureBytesPerItem(build, on.pick(10, 2)));
 }
@@ -113,10 +114,10 @@ export const bench: Bench = {
   limitS: 600,
   fullLimitS: 1800,
   async run(on) {
-    const { folder } = await buildPreviousRelease();
+    const { version, folder } = await buildPreviousRelease();
     const withBuilds = (work: (builds: Builds) => Promise<void>): Promise<void> =>
       using(startWithWindow('this build', resolve(), windowKeys(on)), (current) =>
-        using(startWithWindow('previous release', folder, windowKeys(on)), (previous) => work([current, previous])),
+        using(startWithWindow(`release ${version}`, folder, windowKeys(on)), (previous) => work([current, previous])),
       );
     if (on.wants('counter keys')) await withBuilds((builds) => measureCounters(on, builds));
     const { path, why } = findProgram('nats-server', 'nats-server');

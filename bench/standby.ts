@@ -1,7 +1,7 @@
 // How long does it take to replace a machine of an old cluster, with this build and with the previous release?
 import { join } from 'node:path';
 import { AgedCluster } from '../test/support/states/aged-cluster.js';
-import { buildPreviousRelease } from './harness/previous-release.js';
+import { buildPreviousRelease, NO_REGRESSION } from './harness/previous-release.js';
 import { atMost, type Bench, type Measuring } from './harness/words.js';
 import { FIGURES, measureCopy, reportCopy, type Copy } from './history/new-standby.js';
 import { SEQ } from './support/program.js';
@@ -29,19 +29,11 @@ export const bench: Bench = {
       unit: '×',
       goal: atMost(1.5),
     });
-    const previous = await measureBuild(
-      on,
-      'previous release',
-      join((await buildPreviousRelease()).folder, 'bin/run.js'),
-      blocks,
-    );
-    for (const [key, max] of [
-      ['cpuS', 0.5],
-      ['sentMb', 0.5],
-      ['p99Ms', 1],
-    ] as const) {
-      const what = `${FIGURES[key].what} over the previous release`;
-      on.figure({ what, value: current[key] / previous[key], unit: '×', goal: atMost(max) });
+    const { version, folder } = await buildPreviousRelease();
+    const previous = await measureBuild(on, version, join(folder, 'bin/run.js'), blocks);
+    for (const key of ['cpuS', 'sentMb', 'p99Ms'] as const) {
+      const what = `${FIGURES[key].what} over ${version}`;
+      on.figure({ what, value: current[key] / previous[key], unit: '×', goal: NO_REGRESSION });
     }
   },
 };

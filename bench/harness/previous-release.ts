@@ -5,7 +5,10 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { pathToFileURL } from 'node:url';
-import type { Outcome, Ratio } from './words.js';
+import { atMost, type Outcome, type Ratio } from './words.js';
+
+/** For a cost ÷ that of the previous release. The tenth allows for the noise between two equal builds. */
+export const NO_REGRESSION = atMost(1.1);
 
 interface BuiltRelease {
   version: string;

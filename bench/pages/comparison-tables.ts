@@ -35,12 +35,10 @@ export const COMPARISON_TABLES: Record<string, TableBuilder> = {
       ],
       ['1 caller', ...ratios('one-caller', 'synced-one').map(boldIfLoss)],
       ['64 callers with a client each, one lane', ...ratios('separate-one').map(boldIfLoss)],
-      ['the same, with 2 ms syncs and 1 ms links', ...ratios('separate-cloud').map(boldIfLoss)],
       ['64 callers spread over all servers, as behind a load balancer', boldIfLoss(balanced), ''],
       ['64 callers with a client and a lane each', ...ratios('separate-lanes').map(boldIfLoss)],
       ['64 callers with a lane each that share a client, 1,000 new lanes', boldIfLoss(manyLanes), ''],
       ['64 callers that share a client', ...ratios('64-callers', 'synced-64').map(boldIfLoss)],
-      ['1,024 callers that share a client', boldIfLoss(client.ratio('1024-callers.jetstream')), ''],
     ];
   },
 
@@ -137,7 +135,7 @@ export const COMPARISON_TABLES: Record<string, TableBuilder> = {
   }),
 
   release: fromBench('release', (bench) => [
-    ['workload', 'rate ÷ that of the previous release', '10th to 90th percentile of the rounds'],
+    ['workload', `rate, ${bench.comparedReleases('1 caller: items/s')}`, '10th to 90th percentile of the rounds'],
     ...['1 caller', SEPARATE, '64 callers, shared client', '1,024 callers, shared client'].map((workload) => [
       workload,
       boldIfLoss(bench.figure(`${workload}: items/s`)),
@@ -146,7 +144,7 @@ export const COMPARISON_TABLES: Record<string, TableBuilder> = {
   ]),
 
   'release commands': fromBench('startup', (bench) => [
-    ['command', 'time ÷ that of the previous release'],
+    ['command', `time, ${bench.comparedReleases('seq status: time over')}`],
     ...['status', 'check all', 'stream inspect', 'watch, to its first frame', 'run, to its first block'].map((what) => [
       what.replace(/^[^,]+/, '`seq $&`'),
       bench.figure(`seq ${what}: time over`),

@@ -25,16 +25,15 @@ export const HISTORY_TABLES: Record<string, TableBuilder> = {
     const standby = new Cells(recording, 'standby');
     const ofCommand = (label: string, operation: string, what: string): string[] => [
       label,
-      ...['this build', '0.'].map((build) => history.figure(`${operation} at * blocks, ${build}*: ${what}`)),
+      history.figure(`${operation} at * blocks, this build: ${what}`),
     ];
     const ofCopy = (label: string, what: string): string[] => [
       label,
-      ...['this build', 'previous release'].map((build) => standby.figure(`2,000,000 blocks, ${build}: ${what}`)),
+      standby.figure(`2,000,000 blocks, this build: ${what}`),
     ];
     return [
-      ['with 2 million blocks', 'this release', 'previous release'],
-      ofCopy('Time until a new standby can take over', TAKEOVER),
-      ofCopy('CPU time of its whole copy, on both sides', 'CPU time'),
+      ['with 2 million blocks', 'measured'],
+      ofCopy("CPU time of a new standby's whole copy, on both sides", 'CPU time'),
       ofCopy('Data sent during the copy', 'sent'),
       ofCopy("The leader's p99 during the copy", 'the leader'),
       ofCommand('CPU time of the first backup', 'first backup', 'CPU time'),

@@ -11,6 +11,8 @@ import { drawPeersChart } from './peers-chart.js';
 import { STORE_TABLES } from './store-tables.js';
 
 const PAGES = ['README.md', 'docs/BENCHMARKS.md', 'docs/UPGRADING.md'];
+/** The benches behind the tables of the README. */
+const HEADLINE_BENCHES = ['client', 'scale-out', 'many-lanes', 'failover', 'startup'];
 const BLOCK = /^(<!-- bench: (.+) -->)\n[^]*?^(<!-- end -->)/gm;
 
 const TABLES: Record<string, TableBuilder> = {
@@ -23,6 +25,7 @@ const TABLES: Record<string, TableBuilder> = {
 
 const TEXTS: Record<string, (recording: Recording) => string> = {
   machine: describeMachines,
+  'headline machine': describeHeadlineMachine,
   software: ({ machine: { system, node, redis, 'nats-server': nats = NOT_MEASURED, etcd = NOT_MEASURED } }) =>
     `The software was ${system?.split(',')[0]}, Node.js ${node}, Redis ${redis}, NATS ${nats} and etcd ${etcd}.`,
   commands: ({ outcomes }) =>
@@ -36,12 +39,21 @@ function describeMachines({ machine, outcomes }: Recording): string {
   const [main = NOT_MEASURED, ...others] = [...new Set(outcomes.map(({ processors }) => processors))].sort(
     (a, b) => benchesOn(b).length - benchesOn(a).length,
   );
-  const releases = [...new Set(outcomes.map(({ build }) => build.split(' ')[0]))].sort();
   return [
-    `The figures are of release ${releases.join(' or ')}.`,
+    `The figures are of release ${listReleases(outcomes)}.`,
     `Servers, sequencers and clients shared one machine (${machine['memory']}, CPU cores: ${main}).`,
     ...others.map((processors) => `The benches ${benchesOn(processors).join(', ')} ran on ${processors}.`),
   ].join(' ');
+}
+
+function describeHeadlineMachine({ outcomes }: Recording): string {
+  const shown = outcomes.filter(({ name }) => HEADLINE_BENCHES.includes(name));
+  const processors = [...new Set(shown.map((outcome) => outcome.processors))].join(' or ');
+  return `The figures are of release ${listReleases(shown)}. Servers, sequencers and clients shared one machine (CPU cores: ${processors}).`;
+}
+
+function listReleases(outcomes: Recording['outcomes']): string {
+  return [...new Set(outcomes.map(({ build }) => build.split(' ')[0]))].sort().join(' or ');
 }
 
 function formatTable([heading = [], ...rows]: string[][]): string {

@@ -2,7 +2,6 @@
 import { boldIfLoss, fromBench, type TableBuilder } from './cells.js';
 
 const CALLERS = ['1 caller', '64 callers', '1,024 callers'];
-const BUILDS = ['this build', 'previous release'];
 
 export const STORE_TABLES: Record<string, TableBuilder> = {
   'uuid keys': fromBench('keys', (bench) => [
@@ -15,44 +14,32 @@ export const STORE_TABLES: Record<string, TableBuilder> = {
   ]),
 
   'key rates': fromBench('keys', (bench) => [
-    ['workload', 'items/s', 'p50, p99 in ms', 'rate ÷ that of the previous release'],
+    ['workload', 'items/s', 'p50, p99 in ms'],
     ...[...CALLERS, 'counter keys'].map((workload) => [
       workload === 'counter keys' ? '1,024 callers, sequential keys on an empty store' : workload,
       bench.rate(`${workload}:`, 'this build'),
       bench.latencies(`${workload}:`, 'this build'),
-      boldIfLoss(bench.figure(`${workload}: rate over the previous`)),
     ]),
   ]),
 
-  'key costs': fromBench('keys', (bench) => {
-    const row = (label: string, what: string): string[] => [
-      label,
-      ...BUILDS.map((build) => bench.figure(`${what}, ${build}`)),
-      bench.figure(`${what} over the previous`),
-    ];
-    return [
-      ['with a million UUIDs', 'this release', 'previous release', 'ratio'],
-      row('Bytes written to the device per item, at 1,000 items/s in blocks of 50', 'device bytes per item'),
-      row('A new standby copies the chain', 'new standby'),
-      row('A restore from a backup', 'restore'),
-      row('100,000 known keys are sent again in random order', 'resend'),
-    ];
-  }),
+  'key costs': fromBench('keys', (bench) => [
+    ['with a million UUIDs', 'measured'],
+    ...[
+      ['Bytes written to the device per item, at 1,000 items/s in blocks of 50', 'device bytes per item'],
+      ['A new standby copies the chain', 'new standby'],
+      ['A restore from a backup', 'restore'],
+      ['100,000 known keys are sent again in random order', 'resend'],
+    ].map(([label, what]) => [label!, bench.figure(`${what}, this build`)]),
+  ]),
 
-  'ten million keys': fromBench('key-scale', (bench) => {
-    const row = (label: string, what: string): string[] => [
-      label,
-      ...BUILDS.map((build) => bench.figure(`${what}, ${build}`)),
-    ];
-    return [
-      ['with ten million keys', 'this release', '0.7.0'],
-      row('Anonymous memory, one lane', 'one lane: memory'),
-      row('Anonymous memory, 1,000 lanes', 'many lanes: memory'),
-      row('Restart after `kill -9`, one lane', 'one lane: restart'),
-      row('Restart after `kill -9`, until 1,000 lanes are open', 'many lanes: restart'),
-      ['Rate of one lane ÷ that with a million keys', bench.figure('one lane: rate'), ''],
-    ];
-  }),
+  'ten million keys': fromBench('key-scale', (bench) => [
+    ['with ten million keys', 'measured'],
+    ['Anonymous memory, one lane', bench.figure('one lane: memory, this build')],
+    ['Anonymous memory, 1,000 lanes', bench.figure('many lanes: memory, this build')],
+    ['Restart after `kill -9`, one lane', bench.figure('one lane: restart, this build')],
+    ['Restart after `kill -9`, until 1,000 lanes are open', bench.figure('many lanes: restart, this build')],
+    ['Rate of one lane ÷ that with a million keys', bench.figure('one lane: rate')],
+  ]),
 
   rollback: fromBench('key-scale', (bench) => [
     [

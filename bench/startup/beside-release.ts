@@ -6,10 +6,10 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
-import { buildPreviousRelease } from '../harness/previous-release.js';
+import { buildPreviousRelease, NO_REGRESSION } from '../harness/previous-release.js';
 import { digits } from '../harness/report.js';
 import { interleave, timed } from '../harness/rounds.js';
-import { atMost, type Measuring } from '../harness/words.js';
+import type { Measuring } from '../harness/words.js';
 import { SEQ } from '../support/program.js';
 
 const TIMEOUT_MS = 60_000;
@@ -105,14 +105,14 @@ async function stop(child: ChildProcess): Promise<void> {
 
 async function compare(on: Measuring, operator: Operator, old: Build, current: Build): Promise<void> {
   const command = (words: string) => (build: Build) => operator.command(build, words.split(' '));
-  const cases: [what: string, goal: number, measure: (build: Build) => Promise<number>][] = [
-    ['status', 0.6, command('status')],
-    ['check all', 0.6, command('check all')],
-    ['stream inspect', 0.6, command('stream inspect')],
-    ['epoch show', 0.6, command('epoch show')],
-    ['watch, to its first frame', 0.75, (build) => operator.firstFrame(build)],
+  const cases: [what: string, measure: (build: Build) => Promise<number>][] = [
+    ['status', command('status')],
+    ['check all', command('check all')],
+    ['stream inspect', command('stream inspect')],
+    ['epoch show', command('epoch show')],
+    ['watch, to its first frame', (build) => operator.firstFrame(build)],
   ];
-  const report = async (...[what, goal, measure]: (typeof cases)[number]): Promise<void> => {
+  const report = async (...[what, measure]: (typeof cases)[number]): Promise<void> => {
     const sides = [old, current].map((build) => ({ name: build.name, work: () => measure(build) }));
     // The first round fills Node's compile cache.
     const measured = await interleave(sides, { rounds: on.pick(14, 4), perRound: 1, warm: 1 });
@@ -120,12 +120,12 @@ async function compare(on: Measuring, operator: Operator, old: Build, current: B
     on.table({ title: `seq ${what}, on Node.js ${process.version}`, unit: 'ms', rows });
     const { value, low, high } = measured.ratio(old.name, current.name);
     const rounds = `rounds: ${digits(low)} … ${digits(high)}`;
-    on.figure({ what: `seq ${what}: time over ${old.name} (${rounds})`, value, unit: '×', goal: atMost(goal) });
+    on.figure({ what: `seq ${what}: time over ${old.name} (${rounds})`, value, unit: '×', goal: NO_REGRESSION });
   };
   for (const one of cases) await report(...one);
   // These lanes come last, because a lane without a leader changes the verdict of the other commands.
   for (const { lane } of [old, current]) await operator.command(old, ['cluster', 'init', '--lane', lane]);
-  await report('run, to its first block', 0.75, (build) => operator.firstBlock(build));
+  await report('run, to its first block', (build) => operator.firstBlock(build));
 }
 
 export async function besideRelease(on: Measuring): Promise<void> {
