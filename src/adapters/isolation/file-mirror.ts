@@ -17,7 +17,7 @@ const CHANGE_WAIT_MS = 250;
 interface Copy {
   /** The outcome of the last read that had one. */
   content: Buffer | Error;
-  /** Counts the changes of `content`. */
+  /** Counts the changes of the file. */
   revision: number;
   /** The version on the disk that `content` has. Undefined forces a read. */
   version?: string | undefined;
@@ -135,9 +135,11 @@ function adopt(copy: Copy, outcome: FileState | Error): void {
     copy.content = outcome;
     if (!(before instanceof Error && before.message === outcome.message)) copy.revision += 1;
   } else if (outcome.bytes !== undefined) {
+    // Operators touch a file to cause a reload, so a new version with the same bytes counts too.
+    if (outcome.version !== copy.version || before instanceof Error || !before.equals(outcome.bytes))
+      copy.revision += 1;
     copy.version = outcome.version;
     copy.realPath = outcome.realPath;
     copy.content = outcome.bytes;
-    if (before instanceof Error || !before.equals(outcome.bytes)) copy.revision += 1;
   }
 }
