@@ -6,7 +6,7 @@ import { PeerLacksLane } from '../../ports/peer-port.js';
 import type { SnapshotManifest, SnapshotPorts, SnapshotSource } from '../../ports/snapshots.js';
 import { TIMES } from '../../timings/times.js';
 import { decodeManifest, heightOfSnapshot } from '../../format/chain/snapshot.js';
-import { pause } from '../../base/pause.js';
+import { pause, settledWithin } from '../../base/pause.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 import type { Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
@@ -14,6 +14,8 @@ import type { WrongSnapshots } from './wrong-snapshots.js';
 
 /** So many manifests are read in the search for a version. */
 const MOST_MANIFESTS = 16;
+/** Old copies are asked after this time. It is generous, because the backup usually has a newer snapshot. */
+const BACKUP_SILENCE_MS = 5000;
 
 interface Offered {
   source: SnapshotSource;
@@ -160,13 +162,16 @@ export class SnapshotFetch {
     const { peers } = this;
     yield* this.worthFetching(await ownFirst(await listedAt(peers), version));
     if (ended.aborted) return;
-    yield* this.worthFetching(await ownFirst(await listed(await backup?.().catch(failed('the backup'))), version));
+    const inBackup = (async () => ownFirst(await listed(await backup?.().catch(failed('the backup'))), version))();
+    const inTime = await settledWithin(this.options.clock, BACKUP_SILENCE_MS, inBackup);
+    yield* this.worthFetching(inTime ?? []);
     if (ended.aborted) return;
     const others = this.options.schedule
       .fleetUrls?.()
       .filter((one) => one !== this.options.url && !peers.includes(one));
     // Most processes never ran the lane, so their failures are not logged.
     yield* this.worthFetching(await ownFirst(await listedAt(others ?? [], () => () => undefined), version));
+    if (inTime === undefined && !ended.aborted) yield* this.worthFetching(await inBackup);
   }
 
   /** Without those of a version whose snapshots keep giving a wrong state. */

@@ -8,7 +8,7 @@ import type { SequencerOptions } from '../options.js';
 
 export type SourceOptions = Pick<
   SequencerOptions,
-  'id' | 'url' | 'peers' | 'peerPort' | 'backup' | 'store' | 'emit' | 'uncopied'
+  'id' | 'url' | 'peers' | 'peerPort' | 'backup' | 'store' | 'emit' | 'uncopied' | 'clock'
 > & {
   schedule: Pick<SequencerOptions['schedule'], 'fleetUrls'>;
 };
@@ -62,7 +62,7 @@ export class BackfillSources {
   }
 
   open(): BlockSource {
-    const { url, peers, peerPort, backup, store, schedule, emit } = this.options;
+    const { url, peers, peerPort, backup, store, schedule, emit, clock } = this.options;
     const { signal } = this;
     const heartbeats = [...this.heartbeats.values()];
     // A feed waits for the blocks above the peer's head.
@@ -78,6 +78,7 @@ export class BackfillSources {
     if (this.current?.names === names) return this.current.source;
     const source = new BlockSource(copies, {
       signal,
+      silenceClock: clock,
       onFailover: (why, { copy, height }) => emit({ type: 'copy-skipped', source: copy.name, height, why }),
     });
     this.current = { names, source };

@@ -31,6 +31,8 @@ type Period = [from: number, to: number];
 interface Source {
   first?: number;
   damaged?: number;
+  /** A read of this block never ends. */
+  hangsAt?: number;
   down?: Period;
   /** The message of a failed read. */
   error?: string;
@@ -74,6 +76,7 @@ async function join(scenario: Scenario) {
     if (from < first) throw new BlockTrimmed(from, first, 'the source');
     for (const block of CHAIN.slice(from - 1, to)) {
       if (during(down) || block.height === damaged) throw new Error(error);
+      if (block.height === source.hangsAt) await new Promise(() => {});
       await pause(clock, readMs);
       sent.push(block.height);
       yield block;
@@ -146,6 +149,7 @@ async function join(scenario: Scenario) {
 }
 
 const keep: Bound = { unit: 'ms', amount: 30 * 86_400_000, text: '30d' };
+const FORMER: Source = { former: 'stores it' };
 const MOVE: Scenario = { keep, isInTransit: true };
 const moveKeeping = (unit: Bound['unit'], amount: number): Scenario => ({ ...MOVE, keep: { unit, amount, text: '' } });
 /** The age of block 8. The copy begins with the last block that is older. */
@@ -175,6 +179,7 @@ test.each<[string, Scenario, first: number, cause?: string]>([
   ['--keep, and only a former peer', { keep, peers: [{ first: 4, former: 'stores it' }] }, 4],
   ['only the backup has block 1', { peers: [{ first: 9 }], backup: {} }, 1],
   ['no source has block 1', { peers: [{ first: 9 }, { first: 4 }] }, 4, 'no-source'],
+  ['the backup hangs, and a former peer has block 1', { peers: [{ first: 9 }, FORMER], backup: { hangsAt: 3 } }, 1],
   ['the complete peer restarts', { peers: [{ down: [3, 25] }, { first: 9 }] }, 1],
   ['the complete peer is busy for long', { peers: [{ busy: [0, 100] }, { first: 9 }] }, 1],
   ['the complete peer dies', { peers: [{ down: [3, Infinity] }, { first: 9 }] }, 9, 'no-source'],
