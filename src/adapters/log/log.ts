@@ -7,6 +7,7 @@ import { printable, printableDocument } from '../../core/text/printable.js';
 import type { SeqEvent, StopCode } from '../../core/ports/events.js';
 import { Collapser } from './collapse.js';
 import { openDestination, type LogDestination, type LogOutput } from './destination.js';
+import { isJournal, withPriority } from './journal.js';
 import { FOR_EVERY_BLOCK, lineOf, type LogLine } from './lines.js';
 import { redactor } from '../../core/text/redact.js';
 import type { HostLog } from '../../core/ports/log.js';
@@ -150,6 +151,7 @@ function endsRepeats(event: SeqEvent): boolean {
 async function formatted(out: LogDestination, options: LogOptions): Promise<DestinationStream> {
   const fd = options.fd ?? 1;
   const terminal = (fd === 1 ? process.stdout : fd === 2 ? process.stderr : undefined)?.isTTY ?? false;
+  if (isJournal(fd, process.env)) return { write: (line: string) => out.write(withPriority(printableDocument(line))) };
   if (!(options.pretty ?? terminal)) return { write: (line: string) => out.write(printableDocument(line)) };
   const { prettyFactory } = (await import('pino-pretty')).default;
   const format = prettyFactory({
