@@ -4,6 +4,7 @@ import { SeqError } from '../../core/errors/errors.js';
 import type { NodePort } from '../../core/ports/ports.js';
 import type { HostFacts } from '../../core/format/heartbeat/presence.js';
 import { findAbandonedChains } from '../../core/host/abandoned-chains.js';
+import type { LaneDirectory } from '../../core/host/directory.js';
 import { Host } from '../../core/host/host.js';
 import type { HostCluster, HostPorts } from '../../core/host/ports.js';
 import { agreedBy, outdatedWarnings } from '../../core/host/start/agreed-settings.js';
@@ -22,6 +23,7 @@ import { laneAccess } from '../../core/fleet/lane-access.js';
 import type { Cluster } from './open-cluster.js';
 import { ownSummary } from '../run/own-summary.js';
 import { retryStart } from '../run/retry-start.js';
+import { describeFleet, describeLane } from '../run/service-status.js';
 import type { RunMachine } from './run-machine.js';
 import { isLateRefusal, rememberStart } from './run-last-start.js';
 import { producersOf } from './run-producers.js';
@@ -50,12 +52,14 @@ export async function runHost(
 ): Promise<void> {
   // Before any child is started: no child must believe that the service manager asks it.
   const manager = await askedManager(log);
+  manager?.status('starting');
   const starter = manager ? 'service-manager' : process.stderr.isTTY ? 'terminal' : 'other';
   const reporter = createReporter(around, settings, machine, log);
   const listener = new WaitingListener(settings, around.clusterSettings().lane, machine);
   const onWait = (obstacle: StartObstacle): void => {
     reporter.reportWaiting(obstacle);
     listener.show(obstacle);
+    manager?.status(`not started: ${obstacle.message}`);
   };
   const onRefused = (obstacle: StartObstacle): Promise<void> => reporter.reportExit(obstacle);
   const parts = { around, settings, log, signal, machine, manager, reporter, listener, onWait };
@@ -117,6 +121,7 @@ async function runOnce(
     closers.push(() => cluster.close());
     for (const text of outdatedWarnings(settings.agreed, agreed)) log.line('warn', text, { event: 'settings' });
     const guard = new InitGuard(cluster, reporter);
+    manager?.status('opening the store');
     const store = await openRunStore(machine, settings, cluster.identity, log, signal);
     closers.push(() => store.close());
     const remembered = rememberStart(store.dir, settings, { records: machine.runRecords, nowMs: clock.wall(), log });
@@ -180,7 +185,7 @@ async function runOnce(
         },
       }),
       supervisor: {
-        ready(loopAgeMs) {
+        ready(loopAgeMs, lanes) {
           onReady();
           remembered.save();
           void guard.watch(() => host.lane(cluster.identity.lane)?.status(), closing.signal);
@@ -189,7 +194,10 @@ async function runOnce(
           keepNodeListOnceJoined(joining, closing.signal).catch(() => undefined);
           const members = (): NodePort[] => currentMembers().filter(({ url }) => scope.allows(url));
           rotation = startRotation({ machine, settings, cluster, facts, log, http, members });
-          manager?.ready(() => loopAgeMs() <= DEFAULT_SERVER_BOUNDS.loopAgeLimitMs);
+          manager?.ready(
+            () => loopAgeMs() <= DEFAULT_SERVER_BOUNDS.loopAgeLimitMs,
+            () => describeHost(host, lanes),
+          );
         },
         stopping: () => manager?.stopping(),
       },
@@ -212,6 +220,17 @@ async function runOnce(
   } finally {
     for (const close of closers.reverse()) await close();
   }
+}
+
+function describeHost(host: Host, lanes: LaneDirectory): string {
+  if (lanes.only) return describeLane(lanes.only.status());
+  if (!lanes.isListed()) return 'reading the list of lanes';
+  return describeFleet({
+    led: lanes.list().filter(({ name }) => host.lane(name)?.holds).length,
+    wanted: lanes.wanted(),
+    failed: lanes.failed(),
+    isDraining: lanes.draining?.aborted ?? false,
+  });
 }
 
 /** The lane that the cluster was opened for has connections of its own. All other lanes share theirs. */

@@ -131,7 +131,7 @@ export class Host {
       if (this.roster) await this.roster.start();
       if (source.only !== undefined) await lanes.want([source.only]);
       this.failed.signal.throwIfAborted();
-      this.server = await this.ports.serve?.(this.directory(), () => source.members());
+      this.server = await this.openServer();
       this.url = this.server?.url ?? '';
       for (const { lane } of lanes.running()) this.startLane(lane, this.url);
       if (source.only !== undefined) this.roster?.accept();
@@ -160,6 +160,16 @@ export class Host {
     return this.lanes.get(name)?.sequencer;
   }
 
+  /** An exception in a handler of the listener fails the host, and may leave `serve` pending for ever. */
+  private async openServer(): Promise<HostServer | undefined> {
+    const opening = this.ports.serve?.(this.directory(), () => this.source.members());
+    if (opening === undefined) return undefined;
+    const server = await Promise.race([opening, aborted(this.failed.signal)]);
+    if (server) return server;
+    opening.then((late) => late.close()).catch(() => undefined);
+    throw this.failed.signal.reason;
+  }
+
   private async serveUntilStopped(): Promise<void> {
     const { supervisor } = this.ports;
     const asked = this.asked.signal;
@@ -173,7 +183,7 @@ export class Host {
     void this.cordon?.evacuator.run(watching.signal);
     const stopWatchingStore = this.watchStore();
     const stopCensus = this.startCensus();
-    supervisor?.ready(() => this.loopAgeMs());
+    supervisor?.ready(() => this.loopAgeMs(), this.directory());
     const left = Promise.race([this.source.leave(asked), aborted(failed)]);
     // A service manager limits the time after it is notified of the stop, and an operator's drain has no limit. So it
     // is notified at the signal, or when the drain is over. A timer lets the release of the locks go first.

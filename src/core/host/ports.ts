@@ -177,6 +177,6 @@ export interface HostServer {
 /** The supervisor that started the process. */
 interface Supervisor {
   /** The host serves. `loopAgeMs`: the time since its event loop last ran a timer. */
-  ready(loopAgeMs: () => number): void;
+  ready(loopAgeMs: () => number, lanes: LaneDirectory): void;
   stopping(): void;
 }

@@ -1,4 +1,5 @@
 // One listening port without its routes: TLS, connection limits, access checks, error responses and a bounded close.
+import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Server as TlsServer, type TlsOptions } from 'node:tls';
@@ -50,7 +51,13 @@ export async function listenOn(
   flag = '--http',
 ): Promise<string> {
   try {
-    await app.listen(listen);
+    // Only Fastify binds both addresses of localhost. For 0.0.0.0 it lists the host's addresses in an event handler,
+    // and never returns where that is forbidden, as under the systemd units of 0.8.0.
+    if (listen.host === 'localhost') await app.listen(listen);
+    else {
+      await app.ready();
+      await once(app.server.listen(listen), 'listening');
+    }
   } catch (error) {
     throw listenError(listen, error, flag);
   }
