@@ -1,6 +1,7 @@
 import { Flags } from '@oclif/core';
 import { DEFAULT_LANE } from '../core/text/default-lane.js';
 import { distinct, isSeq, type NextStep } from '../core/errors/steps.js';
+import { findOutdatedUnit } from '../cli/deploy/renewal.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { stepLine } from '../core/errors/step-lines.js';
 import { BUNDLE_FLAG, LANES_FLAG } from '../cli/support/flags/flags.js';
@@ -100,6 +101,7 @@ export default class Doctor extends SeqCommand<'doctor'> {
     const asJudged = verdict === said?.verdict;
     const nodesChecked = checked.filter(({ checkup }) => checkup.outcome === 'accepted').length;
     const causes = judged.filter(({ code }) => code !== 'EVICTION');
+    const unit = here ? findOutdatedUnit((await this.surroundings()).sources) : undefined;
     const data = {
       verdict,
       findings,
@@ -120,14 +122,19 @@ export default class Doctor extends SeqCommand<'doctor'> {
               : whatIsWrong(worst),
         reasonCode: verdict === 'OK' ? 'OK' : asJudged ? said.code : 'FINDINGS',
       },
-      warnings:
-        isPattern || (verdict !== 'OK' && report.counted.length === report.findings.length)
+      warnings: [
+        ...(isPattern || (verdict !== 'OK' && report.counted.length === report.findings.length)
           ? []
-          : uncheckedLaneWarnings(others, report),
-      next: nextOf(
-        causes.flatMap(({ next }) => next),
-        found,
-      ),
+          : uncheckedLaneWarnings(others, report)),
+        ...(unit ? [unit.warning] : []),
+      ],
+      next: [
+        ...nextOf(
+          causes.flatMap(({ next }) => next),
+          found,
+        ),
+        ...(unit ? [unit.step] : []),
+      ],
       exit: flags['exit-code'] && !flags.acl && verdict !== 'OK' ? EXIT.no : EXIT.ok,
       // As text, `--acl` is the rules alone. A document has the findings beside them.
       ...(flags.acl ? { texts: aclResult(aclRules).texts ?? {} } : {}),

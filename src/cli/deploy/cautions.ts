@@ -7,7 +7,10 @@ import { parseBound, parseSize } from '../support/flags/units.js';
 import { USER } from './containers.js';
 import { NODE_VOLUME_BYTES } from './kubernetes-nodes.js';
 import { formatQuantity } from './kubernetes-parts.js';
-import type { Service } from './service.js';
+import { isScriptPath, type Service } from './service.js';
+
+const READ = 0o4;
+const WRITE = 0o2;
 
 /** Nodes that a container cannot reach: it has a loopback and a file system of its own. */
 export function localNodeWarnings({ nodes }: Service): string[] {
@@ -19,15 +22,26 @@ export function localNodeWarnings({ nodes }: Service): string[] {
   ];
 }
 
-/** A printed service may write only its store, and has none of the operator's variables. */
-export function backupWarnings({ env }: Service): string[] {
+/** A printed service has none of the operator's variables. A unit prepares its own backup directory. */
+export function backupWarnings({ env }: Service, kind: string): string[] {
   const target = env['SEQ_BACKUP'];
-  if (target === undefined) return [];
+  if (!target) return [];
+  if (target.startsWith('s3://'))
+    return [`the backup in ${target} needs AWS_REGION and credentials: add them to the service's environment`];
+  if (kind === 'kubernetes')
+    return [`the service can write only to its store; give its user a writable mount for the backup in ${target}`];
+  if (kind === 'systemd' || isOpenToUser(target, WRITE) === true) return [];
   return [
-    target.startsWith('s3://')
-      ? `the backup in ${target} needs AWS_REGION and credentials: add them to the service's environment`
-      : `the service can write only to its store; give its user a writable mount for the backup in ${target}`,
+    `user ${USER} of the containers needs a writable mount for the backup in ${target}. For a new directory, run as ` +
+      `root: install -d -o ${USER} -g ${USER} ${shellWord(target)}`,
   ];
+}
+
+/** A container has only the files of its image, and starts in the image's working directory. */
+export function containerChildWarnings(child: readonly string[]): string[] {
+  return child
+    .filter((word) => isScriptPath(word) && !word.startsWith('/'))
+    .map((word) => `a container looks for ${word} in the working directory of its image; give its absolute path there`);
 }
 
 /** A store needs space beyond its `keep` (docs/DISK.md). */
@@ -81,7 +95,7 @@ export function composeSecretComments({ secrets }: Service): string[] {
 }
 
 export function composeSecretWarnings({ secrets }: Service): string[] {
-  const closed = secrets.map(({ path }) => path).filter(isClosedToUser);
+  const closed = secrets.map(({ path }) => path).filter((path) => isOpenToUser(path, READ) === false);
   if (closed.length === 0) return [];
   return [
     `user ${USER} of the containers cannot read ${closed.join(', ')}. If another application reads such a file ` +
@@ -94,12 +108,12 @@ function letRead(paths: readonly string[]): string {
   return `chgrp ${USER} ${files} && chmod g+r ${files}`;
 }
 
-function isClosedToUser(path: string): boolean {
+/** Undefined for a path that cannot be examined, which may be on another host. */
+function isOpenToUser(path: string, permission: number): boolean | undefined {
   try {
     const { uid, gid, mode } = statSync(path);
-    return (mode & (uid === USER ? 0o400 : gid === USER ? 0o040 : 0o004)) === 0;
+    return (mode & (permission << (uid === USER ? 6 : gid === USER ? 3 : 0))) !== 0;
   } catch {
-    // The file may be on another host. The comment in the printed file covers that.
-    return false;
+    return undefined;
   }
 }

@@ -1,6 +1,16 @@
 // A Compose file for the sequencers of this cluster. A plain object; the caller writes it as YAML.
-import { adminOn, ask, escapeDollars, SECRETS, STORE, TMP, USER, type ContainerOptions } from './containers.js';
-import { secretVariables, type Service } from './service.js';
+import {
+  adminOn,
+  ask,
+  childEnvironment,
+  escapeDollars,
+  SECRETS,
+  STORE,
+  TMP,
+  USER,
+  type ContainerOptions,
+} from './containers.js';
+import { backupDirectory, secretVariables, type Service } from './service.js';
 
 /** All sequencers on one machine: it survives the end of a process, not of the machine. */
 export function composeFile(service: Service, options: ContainerOptions): object {
@@ -9,6 +19,8 @@ export function composeFile(service: Service, options: ContainerOptions): object
     (_, at) => `seq-${at < 26 ? String.fromCharCode(97 + at) : at + 1}`,
   );
   const published = service.http.port;
+  const backup = escapeDollars(backupDirectory(service) ?? '');
+  const backupMounts = backup === '' ? [] : [{ type: 'bind', source: backup, target: backup }];
   return {
     name: service.name,
     services: Object.fromEntries(
@@ -26,9 +38,10 @@ export function composeFile(service: Service, options: ContainerOptions): object
             ...adminOn('127.0.0.1', service),
             SEQ_ADVERTISE: `${service.http.tls ? 'https' : 'http'}://${id}:${service.http.port}`,
             XDG_CACHE_HOME: TMP,
+            ...childEnvironment(service),
           },
           ports: [`127.0.0.1:${published + at}:${service.http.port}`],
-          volumes: [`${id}:${STORE}`],
+          volumes: [`${id}:${STORE}`, ...backupMounts],
           secrets: service.secrets.map(({ name }) => name),
           user: `${USER}:${USER}`,
           read_only: true,

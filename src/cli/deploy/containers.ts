@@ -1,5 +1,5 @@
 // What a sequencer's container looks like, in Compose and in Kubernetes alike: its user, its folders, its probes.
-import type { Service } from './service.js';
+import { hasChild, type Service } from './service.js';
 
 export interface ContainerOptions {
   image: string;
@@ -10,6 +10,11 @@ export const STORE = '/var/lib/seq';
 export const SECRETS = '/run/secrets';
 export const TMP = '/tmp';
 export const USER = 65532;
+
+/** The user has no home in the image, and many programs need one that they can write. */
+export function childEnvironment(service: Service): Record<string, string> {
+  return hasChild(service) ? { HOME: TMP } : {};
+}
 
 /** Compose and Kubernetes expand variables in these texts, and both read `$$` as one dollar sign. */
 export function escapeDollars(text: string): string {

@@ -1,7 +1,16 @@
 // Kubernetes manifests for the sequencers of this cluster. Plain objects; the caller writes them as YAML.
 import { createHash } from 'node:crypto';
 import { shellWord } from '../../core/errors/step-lines.js';
-import { adminOn, ask, escapeDollars, SECRETS, STORE, TMP, type ContainerOptions } from './containers.js';
+import {
+  adminOn,
+  ask,
+  childEnvironment,
+  escapeDollars,
+  SECRETS,
+  STORE,
+  TMP,
+  type ContainerOptions,
+} from './containers.js';
 import { nodeBudget, ownNodes } from './kubernetes-nodes.js';
 import {
   disruptionBudget,
@@ -49,6 +58,7 @@ export function kubernetesFile(service: Service, options: KubernetesOptions) {
     ...adminOn('0.0.0.0', service),
     SEQ_STORE: STORE,
     XDG_CACHE_HOME: TMP,
+    ...childEnvironment(service),
   };
   const podOf = (group: string | undefined) => ({
     terminationGracePeriodSeconds: service.stopSeconds + 5,

@@ -60,10 +60,9 @@ export function serviceOf({ settings, run, child, applies, drainTimeoutMs, http,
       next: [seq('config show'), advice('write a unit that runs seq run with its own SEQ_CONFIG')],
     });
   const { env, secrets, differ } = credentialsOf(settings);
-  const name = settings.context === null ? 'seq' : `seq-${settings.context.toLowerCase().replace(/[^a-z0-9-]/g, '-')}`;
   const cluster = settings.pinned ?? settings.cluster;
   return {
-    name,
+    name: serviceName(settings.context),
     context: settings.context ?? '',
     lane: settings.lane,
     args: child.length === 0 ? ['run'] : ['run', ...(applies ? ['--apply'] : ['--producer', 'exec']), '--', ...child],
@@ -91,6 +90,24 @@ export function serviceOf({ settings, run, child, applies, drainTimeoutMs, http,
     adminPort: files.clientCa === '' ? null : http.port + 1,
     stopSeconds: Math.max(MIN_STOP_SECONDS, Math.ceil(drainTimeoutMs / 1000) + AFTER_DRAIN_SECONDS),
   };
+}
+
+export function serviceName(context: string | null): string {
+  return context === null ? 'seq' : `seq-${context.toLowerCase().replace(/[^a-z0-9-]/g, '-')}`;
+}
+
+export function hasChild({ args }: Service): boolean {
+  return args.includes('--');
+}
+
+/** Whether a word of a child's command looks like a file of code, whether or not this host has it. */
+export function isScriptPath(word: string): boolean {
+  return /^\.\.?\/|^[\w./-]+\.([cm]?[jt]s|py|rb|sh|jar|wasm)$/.test(word);
+}
+
+/** Undefined without a backup, and for a bucket. */
+export function backupDirectory({ env }: Service): string | undefined {
+  return env['SEQ_BACKUP']?.startsWith('/') ? env['SEQ_BACKUP'] : undefined;
 }
 
 /** The value of SEQ_NODE. */

@@ -1,11 +1,10 @@
 // A systemd unit for one sequencer of this cluster, on the host where it is printed. The sequencer says when it serves,
-// and from then on that its main loop turns (sd_notify). Secrets come as credentials, so the unit runs under a user of
-// its own that may read nothing else.
-import { secretComments, secretVariables, type Service } from './service.js';
+// and from then on that its main loop turns (sd_notify). Root copies the secrets for it, so the unit runs under a user
+// of its own that may read nothing else.
+import { hasChild, secretComments, secretVariables, type Service } from './service.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
-import { printable } from '../../core/text/printable.js';
-import { advice } from '../../core/errors/steps.js';
-import { usageError } from '../support/terminal/failure.js';
+import { backupDirectives, secretDirectives, secretsDirectory } from './systemd-files.js';
+import { unitCommand, unitWord } from './systemd-syntax.js';
 
 export interface SystemdOptions {
   /** The program and its first argument, as absolute paths. */
@@ -15,6 +14,10 @@ export interface SystemdOptions {
   /** Variables that hold on this host alone, e.g. SEQ_ADVERTISE. */
   ownEnv: Record<string, string>;
   version: string;
+  /** Comment lines that record how the unit was printed. */
+  record?: readonly string[];
+  /** The child's working directory. */
+  directory?: string | undefined;
 }
 
 /**
@@ -22,9 +25,6 @@ export interface SystemdOptions {
  * cluster. A sequencer exits with it before and after a manual recovery, and must come back afterwards.
  */
 const NO_RESTART = '64 78';
-
-/** The folder of the unit's credentials. Its own specifier, %d, is unknown to systemd 249 (Ubuntu 22.04). */
-const CREDENTIALS = '%t/credentials/%n';
 
 const HARDENING = [
   'DynamicUser=yes',
@@ -44,18 +44,20 @@ const HARDENING = [
   'ProtectKernelModules=yes',
   'ProtectKernelTunables=yes',
   'ProtectProc=invisible',
-  'ProcSubset=pid',
   'RemoveIPC=yes',
-  'RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX',
+  // AF_NETLINK lists the host's addresses.
+  'RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK',
   'RestrictNamespaces=yes',
   'RestrictRealtime=yes',
   'RestrictSUIDSGID=yes',
   'LockPersonality=yes',
   'SystemCallArchitectures=native',
   'SystemCallFilter=@system-service',
-  'SystemCallFilter=~@privileged @resources',
   'SystemCallErrorNumber=EPERM',
   // MemoryDenyWriteExecute is missing: the JavaScript engine writes the code that it runs.
+  // ProcSubset=pid is missing: it hides the boot id from the store's lock, and the CPUs and memory from a child.
+  // @resources is allowed: a backup lowers its priority. @privileged adds only chown and setuid to @system-service,
+  // which ordinary programs call, and which achieve nothing without capabilities.
 ];
 
 export function systemdUnit(service: Service, options: SystemdOptions): string {
@@ -66,9 +68,17 @@ export function systemdUnit(service: Service, options: SystemdOptions): string {
     ...options.ownEnv,
     SEQ_HTTP: `${http.host}:${http.port}`,
   };
-  const home = [...options.program, ...service.args].some((path) => /^\/(home|root)\//.test(path));
+  const paths = [
+    ...options.program,
+    ...service.args,
+    options.directory ?? '',
+    env['SEQ_BACKUP'] ?? '',
+    env['SEQ_NODE'],
+  ];
+  const home = /(^|[\s=:])\/+(home|root)\//.test(paths.join(' '));
   const lines = [
     `# /etc/systemd/system/${name}.service, made by seq ${options.version}: seq service print systemd`,
+    ...(options.record ?? []),
     '# One sequencer. A cluster has two or three, each on a host of its own.',
     ...secretComments(service),
     '',
@@ -76,7 +86,7 @@ export function systemdUnit(service: Service, options: SystemdOptions): string {
     `Description=Sequencer${of}`,
     'Documentation=man:seq-run(1)',
     'Wants=network-online.target',
-    'After=network-online.target',
+    `After=network-online.target${backupDirectives(service).length > 0 ? ' remote-fs.target' : ''}`,
     '# systemd restarts the sequencer without limit.',
     'StartLimitIntervalSec=0',
     '',
@@ -86,14 +96,24 @@ export function systemdUnit(service: Service, options: SystemdOptions): string {
     'NotifyAccess=all',
     'TimeoutStartSec=infinity',
     'WatchdogSec=30s',
-    `ExecStart=${[...options.program, ...service.args].map(word).join(' ').replaceAll('$', '$$$$')}`,
-    ...Object.entries(env).map(([key, value]) => `Environment=${word(`${key}=${value}`)}`),
+    `ExecStart=${unitCommand([...options.program, ...service.args])}`,
+    ...(options.directory === undefined ? [] : [`WorkingDirectory=${options.directory.replaceAll('%', '%%')}`]),
+    ...Object.entries(env).map(([key, value]) => `Environment=${unitWord(`${key}=${value}`)}`),
     // Specifiers: %S and %C are the folders for state and cache, %H is the host name.
-    `Environment=${options.id === '' ? 'SEQ_ID=%H' : word(`SEQ_ID=${options.id}`)}`,
+    `Environment=${options.id === '' ? 'SEQ_ID=%H' : unitWord(`SEQ_ID=${options.id}`)}`,
     `Environment=SEQ_STORE=%S/${name}/store`,
     `Environment=XDG_CACHE_HOME=%C/${name}`,
-    ...Object.entries(secretVariables(service, CREDENTIALS)).map(([key, value]) => `Environment=${key}=${value}`),
-    ...service.secrets.map((secret) => `LoadCredential=${secret.name}:${credentialPath(secret.path)}`),
+    // A dynamic user has no home, which many programs need.
+    ...(hasChild(service) ? [`Environment=HOME=%S/${name}`] : []),
+    ...Object.entries(secretVariables(service, secretsDirectory(service))).map(
+      ([key, path]) => `Environment=${key}=${path}`,
+    ),
+    ...secretDirectives(service),
+    `ExecReload=${unitCommand(['/bin/sh', '-c', 'kill -s HUP $MAINPID'])}`,
+    ...backupDirectives(service),
+    'SyslogIdentifier=seq',
+    '# Log lines have their own priorities. This one is for other output, such as the error of a failed start.',
+    'SyslogLevel=warning',
     `StateDirectory=${name}`,
     `CacheDirectory=${name}`,
     'StateDirectoryMode=0700',
@@ -114,18 +134,4 @@ export function systemdUnit(service: Service, options: SystemdOptions): string {
     'WantedBy=multi-user.target',
   ];
   return `${lines.join('\n')}\n`;
-}
-
-/** One word of a unit file: `%` begins a specifier, and quotes hold white space together. */
-function word(text: string): string {
-  const plain = text.replaceAll('%', '%%');
-  return /^[\w@%+=:,./-]+$/.test(plain) ? plain : `"${printable(plain.replace(/[\\"]/g, '\\$&'))}"`;
-}
-
-/** `LoadCredential` has no quoting. A final backslash would continue the line, and final spaces are dropped. */
-function credentialPath(path: string): string {
-  if (printable(path) === path && !/[\\ ]$/.test(path)) return path.replaceAll('%', '%%');
-  throw usageError(`a systemd unit cannot name the file ${JSON.stringify(path)}`, [
-    advice('rename the file, so that its path has no control character, and no space or backslash at its end'),
-  ]);
 }

@@ -7,6 +7,8 @@ import { mayExist } from '../../core/base/missing-file.js';
 import { readProc, statOf } from '../../core/base/processes.js';
 import { labDirectory } from '../../lab/state.js';
 
+/** Where a printed unit puts its copies (deploy/systemd-files.ts). */
+const UNIT_SECRET = /^\/run\/seq[a-z0-9-]*\.d\/secrets\//;
 const MAX_ANCESTORS = 16;
 const SHELL = /^-?(a|ba|da|k|z|fi)?sh$/;
 /** Programs that an entry script puts before a command, and that stay its parent. */
@@ -55,7 +57,8 @@ export function detectLaunch(context: ProcessContext, host: string, store: strin
   const { env, pid, ppid, parentArgs } = context;
   if (store.startsWith(`${context.labDirectory}/`)) return { host, by: 'lab' };
   const unit = findUnit(context);
-  if (unit !== undefined) return { host, by: 'systemd', ...unit };
+  if (unit !== undefined)
+    return { host, by: 'systemd', ...unit, ...(secretCopies(env) === 'reload' && { reloads: true }) };
   const [parent = '', service] = parentArgs;
   if (basename(parent) === 'runsv' && service) return { host, by: 'runit', unit: basename(service) };
   // An init such as tini has this command among its own arguments.
@@ -66,6 +69,14 @@ export function detectLaunch(context: ProcessContext, host: string, store: strin
     return { host, by: 'kubernetes', pod: host, ...(namespace && { namespace }) };
   }
   return isMainProcess && context.isInContainer ? { host, by: 'container' } : { host, by: 'command', store };
+}
+
+/** The `systemctl` command that renews the secret files of this process. Undefined if they are the originals. */
+export function secretCopies(env: NodeJS.ProcessEnv): 'reload' | 'restart' | undefined {
+  const paths = Object.entries(env).flatMap(([name, value]) => (name.startsWith('SEQ_') && value ? value : []));
+  const credentials = env['CREDENTIALS_DIRECTORY'];
+  if (credentials && paths.some((path) => path.startsWith(`${credentials}/`))) return 'restart';
+  return paths.some((path) => UNIT_SECRET.test(path)) ? 'reload' : undefined;
 }
 
 /** Whether only scripts and wrappers stand between process 1 and this process. */

@@ -3,14 +3,16 @@
 // reports at once which of them cannot be used.
 import { isDeepStrictEqual } from 'node:util';
 import { SeqError } from '../../core/errors/errors.js';
-import type { HostLog } from '../../core/ports/log.js';
+import type { HostLog, Level } from '../../core/ports/log.js';
 import type { HttpFiles } from '../../adapters/http-server/auth/http-files.js';
 import type { HttpServer } from '../../adapters/http-server/server.js';
+import { secretCopies } from './launch.js';
 import { credentialsRead, unusableCredentials, type NodeAddress } from '../cluster/address.js';
 
 const POLL_MS = 1000;
 /** Polls between two warnings about the same unusable files. */
 const POLLS_PER_WARNING = 60;
+const SECRET_VARIABLE = /^(SEQ_PASSWORD(_\d+)?|AWS_SECRET_ACCESS_KEY)$/;
 
 export interface Reloadable {
   files: HttpFiles;
@@ -31,11 +33,28 @@ export async function reload({ files, http, nodes, log, followMovedNames, onRelo
   problems.push(...unusableCredentials());
   for (const problem of problems)
     log.line('warn', `SIGHUP: ${describe(problem)}`, { event: 'hangup', code: codeOf(problem) });
-  const result = problems.length === 0 ? 'all were read' : `${problems.length} could not be used`;
-  log.line('info', `SIGHUP: tokens, certificates and passwords were read again: ${result}`, { event: 'hangup' });
+  const { level, message } = describeOutcome(problems.length, process.env);
+  log.line(level, `SIGHUP: ${message}`, { event: 'hangup' });
   onReloaded();
   for (const host of await followMovedNames())
     log.line('info', `SIGHUP: ${host} now resolves to another address; reconnecting`, { event: 'hangup' });
+}
+
+/** Names the secrets that this process cannot read again, so that nobody takes the old ones for rotated. */
+export function describeOutcome(problems: number, env: NodeJS.ProcessEnv): { level: Level; message: string } {
+  const copies = secretCopies(env);
+  if (copies === 'restart')
+    return {
+      level: 'warn',
+      message:
+        'changed tokens, certificates and passwords were not applied, because this unit copies them only at its ' +
+        'start; restart the service, and print the unit again to get systemctl reload',
+    };
+  const result = problems === 0 ? 'all were read' : `${problems} could not be used`;
+  const origin = copies === 'reload' ? ' (the files are copies, which systemctl reload renews)' : '';
+  const fixed = Object.keys(env).filter((name) => SECRET_VARIABLE.test(name) && env[name]);
+  const rest = fixed.length === 0 ? '' : `; to change ${fixed.join(', ')}, restart the sequencer`;
+  return { level: 'info', message: `tokens, certificates and passwords were read again: ${result}${origin}${rest}` };
 }
 
 /** Tools such as cert-manager replace the files and send no signal. Returns a function that stops the watch. */

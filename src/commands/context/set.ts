@@ -5,6 +5,8 @@ import { allKeys } from '../../cli/present/all-keys.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { configPath, updateConfig } from '../../cli/config/file.js';
 import { contextFromFlags } from '../../cli/config/context-edit.js';
+import type { ConfigFile } from '../../cli/config/config-types.js';
+import { contextDigest, findOutdatedUnit, PRINT_AGAIN, type ContextSources } from '../../cli/deploy/renewal.js';
 import { completes } from '../../cli/support/flags/completes.js';
 
 export default class ContextSet extends SeqCommand<'context.set'> {
@@ -63,8 +65,15 @@ export default class ContextSet extends SeqCommand<'context.set'> {
     const { args, flags } = await this.parse(ContextSet);
     const path = configPath();
     let created = false;
+    let oldDigest: string | undefined;
+    const sourcesIn = (config: ConfigFile): ContextSources => ({
+      config,
+      configPath: path,
+      context: { name: args.name, entry: config.contexts[args.name]! },
+    });
     const config = await updateConfig(path, (before) => {
       created = before.contexts[args.name] === undefined;
+      if (!created) oldDigest = contextDigest(sourcesIn(before));
       const entry = contextFromFlags(args.name, before.contexts[args.name], flags);
       const current = flags.use || (created && before.current === undefined) ? args.name : before.current;
       return {
@@ -74,6 +83,8 @@ export default class ContextSet extends SeqCommand<'context.set'> {
       };
     });
     const entry = config.contexts[args.name];
+    const unit = findOutdatedUnit(sourcesIn(config));
+    const isChanged = !created && oldDigest !== contextDigest(sourcesIn(config));
     return {
       data: { name: args.name, created, current: config.current === args.name, path, context: allKeys(entry!) },
       facts: [
@@ -81,7 +92,12 @@ export default class ContextSet extends SeqCommand<'context.set'> {
         ['nodes', entry?.nodes.length],
         ['current', config.current],
       ],
-      next: [seq('status', { c: args.name })],
+      warnings: unit ? [unit.warning] : [],
+      next: [
+        ...(unit ? [unit.step] : []),
+        seq('status', { c: args.name }),
+        ...(isChanged && !unit ? [PRINT_AGAIN] : []),
+      ],
     };
   }
 }

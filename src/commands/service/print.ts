@@ -1,5 +1,5 @@
 import { realpathSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { Args, Flags, type Interfaces } from '@oclif/core';
 import { printable } from '../../core/text/printable.js';
 import { advice, seq } from '../../core/errors/steps.js';
@@ -13,6 +13,7 @@ import {
   backupWarnings,
   composeSecretComments,
   composeSecretWarnings,
+  containerChildWarnings,
   localNodeWarnings,
   nodeVolumeWarnings,
   separateLaneWarnings,
@@ -21,6 +22,8 @@ import {
 import { composeFile } from '../../cli/deploy/compose.js';
 import { DEFAULT_VOLUME_BYTES, kubernetesFile } from '../../cli/deploy/kubernetes.js';
 import { systemdUnit } from '../../cli/deploy/systemd.js';
+import { recordComments, workingDirectory } from '../../cli/deploy/renewal.js';
+import { hostWarnings, placeChild, type PlacedChild } from '../../cli/deploy/systemd-host.js';
 import { serviceOf, secretComments, type Service } from '../../cli/deploy/service.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/terminal/failure.js';
@@ -35,11 +38,12 @@ export default class ServicePrint extends SeqCommand<'service.print'> {
   static override description = [
     'Generates a service definition that runs sequencers for this cluster. The nodes, lane, timing, retention, ' +
       'backup, user and HTTP settings come from the current context. The last line names any setting that is left out.',
-    'Secrets are referenced by file name and never printed. systemd loads them as credentials, and containers ' +
-      'mount them as files.',
+    'Secrets are referenced by file name and never printed. A unit copies them at each start and reload, and ' +
+      'containers mount them as files.',
     'As in seq run, a command after -- is started as a child process. It builds the blocks ' +
       '(--producer exec), or applies their items if --apply is given.',
-    'A systemd unit is specific to the host on which it is printed. See docs/DEPLOYING.md and docs/KUBERNETES.md.',
+    'A systemd unit is specific to the host on which it is printed, and warnings name what it could not use there. ' +
+      'Every definition begins with the command that prints it again. See docs/DEPLOYING.md and docs/KUBERNETES.md.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> service print systemd -c prod --http-token-file /etc/seq/token --http 10.0.0.11:7070',
@@ -138,25 +142,37 @@ export default class ServicePrint extends SeqCommand<'service.print'> {
     checkListen(reached, { token: files.token !== '', tls: files.cert !== '' });
     const group = groupOf(get('group'));
     checkExtraGroups(flags['extra-group'] ?? [], args.kind === 'kubernetes' ? group : undefined);
+    const cwd = workingDirectory(sources.env);
+    const placed: PlacedChild =
+      args.kind === 'systemd'
+        ? placeChild(child, cwd, sources.env)
+        : { words: child, warnings: containerChildWarnings(child) };
+    const run = runFlagsOf(around.sources);
+    if (args.kind !== 'kubernetes' && run['backup'] && !run['backup'].includes('://'))
+      run['backup'] = resolve(cwd, run['backup']);
     const service = serviceOf({
       settings: around.clusterSettings(),
-      run: { ...runFlagsOf(around.sources), ...withValues({ lanes: get('lanes'), group: group ?? '' }) },
-      child,
+      run: { ...run, ...withValues({ lanes: get('lanes'), group: group ?? '' }) },
+      child: placed.words,
       applies: flags.apply,
       drainTimeoutMs: setting(sources, 'drain-timeout').value,
       http: { host: listen.host.includes(':') ? `[${listen.host}]` : listen.host, port: listen.port },
       files,
     });
     const { version, root } = this.config;
+    const program = [process.execPath, realpathSync(join(root, 'bin', 'run.js'))];
+    const record = recordComments(service, sources, this.argv);
     const definition =
       args.kind === 'systemd'
         ? systemdUnit(service, {
-            program: [process.execPath, realpathSync(join(root, 'bin', 'run.js'))],
+            program,
+            record,
+            directory: placed.directory,
             id: get('id'),
             ownEnv: withValues({ SEQ_ADMIN: get('admin'), SEQ_ADVERTISE: get('advertise') }),
             version,
           })
-        : await containerText(args.kind, service, { ...flags, version, volumeBytes });
+        : await containerText(args.kind, service, { ...flags, version, volumeBytes, record });
     const omitted = omittedSettings(sources, used);
     const names = omitted.map(({ fileKey }) => fileKey).join(', ');
     const text = names === '' ? definition : `${definition}# Settings that are left out: ${names}\n`;
@@ -166,7 +182,9 @@ export default class ServicePrint extends SeqCommand<'service.print'> {
       ...(args.kind === 'compose' ? composeSecretWarnings(service) : []),
       ...(args.kind === 'kubernetes' ? volumeWarnings(service, volumeBytes) : []),
       ...(hasOwnNodes ? [...nodeVolumeWarnings(service), ...separateLaneWarnings(service)] : []),
-      ...backupWarnings(service),
+      ...(args.kind === 'systemd' ? hostWarnings(service, program) : []),
+      ...placed.warnings,
+      ...backupWarnings(service, args.kind),
       ...omitted
         .filter(({ group }) => group in RUN_GROUPS)
         .map(({ fileKey, from }) => `the setting ${fileKey} (from ${from}) is left out of the service`),
@@ -180,7 +198,11 @@ export default class ServicePrint extends SeqCommand<'service.print'> {
   }
 }
 
-type ContainerFlags = Interfaces.InferredFlags<typeof ServicePrint.flags> & { version: string; volumeBytes: number };
+type ContainerFlags = Interfaces.InferredFlags<typeof ServicePrint.flags> & {
+  version: string;
+  volumeBytes: number;
+  record: string[];
+};
 
 async function containerText(kind: string, service: Service, flags: ContainerFlags): Promise<string> {
   const { stringify } = await import('../../cli/config/yaml.js');
@@ -188,7 +210,11 @@ async function containerText(kind: string, service: Service, flags: ContainerFla
   const yaml = (one: object) => stringify(one, { version: '1.1', lineWidth: 0, aliasDuplicateObjects: false });
   const image = flags.image ?? `seqctl:${flags.version}`;
   // A line break in a path or a name would end its comment, so comments pass through `printable`.
-  const head = [`# Made by seq ${flags.version}: seq service print ${kind}`, ...secretComments(service)];
+  const head = [
+    `# Made by seq ${flags.version}: seq service print ${kind}`,
+    ...flags.record,
+    ...secretComments(service),
+  ];
   if (kind === 'compose')
     return [
       ...[...head, ...composeSecretComments(service)].map(printable),

@@ -3,17 +3,19 @@
 import { printable } from '../text/printable.js';
 import { blank, isBlank, isSeq, program, seq, type AdviceStep, type NextStep } from './steps.js';
 
-export type Launch = { host: string } & (
-  | { by: 'systemd'; unit: string; isUserUnit?: true }
-  | { by: 'runit'; unit: string }
-  | { by: 'kubernetes'; pod: string; namespace?: string }
-  | { by: 'container' }
-  | { by: 'lab' }
-  /** `hint` is the text of `--restart-hint`. Anyone with access to a node can write it, so it is never a command. */
-  | { by: 'supervisor'; hint: string }
-  /** Typed, or started by a supervisor that seq does not recognise. `store` is an absolute path. */
-  | { by: 'command'; store: string }
-);
+export type Launch = { host: string } &
+  /** `reloads`: `systemctl reload` renews its copies of the secrets. Otherwise only a restart is known to do so. */
+  (
+    | { by: 'systemd'; unit: string; isUserUnit?: true; reloads?: true }
+    | { by: 'runit'; unit: string }
+    | { by: 'kubernetes'; pod: string; namespace?: string }
+    | { by: 'container' }
+    | { by: 'lab' }
+    /** `hint` is the text of `--restart-hint`. Anyone with access to a node can write it, so it is never a command. */
+    | { by: 'supervisor'; hint: string }
+    /** Typed, or started by a supervisor that seq does not recognise. `store` is an absolute path. */
+    | { by: 'command'; store: string }
+  );
 
 export const MAX_HINT_LENGTH = 200;
 const MAX_PATH_LENGTH = 1024;
@@ -30,10 +32,11 @@ export function isRestartHint(text: string): boolean {
 
 /** Undefined for a malformed value, and for a kind that a later release has added. */
 export function readLaunch(value: unknown): Launch | undefined {
-  const { host, by, unit, isUserUnit, pod, namespace, store, hint } = (value ?? {}) as Record<string, unknown>;
+  const { host, by, unit, isUserUnit, reloads, pod, namespace, store, hint } = (value ?? {}) as Record<string, unknown>;
   if (!isName(host)) return undefined;
   if (by === 'lab' || by === 'container') return { host, by };
-  if (by === 'systemd' && isName(unit)) return { host, by, unit, ...(isUserUnit === true && { isUserUnit }) };
+  if (by === 'systemd' && isName(unit))
+    return { host, by, unit, ...(isUserUnit === true && { isUserUnit }), ...(reloads === true && { reloads }) };
   if (by === 'supervisor' && typeof hint === 'string' && isRestartHint(hint)) return { host, by, hint };
   if (by === 'runit' && isName(unit)) return { host, by, unit };
   if (by === 'kubernetes' && isName(pod)) return { host, by, pod, ...(isName(namespace) && { namespace }) };
@@ -83,6 +86,15 @@ function describeStart(id: string, launch: Launch): Pick<AdviceStep, 'text' | 'c
         ? { text: `start the container of ${id} on its host`, command: program('docker', 'start', launch.host) }
         : { text: `start the container of ${id}, whose host name is ${launch.host}` };
   }
+}
+
+/** How a sequencer gets changed secret files. Undefined if SIGHUP does it, as far as its launch shows. */
+export function describeReload(launch: Launch | undefined): string | undefined {
+  if (launch?.by === 'container') return `restart the container ${launch.host} if a mounted file was replaced`;
+  if (launch?.by !== 'systemd') return undefined;
+  const verb = `${launch.isUserUnit ? '--user ' : ''}${launch.reloads ? 'reload' : 'restart'}`;
+  const ifStarting = launch.reloads ? ' (or restart the unit if it is still starting)' : '';
+  return `run systemctl ${verb} ${launch.unit} on ${launch.host}${ifStarting}`;
 }
 
 /** Whether the step starts one sequencer that has run before, whether or not its launch is known. */

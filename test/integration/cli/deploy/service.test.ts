@@ -67,12 +67,14 @@ describe('service print', () => {
       'Environment=SEQ_LANE=orders',
       'Environment=SEQ_TTL=5s',
       'Environment=SEQ_NODE_TIMEOUT=200ms',
-      'Environment=SEQ_PASSWORD_FILE=%t/credentials/%n/redis-password',
-      `LoadCredential=redis-password:${files['password']}`,
-      `LoadCredential=http-token:${files['token']}`,
+      'Environment=SEQ_PASSWORD_FILE=/run/seq-prod.d/secrets/redis-password',
       'StateDirectory=seq-prod',
+      'SyslogIdentifier=seq',
+      'RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK',
     ])
       expect(unit.split('\n')).toContain(line);
+    for (const directive of ['ExecStartPre', 'ExecReload'])
+      expect(unit).toMatch(new RegExp(`^${directive}=\\+.* ${files['password']} redis-password .* http-token$`, 'm'));
   });
 
   test('systemd: HTTP settings of the context, lanes, a producer and a relative path → all reach the unit', async () => {
@@ -90,6 +92,7 @@ describe('service print', () => {
       '--cost',
       '$5 or 9%',
     );
+    expect(unit).toContain(` ${files['token']} http-token ${realpathSync(files['ca.pem']!)} http-ca\n`);
     expect(unit).toContain('run.js run --producer exec -- world --cost "$$5 or 9%%"\n');
     for (const line of [
       'Environment=SEQ_HTTP=0.0.0.0:8080',
@@ -97,8 +100,6 @@ describe('service print', () => {
       'Environment=SEQ_ID=seq-x',
       'Environment="SEQ_LANES=tile-*"',
       'Restart=on-failure',
-      `LoadCredential=http-token:${files['token']}`,
-      `LoadCredential=http-ca:${realpathSync(files['ca.pem']!)}`,
     ])
       expect(unit.split('\n')).toContain(line);
   });
@@ -143,8 +144,8 @@ describe('service print', () => {
     const ca = files['ca.pem']!;
     const secure = [...TOKEN, '--http-cert', ca, '--http-key', ca, '--http-client-ca', ca];
     const unit = (await print('systemd', ...secure)).split('\n');
-    expect(unit).toContain('Environment=SEQ_HTTP_CLIENT_CA=%t/credentials/%n/http-client-ca');
-    expect(unit).toContain(`LoadCredential=http-client-ca:${ca}`);
+    expect(unit).toContain('Environment=SEQ_HTTP_CLIENT_CA=/run/seq-prod.d/secrets/http-client-ca');
+    expect(unit).toContainEqual(expect.stringContaining(` ${ca} http-client-ca`));
 
     const made = parse(await print('compose', ...secure)) as {
       services: Record<string, { environment: Record<string, string>; healthcheck: { test: string[] } }>;
@@ -293,7 +294,9 @@ describe('service print', () => {
     const token = join(home, 'closed');
     writeFileSync(token, SECRET, { mode: 0o600 });
     const { code, stderr } = await runSeq(home, ['service', 'print', kind, '--node', url, '--http-token-file', token]);
-    expect([code, stderr]).toEqual([0, expect.stringMatching(expected)]);
+    // The clone may be in a directory that a unit cannot reach.
+    const warnings = stderr.replace(/^warning: the service cannot use the program .*\n/gm, '');
+    expect([code, warnings]).toEqual([0, expect.stringMatching(expected)]);
   });
 
   test('service: a container without a token is refused, because it serves beyond its own loopback', async () => {

@@ -1,5 +1,6 @@
 // Explains why a sequencer cannot lead, and what helps. It knows only what sequencers announce on the nodes. Pure.
 import { advice, essential, manual, seq, type NextStep } from '../../../errors/steps.js';
+import { describeReload } from '../../../errors/launch.js';
 import { groupBy } from '../../../base/group-by.js';
 import {
   lastingFailure,
@@ -63,13 +64,16 @@ export function reconnect(cutOff: readonly AbsentSequencer[]): NextStep[] {
   return [...groups].map(([cause, alike]) => {
     const ids = list(idsOf(alike).sort());
     return essential(
-      cause === 'denied' ? giveCredentials(ids) : advice(`restore the connections from ${ids} to the nodes`),
+      cause === 'denied' ? giveCredentials(ids, alike) : advice(`restore the connections from ${ids} to the nodes`),
     );
   });
 }
 
-function giveCredentials(ids: string): NextStep {
-  return advice(`give ${ids} the user, password and certificates that this command uses; SIGHUP reloads those files`);
+function giveCredentials(ids: string, sequencers: readonly (AbsentSequencer | SequencerRow)[]): NextStep {
+  const ways = sequencers.map(({ summary }) => describeReload(summary?.launch) ?? 'SIGHUP reloads those files');
+  return advice(
+    `give ${ids} the user, password and certificates that this command uses; ${[...new Set(ways)].join('; ')}`,
+  );
 }
 
 function describeAbsence({ id, seenMs, lastWord, lanes, runsWith, hangs, summary }: AbsentSequencer): Statement {
@@ -109,7 +113,7 @@ export function helpUnready(unready: readonly SequencerRow[], lane: string): Nex
   const lockedOut = unready.filter(isLockedOut);
   const ids = (lockedOut.length > 0 ? lockedOut : unready).map(({ id }) => id).join(', ');
   return lockedOut.length > 0
-    ? giveCredentials(ids)
+    ? giveCredentials(ids, lockedOut)
     : advice(
         `fix the reason why ${ids} ${unready.length === 1 ? 'is' : 'are'} not ready; the sequencer's log has details`,
       );
