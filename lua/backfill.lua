@@ -19,6 +19,7 @@ local data, challenge, given = ARGV[11], ARGV[12], ARGV
 -- include common/hashes.lua
 -- include common/owners.lua
 -- include common/first_entry.lua
+-- include common/deleted_ids.lua
 
 local writer_epoch, height, entry_epoch = whole(writer_epoch_text), whole(height_text), whole(entry_epoch_text)
 if not is_owner(owner) then return bad('owner') end
@@ -65,7 +66,10 @@ local function entry(at)
     'timestamp', given[at + 3], 'parent', given[at + 2], 'hash', given[at + 1], 'owner', copier
 end
 local first = redis.pcall('XADD', stream_key, entry(6))
-if type(first) == 'table' and first.err then return first end
+if type(first) == 'table' and first.err then
+  fail_if_id_is_used()
+  return first
+end
 for at = 13, #given, 6 do
   must('XADD', stream_key, entry(at))
 end

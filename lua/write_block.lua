@@ -20,6 +20,7 @@ local entry_epoch_text, trim_to_text, trim_hash, data = ARGV[11], ARGV[12], ARGV
 -- include common/hashes.lua
 -- include common/owners.lua
 -- include common/first_entry.lua
+-- include common/deleted_ids.lua
 
 local ORPHANS_KEPT, ORPHANS_BYTES = 100, 33554432
 
@@ -62,6 +63,8 @@ elseif height < head then
   end
 elseif hash == head_hash then
   replaces = head_epoch < entry_epoch
+  -- A fast append whose XADD was refused has moved the record without the entry.
+  if not redis.call('XRANGE', stream_key, old_id, old_id)[1] then return { 'refused', 'NOT_ADMITTED', 'why', 'damaged' } end
 else
   local exists = head_epoch > entry_epoch or mode == 'append'
   if head_epoch == entry_epoch or not exists then
@@ -116,13 +119,21 @@ if appends or replaces then
   -- Within a term these fields stay the same from block to block. Writing them again would cost as much as the fields
   -- that change.
   local same = record[7] == entry_epoch_text and claimant == owner
+  local added
   if trims then
-    must('XADD', stream_key, 'MINID', '=', string.format('%d-0', trim_to + 1), id, 'height', height_text, 'data', data,
+    added = redis.pcall('XADD', stream_key, 'MINID', '=', string.format('%d-0', trim_to + 1), id, 'height', height_text, 'data', data,
       'epoch', entry_epoch_text, 'timestamp', timestamp_text, 'parent', parent, 'hash', hash, 'owner', owner)
+  else
+    added = redis.pcall('XADD', stream_key, id, 'height', height_text, 'data', data, 'epoch', entry_epoch_text, 'timestamp', timestamp_text,
+      'parent', parent, 'hash', hash, 'owner', owner)
+  end
+  if type(added) == 'table' then
+    fail_if_id_is_used()
+    error('half done: ' .. added.err)
+  end
+  if trims then
     must('HSET', admission_key, 'head', height_text, 'head_hash', hash, 'floor', trim_to_text, 'floor_hash', trim_hash)
   else
-    must('XADD', stream_key, id, 'height', height_text, 'data', data, 'epoch', entry_epoch_text, 'timestamp', timestamp_text,
-      'parent', parent, 'hash', hash, 'owner', owner)
     if replaces then must('XDEL', stream_key, old_id) end
     must('HSET', admission_key, 'head', height_text, 'head_hash', hash)
   end

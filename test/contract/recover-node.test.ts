@@ -156,6 +156,27 @@ describe.each(KINDS)('recover_node on %s', (kind) => {
     expect(await view()).toMatchObject({ admission: 'admitting', cluster: 'c1.2', pending: 'rec-3', length: 0 });
   });
 
+  test.each(['backfill', 'write_block'] as const)(
+    '%s: an entry above the head was deleted → unknown, and the node is damaged until its stream is set aside',
+    async (script) => {
+      const fill = { owner: R, epoch: 5, nonce: 'rec-1' };
+      await subject.interfere('stray');
+      await subject.interfere('tail-cut');
+      expect(await ask(recover(recoveryExpectation(await view())), NEXT)).toBe('accepted');
+      if (script === 'write_block')
+        await ask({ script: 'admit', ...fill, ttlMs: TTL, head: 2, headHash: two.hash }, NEXT);
+      const append: NodeCall = { script, ...fill, ttlMs: TTL, mode: 'append', block: three, entryEpoch: 1 };
+      expect(await ask(append, NEXT)).toMatch(/^unknown .*half done/);
+      expect(await view()).toMatchObject({ head: 2, length: 3 });
+      expect(await ask(append, NEXT)).toBe('NOT_ADMITTED {"why":"damaged"}');
+      const anew = recover(recoveryExpectation(await view()), { nonce: 'rec-2', keep: false, facts: NONE });
+      expect(await ask(anew, NEXT)).toBe('accepted');
+      expect(await ask({ script: 'backfill', ...fill, nonce: 'rec-2', block: one, entryEpoch: 1 }, NEXT)).toBe(
+        'accepted {"head":1}',
+      );
+    },
+  );
+
   test('recover_node: anything else than the plan saw → refused, nothing changes', async () => {
     const before = await view();
     const seen = recoveryExpectation(before);

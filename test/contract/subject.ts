@@ -4,7 +4,15 @@ import { Redis } from 'ioredis';
 import { keysOf } from '../../src/adapters/redis/keys.js';
 import { RedisNode } from '../../src/adapters/redis/node.js';
 import type { ClusterIdentity, NodePort } from '../../src/core/ports/ports.js';
-import { MemoryNode, MemoryServer, wipe, type MemoryNodeState, type Mutant } from '../support/memory/memory-node.js';
+import {
+  addStrayEntry,
+  deleteEntries,
+  MemoryNode,
+  MemoryServer,
+  wipe,
+  type MemoryNodeState,
+  type Mutant,
+} from '../support/memory/memory-node.js';
 import { startRedis } from '../support/servers/redis-server.js';
 
 export const IDENTITY: ClusterIdentity = { cluster: 'c1.1', lane: '' };
@@ -26,6 +34,8 @@ export type Mishap =
   | 'tail-cut'
   /** The oldest entry is gone. */
   | 'hole'
+  /** Somebody added an entry that is no block. */
+  | 'stray'
   /** Somebody deleted the configuration in the record, or wrote one that nobody can read. */
   | 'config-lost'
   | 'config-odd';
@@ -65,10 +75,13 @@ export function afflict(state: MemoryNodeState, mishap: Mishap): void {
       state.epoch = null;
       break;
     case 'tail-cut':
-      state.entries.pop();
+      deleteEntries(state, -1);
       break;
     case 'hole':
-      state.entries.shift();
+      deleteEntries(state, 0);
+      break;
+    case 'stray':
+      addStrayEntry(state);
       break;
     case 'config-lost':
       if (state.record !== null) state.record.config = '';
@@ -152,6 +165,9 @@ export async function redisSubject(persist: 'none' | 'always' = 'none', shortcut
           break;
         case 'config-odd':
           if (await admin.exists(keys.admission)) await admin.hset(keys.admission, 'config', ODD);
+          break;
+        case 'stray':
+          await admin.xadd(keys.stream, '*', 'note', 'by hand');
           break;
         case 'tail-cut':
         case 'hole': {

@@ -31,8 +31,10 @@ import { termLogDigest } from '../../../src/core/format/node-records/term-record
 import { whyNewer } from '../../../src/core/format/node-records/node-record.js';
 import { compareVersions, whyStray, type Version } from '../../../src/core/protocol/configuration.js';
 import {
+  addStrayEntry,
   emptyNodeState,
   freshRecord,
+  isIdAbove,
   type MemoryEntry,
   type MemoryNodeState,
   type MemoryRecord,
@@ -79,7 +81,7 @@ const NONCES_KEPT = 16;
 
 type AnyReply = NodeReply<unknown>;
 
-/** Runs one script on `state` at the node's time `nowMs`. Never throws, and never answers unknown. */
+/** Runs one script on `state` at the node's time `nowMs`. Never throws. */
 export function applyCall<C extends NodeCall>(
   state: MemoryNodeState,
   call: C,
@@ -382,7 +384,20 @@ function setHead(record: MemoryRecord, height: Height, epoch: Epoch, hash: Hash)
 
 function setAside(s: MemoryNodeState, nonce: string): void {
   if (s.entries.length > 0) s.aside = { nonce, entries: s.entries };
+  deleteStream(s);
+}
+
+function deleteStream(s: MemoryNodeState): void {
   s.entries = [];
+  s.deletedId = null;
+}
+
+/** lua/common/deleted_ids.lua. */
+function failIfIdIsUsed(s: MemoryNodeState, height: Height, epoch: Epoch): NodeReply<never> | null {
+  if (isIdAbove({ height, epoch }, s.deletedId)) return null;
+  addStrayEntry(s);
+  const cause = 'ERR half done: the stream refuses new blocks, because an entry above its head was deleted';
+  return { outcome: 'unknown', step: 'reply', cause, alarm: true };
 }
 
 type Call<S extends NodeCall['script']> = Extract<NodeCall, { script: S }>;
@@ -537,6 +552,8 @@ function writeBlock(
     if (block.parent !== record.headHash) {
       return refused('PARENT_MISMATCH', { head: record.head, epoch: record.headEpoch, hash: record.headHash });
     }
+    const used = failIfIdIsUsed(s, height, entryEpoch);
+    if (used !== null) return used;
     if (call.trim !== undefined) trim(s, record, call.trim.to, call.trim.hash);
     s.entries.push(entryOf(block, entryEpoch, call.owner));
     setHead(record, height, entryEpoch, block.hash);
@@ -544,7 +561,12 @@ function writeBlock(
     const there = s.entries[height - record.floor - 1] as MemoryEntry;
     if (there.hash !== block.hash) return refused('CONFLICT', { epoch: there.epoch, hash: there.hash });
   } else if (record.headHash === block.hash) {
-    if (record.headEpoch < entryEpoch) replaceHead(s, record, block, entryEpoch, call.owner);
+    if (s.entries.at(-1)?.height !== height) return NOT_ADMITTED.damaged as Refused;
+    if (record.headEpoch < entryEpoch) {
+      const used = failIfIdIsUsed(s, height, entryEpoch);
+      if (used !== null) return used;
+      replaceHead(s, record, block, entryEpoch, call.owner);
+    }
   } else {
     if (record.headEpoch === entryEpoch) return refused('CONFLICT', { epoch: record.headEpoch, hash: record.headHash });
     if (record.headEpoch > entryEpoch || call.mode === 'append' || mutant.noSupersede) {
@@ -552,9 +574,12 @@ function writeBlock(
       return refused('HEIGHT_EXISTS', { epoch: record.headEpoch, hash: record.headHash });
     }
     const there = s.entries[s.entries.length - 1] as MemoryEntry;
-    if (there.parent !== block.parent) return refused('CONFLICT', { epoch: there.epoch, hash: there.hash });
+    if (there.parent !== block.parent) return refused('CONFLICT', { epoch: record.headEpoch, hash: record.headHash });
+    if (there.hash !== record.headHash) return NOT_ADMITTED.damaged as Refused;
     const orphans = s.orphans.length < ORPHANS_KEPT ? s.orphans : s.orphans.slice(1);
     s.orphans = [...orphans, { entry: there, supersededBy: block.hash, atMs: now }];
+    const used = failIfIdIsUsed(s, height, entryEpoch);
+    if (used !== null) return used;
     orphan = there.hash;
     replaceHead(s, record, block, entryEpoch, call.owner);
   }
@@ -613,7 +638,7 @@ function bootstrapPrepare(
 }
 
 function hasFormerKeys(s: MemoryNodeState): boolean {
-  return s.lock !== null || s.epoch !== null || s.entries.length > 0 || s.orphans.length > 0;
+  return s.lock !== null || s.epoch !== null || s.entries.length > 0 || s.deletedId !== null || s.orphans.length > 0;
 }
 
 function bootstrapCommit(
@@ -690,7 +715,7 @@ function beginAdmission(
     streamAgrees(s, record);
   if (keeps) {
     // the stream stays as it is
-  } else if (record !== null && record.pending !== '' && !record.pending.startsWith('bootstrap:')) s.entries = [];
+  } else if (record !== null && record.pending !== '' && !record.pending.startsWith('bootstrap:')) deleteStream(s);
   else setAside(s, call.nonce);
   const used = record?.usedNonces ?? [];
   const challenge = challengeOf(s);
@@ -841,6 +866,8 @@ function backfill(s: MemoryNodeState, call: Call<'backfill'>): Reply<'backfill'>
   if (block.parent !== record.headHash) {
     return refused('PARENT_MISMATCH', { head: record.head, epoch: record.headEpoch, hash: record.headHash });
   }
+  const used = failIfIdIsUsed(s, height, entryEpoch);
+  if (used !== null) return used;
   s.entries.push(entryOf(block, entryEpoch, `${call.owner}+copy`));
   setHead(record, height, entryEpoch, block.hash);
   return accepted(s, { head: height });
@@ -1203,7 +1230,7 @@ function present(chosen: MemoryEntry[], withData: boolean): EntriesRead {
   for (const entry of chosen) {
     read.lastId = entryId(entry);
     // Only a reader with the payload can see a wrong hash. Scripts and header reads cannot.
-    if (entry.damage !== '' && withData) {
+    if (entry.damage !== '' && (withData || entry.isStray)) {
       read.damaged.push({ id: entryId(entry), height: entry.height, why: entry.damage });
       continue;
     }

@@ -14,7 +14,11 @@ export interface MemoryEntry {
   readonly data: Uint8Array;
   /** Why a reader that checks the entry must call it damaged, or ''. Scripts cannot see it. */
   readonly damage: string;
+  /** It lacks the fields of a block, so a read without payloads shows the damage too. */
+  readonly isStray?: true;
 }
+
+export type EntryId = Pick<MemoryEntry, 'height' | 'epoch'>;
 
 interface MemoryLock {
   readonly owner: Owner;
@@ -71,6 +75,8 @@ export interface MemoryNodeState {
   record: MemoryRecord | null;
   /** The block stream, oldest first. */
   entries: MemoryEntry[];
+  /** The highest id that was deleted by hand. Redis refuses ids up to it for as long as the stream's key exists. */
+  deletedId: EntryId | null;
   orphans: readonly { readonly entry: MemoryEntry; readonly supersededBy: Hash; readonly atMs: number }[];
   /** The newest stream that was set aside. */
   aside: { readonly nonce: string; readonly entries: readonly MemoryEntry[] } | null;
@@ -102,6 +108,8 @@ export interface MemoryNodeState {
   processes?: MemoryNodeState;
 }
 
+const STRAY_HEIGHT = Date.UTC(2030, 0, 1);
+
 /** A server without any key of `seq`. */
 export function emptyNodeState(runId: string, lives = 0): MemoryNodeState {
   return {
@@ -111,6 +119,7 @@ export function emptyNodeState(runId: string, lives = 0): MemoryNodeState {
     epoch: null,
     record: null,
     entries: [],
+    deletedId: null,
     orphans: [],
     aside: null,
     hold: null,
@@ -207,6 +216,7 @@ export function cloneNodeState(s: MemoryNodeState): MemoryNodeState {
             ...(r.movedTo === undefined ? {} : { movedTo: r.movedTo }),
           },
     entries: s.entries.slice(),
+    deletedId: s.deletedId,
     orphans: s.orphans,
     aside: s.aside,
     hold: s.hold,
@@ -229,6 +239,23 @@ export function cloneNodeState(s: MemoryNodeState): MemoryNodeState {
     founding: s.founding,
     locks: s.locks,
   };
+}
+
+export function isIdAbove(one: EntryId, other: EntryId | null | undefined): boolean {
+  return !other || one.height > other.height || (one.height === other.height && one.epoch > other.epoch);
+}
+
+/** XDEL or XTRIM. `start` and `count` are those of `splice`. */
+export function deleteEntries(s: MemoryNodeState, start: number, count = 1): void {
+  const last = s.entries.splice(start, count).at(-1);
+  if (last && isIdAbove(last, s.deletedId)) s.deletedId = { height: last.height, epoch: last.epoch };
+}
+
+/** XADD with the id `*`, which Redis takes from its clock. */
+export function addStrayEntry(s: MemoryNodeState): void {
+  const height = Math.max(STRAY_HEIGHT, s.entries.at(-1)?.height ?? 0, s.deletedId?.height ?? 0) + 1;
+  const fields = { hash: '', parent: '', timestamp: 0, owner: '', data: new Uint8Array() };
+  s.entries.push({ height, epoch: 0, ...fields, damage: 'field height is missing', isStray: true });
 }
 
 /** FLUSHALL: every key is gone, and the process goes on. */

@@ -169,7 +169,7 @@ export class FastAppend {
         if (!isOk(answers[at]) || !isOk(answers[at + WATCHING - 1])) this.scriptsOnly = true;
         else if (
           sent === this.sent &&
-          (ending === undefined ? isAccepted(answers[count - 1]) : Array.isArray(answers[EXEC]))
+          (ending === undefined ? isAccepted(answers[count - 1]) : hasAppended(answers[EXEC]))
         )
           this.watched = readState(answers, at + 1, ending?.record.names);
         return answers;
@@ -196,6 +196,11 @@ function accepted({ block, epoch }: WriteCall, watched: WatchedState, ran: unkno
       `ERR half done: ${ran.find((one) => one instanceof ReplyError)?.message ?? 'the lock was gone'}`,
     );
   return ['accepted', watched.record.kept['incarnation'], String(block.height)];
+}
+
+/** The other commands of a transaction run although Redis refuses its XADD (lua/common/deleted_ids.lua). */
+function hasAppended(ran: unknown): boolean {
+  return Array.isArray(ran) && Buffer.isBuffer(ran[1]);
 }
 
 function isAccepted(reply: unknown): boolean {

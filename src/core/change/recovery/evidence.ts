@@ -41,6 +41,10 @@ export interface NodeEvidence {
   /** Null when it has nothing usable. `why` says what is wrong. */
   chain: Chain | null;
   why: string;
+  /** Why its stream must not be kept. `chain` then has its intact blocks, linked by the blocks of other nodes. */
+  damage?: string | undefined;
+  /** An unfinished recovery has marked it and has appended nothing, perhaps because Redis refuses the ids. */
+  mayRefuseBlocks?: boolean;
   /** The agreed address is another name of the same server process. */
   isAlsoAtAgreed?: boolean;
 }

@@ -7,19 +7,23 @@ import type { BlockSource } from '../../block-source/block-source.js';
 import type { Height } from '../../protocol/types.js';
 import { recoverySource } from './damaged-blocks.js';
 import { hashAt } from './evidence.js';
+import type { Gathered } from './gather.js';
 import type { RecoveryPlan } from './plan.js';
 import type { StoreBlocks } from './read-store.js';
 
 /** Call it before any node is marked. Throws BlockUnavailable. */
 export async function prepareFillSource(
   plan: RecoveryPlan,
-  blocks: StoreBlocks,
+  { blocks, nodes }: Gathered,
   readers: readonly NodePort[],
   counter: ProgressCounter,
 ): Promise<BlockSource> {
   const preferred = [plan.source.store, plan.source.node];
   const source = recoverySource(blocks, readers, preferred);
-  if ([...blocks.values()].every(({ fetch }) => fetch === undefined)) return source;
+  const emptiesBlocks = plan.nodes.some(
+    ({ id, action }) => action === 'refill' && nodes.some((node) => node.id === id && node.view?.length),
+  );
+  if (!emptiesBlocks && [...blocks.values()].every(({ fetch }) => fetch === undefined)) return source;
   const ranges = findVolatileRanges(plan, blocks);
   const saved = new Map<Height, CommittedBlock>();
   for (const { from, to } of ranges) counter.expect(to - from + 1);

@@ -8,7 +8,7 @@ import type { Presence } from '../../protocol/types.js';
 import { recoverySource, replaceDamagedBlocks } from './damaged-blocks.js';
 import { topOf, type Evidence, type NodeEvidence, type StoreEvidence } from './evidence.js';
 import { headEvidence, leastRetention, withAnnounced, type KnownStore, type ReadHere } from './known-stores.js';
-import { nodeEvidence, runIdAt, type NodeReading } from './read-node.js';
+import { readNodes, runIdAt, type NodeReading } from './read-node.js';
 import {
   localStoreEvidence,
   headOf,
@@ -112,7 +112,7 @@ async function askStores(
 }
 
 async function gatherNodes(options: GatherOptions): Promise<NodeEvidence[]> {
-  const shown = await Promise.all(options.nodes.map((node) => nodeEvidence(node, options)));
+  const shown = await readNodes(options.nodes, options);
   const configuration = newest(...shown.map(({ view }) => view?.config ?? ''));
   return Promise.all(
     shown.map(async (node, at) => {

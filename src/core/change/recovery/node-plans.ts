@@ -48,7 +48,7 @@ export function planNodes(
     const node = ours.find(({ id }) => id === asked.id);
     if (node === undefined) return leftOut(asked);
     const own = candidates.find(({ id, store }) => id === node.id && store === undefined);
-    const judged = compareNodeChain(node, own, yardstick);
+    const judged = refillIfDamaged(node, compareNodeChain(node, own, yardstick));
     const isHarmless = isBeingFilled(node.view) && enoughRemember && judged.doubt?.kind === 'gap';
     // Filling it from its own head would overfill it.
     const isTooLow = judged.action === 'fill' && topOf(own!.chain).height < chain.floor;
@@ -60,6 +60,23 @@ export function planNodes(
       other: judged.isOtherChain ? own : undefined,
     };
   });
+}
+
+/** Redis refuses the ids of deleted entries, so a stream that may have lost its end is never appended to. */
+function refillIfDamaged(node: AnsweringNode, compared: NodeChainComparison): NodeChainComparison {
+  const { damage, chain, mayRefuseBlocks, view } = node;
+  if (damage === undefined || chain === null) {
+    // Without its record, nothing says where the stream ended.
+    const isSuspect = compared.action === 'fill' && (mayRefuseBlocks === true || view.headHash === '');
+    return isSuspect ? { ...compared, action: 'refill' } : compared;
+  }
+  const text = `has a damaged stream (${damage})`;
+  return {
+    ...compared,
+    action: 'refill',
+    finding: `${compared.finding}; it ${text}`,
+    doubt: compared.doubt ?? doubt('gap', text),
+  };
 }
 
 function leftOut({ id, url, view, why }: NodeEvidence): { plan: NodePlan; doubt: Doubt } {

@@ -1,13 +1,14 @@
 // Carries a recovery out (docs/PROTOCOL.md section 8): mark every node with the next generation, fill missing blocks,
 // admit, verify. Marks come first, on every node of the plan. So of two recoveries at most one goes on. Once a quorum
 // is marked, no term of the old generation can commit. After an interruption the next run plans from what it finds, and
-// goes on to a generation of its own.
+// goes on to a generation of its own. A node that fails after the marks is left to the leader, while a quorum remains.
 import { asDryRun } from '../../errors/given-step.js';
 import type { GivenStep } from '../../errors/steps.js';
 import { EXIT, SeqError } from '../../errors/errors.js';
 import type { Clock, NodePort, Random } from '../../ports/ports.js';
 import { ProgressCounter, type BeginPhase } from '../../text/progress.js';
 import { configurationText } from '../../protocol/configuration.js';
+import { quorumOf } from '../../timings/config.js';
 import { describeReply } from '../../protocol/describe.js';
 import type { Block, NodeCall, NodeReply, NodeView, ReplyTo } from '../../protocol/types.js';
 import { bounded } from '../../nodes/ask-all.js';
@@ -18,7 +19,7 @@ import { prepareFillSource } from './fill-source.js';
 import type { Gathered } from './gather.js';
 import type { NodePlan } from './node-plans.js';
 import type { RecoveryDecision, RecoveryPlan } from './plan.js';
-import { RECOVERY_NONCE } from './stand-ins.js';
+import { RECOVERY_NONCE, RECOVERY_OWNER } from './stand-ins.js';
 
 const BATCH = 32;
 const BATCH_BYTES = 4 * 1024 * 1024;
@@ -48,9 +49,9 @@ export async function carryOut(
   plan: RecoveryPlan,
   gathered: Gathered,
   options: RecoverOptions,
-): Promise<{ admitted: string[] }> {
+): Promise<{ admitted: string[]; warnings: string[] }> {
   const { nodes, random, step } = options;
-  const owner = `recover/${random.hex(8)}`;
+  const owner = `${RECOVERY_OWNER}${random.hex(8)}`;
   const nonce = `${RECOVERY_NONCE}${random.hex(8)}`;
   const work = plan.nodes
     .filter((one) => one.action !== 'left-out')
@@ -69,12 +70,12 @@ export async function carryOut(
 
   const readers = options.readers.filter(({ id }) => named.has(id));
   const fetched = new ProgressCounter(options.beginPhase?.('fetched', 'blocks'));
-  const source = await prepareFillSource(plan, gathered.blocks, readers, fetched).catch((error: unknown) => {
+  const source = await prepareFillSource(plan, gathered, readers, fetched).catch((error: unknown) => {
     throw error instanceof BlockUnavailable ? brokenOff(options, [describeUnavailable(error)], true) : error;
   });
 
   step('writing the new cluster id (generation) to every node');
-  await everywhere(work, options, 'marked', async ({ one, node }) => {
+  await markAll(work, options, async ({ one, node }) => {
     const reply = await once(
       node,
       {
@@ -92,16 +93,19 @@ export async function carryOut(
     return reply;
   });
 
+  const remaining = new RemainingNodes(work, quorumOf(plan.configuration.members.length), options);
   const filled = new ProgressCounter(options.beginPhase?.('wrote', 'blocks'));
   for (const { one } of work) filled.expect(plan.top.height - one.fillFrom + 1);
   for (const { one, node } of work) {
     if (one.action === 'keep') continue;
     step(`filling ${one.id}`);
-    await fill({ one, node, by: { ...by, ...challenges.get(one.id) } }, { plan, source, options }, filled);
+    const target = { one, node, by: { ...by, ...challenges.get(one.id) } };
+    const failure = await fill(target, { plan, source, options }, filled);
+    if (failure !== undefined) remaining.leaveOut([{ id: one.id, reason: failure }], []);
   }
   step('admitting every node');
   const { height: head, hash: headHash } = plan.top;
-  await everywhere(work, options, 'admitted', async ({ one, node }): Promise<NodeReply<unknown>> => {
+  await remaining.each('admitted', async ({ one, node }): Promise<NodeReply<unknown>> => {
     const answered = challenges.get(one.id);
     const reply = await again(node, { script: 'admit', ...by, ...answered, ttlMs: LOCK_MS, head, headHash }, options);
     // After a lost reply the call is made again. The verification shows whether the first call ran.
@@ -113,11 +117,11 @@ export async function carryOut(
   const { hold } = options;
   if (hold === 'lifted') await Promise.all(work.map(({ node }) => again(node, { script: 'clear_hold' }, options)));
   else if (hold)
-    await everywhere(work, options, 'put on hold', ({ node }) => again(node, { script: 'set_hold', ...hold }, options));
+    await remaining.each('put on hold', ({ node }) => again(node, { script: 'set_hold', ...hold }, options));
   await Promise.all(work.map(({ node }) => again(node, { script: 'release_lock', owner }, options)));
 
   step('verifying every node');
-  await everywhere(work, options, 'verified', async ({ node }) => {
+  await remaining.each('verified', async ({ node }) => {
     const reply = await again(node, { script: 'inspect' }, options);
     if (reply.outcome !== 'accepted') return reply;
     const view: NodeView = reply.value;
@@ -139,7 +143,10 @@ export async function carryOut(
           },
         };
   });
-  return { admitted: work.map(({ one }) => one.id) };
+  return {
+    admitted: remaining.work.map(({ one }) => one.id),
+    warnings: remaining.failures.map((reason) => `${reason}; the recovery left this node for the leader to re-admit`),
+  };
 }
 
 /**
@@ -154,12 +161,12 @@ export async function handToLeader(
   const { random, nodes } = options;
   const facts = { head: 0, headEpoch: 0, headHash: genesis, floor: 0, floorHash: genesis };
   const work = decision.rejoin.map((one) => ({ one, node: nodes.find((node) => node.id === one.id) as NodePort }));
-  await everywhere(work, options, 'marked', ({ one, node }) =>
+  await markAll(work, options, ({ one, node }) =>
     once(
       node,
       {
         script: 'recover_node',
-        owner: `recover/${random.hex(8)}`,
+        owner: `${RECOVERY_OWNER}${random.hex(8)}`,
         nonce: `${RECOVERY_NONCE}${random.hex(8)}`,
         epoch: one.epoch,
         expect: one.expect,
@@ -173,6 +180,7 @@ export async function handToLeader(
   return decision.rejoin.map((one) => one.id);
 }
 
+/** Resolves with the reason if the node fails. */
 async function fill(
   {
     one,
@@ -181,15 +189,16 @@ async function fill(
   }: { one: NodePlan; node: NodePort; by: { owner: string; epoch: number; nonce: string; challenge?: string } },
   { plan, source, options }: { plan: RecoveryPlan; source: BlockSource; options: RecoverOptions },
   filled: ProgressCounter,
-): Promise<void> {
+): Promise<string | undefined> {
   for (let from = one.fillFrom; from <= plan.top.height;) {
     const blocks = await blocksFrom(from, plan, source, options);
     const replies = await node.backfill({ ...by, ttlMs: LOCK_MS, mode: 'repair', blocks }, 10_000);
     const bad = replies.find((reply) => reply.outcome !== 'accepted');
-    if (bad) throw brokenOff(options, [`${one.id} could not be backfilled at height ${from}: ${describeReply(bad)}`]);
+    if (bad) return `${one.id} could not be backfilled at height ${from}: ${describeReply(bad)}`;
     from += blocks.length;
     filled.advance(blocks.length);
   }
+  return undefined;
 }
 
 /** The next blocks of the chain with their payloads, checked against the plan's hashes. */
@@ -224,24 +233,68 @@ function describeUnavailable({ height, message }: BlockUnavailable): string {
   return `block ${height} can no longer be read from any node or store (${message})`;
 }
 
-async function everywhere<W extends { node: NodePort }>(
-  work: W[],
-  options: RecoverOptions,
+type NodeAction<W> = (each: W) => Promise<NodeReply<unknown>>;
+
+interface NodeFailure {
+  id: string;
+  reason: string;
+}
+
+async function runOnAll<W extends { node: NodePort }>(
+  work: readonly W[],
   what: string,
-  act: (each: W) => Promise<NodeReply<unknown>>,
+  act: NodeAction<W>,
+): Promise<{ replies: NodeReply<unknown>[]; done: string[]; failed: NodeFailure[] }> {
+  const answers = await Promise.all(work.map(async (each) => ({ id: each.node.id, reply: await act(each) })));
+  return {
+    replies: answers.map(({ reply }) => reply),
+    done: answers.flatMap(({ id, reply }) => (reply.outcome === 'accepted' ? id : [])),
+    failed: answers.flatMap(({ id, reply }) =>
+      reply.outcome === 'accepted' ? [] : { id, reason: `${id} was not ${what}: ${describeReply(reply)}` },
+    ),
+  };
+}
+
+/** No node may fail here. One that has changed since the plan may hold a block that the plan lacks. */
+async function markAll<W extends { node: NodePort }>(
+  work: readonly W[],
+  options: RecoverOptions,
+  mark: NodeAction<W>,
 ): Promise<void> {
-  const replies = await Promise.all(work.map(async (each) => ({ id: each.node.id, reply: await act(each) })));
-  const failed = replies.filter(({ reply }) => reply.outcome !== 'accepted');
-  const done = replies.filter(({ reply }) => reply.outcome === 'accepted').map(({ id }) => id);
-  if (what === 'marked') rejectIfDenied(replies.map(({ reply }) => reply));
+  const { replies, done, failed } = await runOnAll(work, 'marked', mark);
+  rejectIfDenied(replies);
   options.changed(done);
-  if (failed.length > 0)
-    throw brokenOff(
-      options,
-      failed.map(({ id, reply }) => `${id} was not ${what}: ${describeReply(reply)}`),
-      what === 'marked' && done.length === 0 && failed.every(({ reply }) => reply.outcome === 'refused'),
-      done,
-    );
+  if (failed.length === 0) return;
+  const reasons = failed.map(({ reason }) => reason);
+  throw brokenOff(
+    options,
+    reasons,
+    replies.every(({ outcome }) => outcome === 'refused'),
+    done,
+  );
+}
+
+/** The marked nodes that have not failed since. Invariant: they are a quorum, or the recovery has thrown. */
+class RemainingNodes<W extends { node: NodePort }> {
+  readonly failures: string[] = [];
+
+  constructor(
+    public work: readonly W[],
+    private readonly quorum: number,
+    private readonly options: RecoverOptions,
+  ) {}
+
+  async each(what: string, act: NodeAction<W>): Promise<void> {
+    const { done, failed } = await runOnAll(this.work, what, act);
+    if (failed.length > 0) this.leaveOut(failed, done);
+  }
+
+  /** `done`: the nodes on which the failed step has succeeded. */
+  leaveOut(failed: readonly NodeFailure[], done: string[]): void {
+    this.failures.push(...failed.map(({ reason }) => reason));
+    this.work = this.work.filter(({ node }) => !failed.some(({ id }) => id === node.id));
+    if (this.work.length < this.quorum) throw brokenOff(this.options, this.failures, false, done);
+  }
 }
 
 function once<C extends NodeCall>(node: NodePort, call: C, { limitMs, clock }: RecoverOptions): Promise<ReplyTo<C>> {

@@ -429,7 +429,7 @@ async function recoverLane(
     return { warnings: [] };
   }
   const { plan } = decision;
-  await carryOut(plan, evidence, options);
+  const { warnings } = await carryOut(plan, evidence, options);
   const abandoned = plan.gap ? `; abandoned ${blocksText(plan.top.height + 1, plan.gap.head)}` : '';
   const record = {
     what: 'cluster recover',
@@ -438,7 +438,8 @@ async function recoverLane(
     outcome: 'recovered',
     plan: plan.digest,
   };
-  return { warnings: await auditChange({ ...access, nodes: options.nodes, operator, reason }, record) };
+  const unaudited = await auditChange({ ...access, nodes: options.nodes, operator, reason }, record);
+  return { warnings: [...warnings, ...unaudited] };
 }
 
 function plansOf(lanes: readonly LaneOutcome<LaneDecision>[]): (RecoveryPlan & { lane: string })[] {

@@ -35,3 +35,5 @@ export function whyStandIn(node: Answering, configuration: Configuration | null)
 
 /** Marks of recoveries. A recovery that was interrupted has named its mark for nodes that it did not reach. */
 export const RECOVERY_NONCE = 'rec-';
+/** The start of the owner of the entries that a recovery writes. */
+export const RECOVERY_OWNER = 'recover/';

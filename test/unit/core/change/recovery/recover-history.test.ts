@@ -80,7 +80,7 @@ test.each([
 
 test('the only store stops when the nodes are marked → they are filled all the same', async () => {
   const { apply, sequencer } = await stage({});
-  expect(await apply(() => void (sequencer.isGone = true))).toEqual({ admitted: NODES });
+  expect(await apply(() => void (sequencer.isGone = true))).toEqual({ admitted: NODES, warnings: [] });
 });
 
 test('the only store stops before the nodes are marked → nothing is changed, and the plan stays valid', async () => {
@@ -88,5 +88,5 @@ test('the only store stops before the nodes are marked → nothing is changed, a
   sequencer.isGone = true;
   await expect(apply()).rejects.toMatchObject({ code: 'PLAN_STALE', changed: 'nothing' });
   sequencer.isGone = false;
-  expect(await apply()).toEqual({ admitted: NODES });
+  expect(await apply()).toEqual({ admitted: NODES, warnings: [] });
 });

@@ -59,7 +59,7 @@ function node(id: string, text: string): NodeEvidence {
   const head = Number(second ?? first);
   return {
     ...base,
-    view,
+    view: { ...view, headHash: hash(head, fork) },
     chain: chain(head, fork!, Number(epoch ?? 1), second === undefined ? 0 : Number(first), Number(from ?? head)),
   };
 }
