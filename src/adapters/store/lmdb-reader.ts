@@ -145,8 +145,7 @@ function longerOf(a: Chain, b: Chain, dir: string): Chain {
 }
 
 /** The chain of `lane`. Without a lane, a store of a single lane gives that one. Throws as `openStoreFolder`. */
-export function openStoreReader(dir: string, lane = DEFAULT_LANE): StoreReader {
-  const folder = openStoreFolder(dir);
+export function openStoreReader(dir: string, lane = DEFAULT_LANE, folder = openStoreFolder(dir)): StoreReader {
   const chain = folder.chainOf(lane === DEFAULT_LANE && folder.lanes.length === 1 ? folder.lanes[0]! : lane);
   if (chain !== undefined) return { ...chain, close: () => folder.close() };
   void folder.close();

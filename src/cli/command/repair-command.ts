@@ -48,13 +48,15 @@ export const REPAIR_FLAGS = {
     multiple: true,
     multipleNonGreedy: true,
     helpValue: 'URL',
-    description:
-      "also check which conflicting block this sequencer's store holds (repeat; known sequencers are " +
-      'always checked)',
+    description: 'also ask this sequencer for missing or conflicting blocks (repeat; known ones are always asked)',
   }),
   store: Flags.directory({
     helpValue: 'DIR',
-    description: 'also check which conflicting block this local store directory holds',
+    description: 'also read missing or conflicting blocks from this local store directory',
+  }),
+  backup: Flags.string({
+    helpValue: 'TARGET',
+    description: 'also read missing or conflicting blocks from this backup: a directory, or s3://BUCKET[/PREFIX]',
   }),
   ...CALLER_FLAGS,
   'without-store': completes(
@@ -77,6 +79,7 @@ export interface RepairFlags {
   'choose-block'?: string[] | undefined;
   peer?: string[] | undefined;
   store?: string | undefined;
+  backup?: string | undefined;
   'without-store'?: string[] | undefined;
   'dry-run'?: boolean | undefined;
   'from-bundle'?: string | undefined;
@@ -111,6 +114,9 @@ export abstract class RepairCommand<K extends Kind> extends SeqCommand<K> {
         openArchives({
           lane: cluster.identity.lane,
           store: flags.store,
+          backup: flags.backup,
+          signal: this.signal,
+          machine: this.machine,
           announced: flags['from-bundle'] === undefined ? 'all' : false,
           peers: flags.peer ?? [],
           access: () => this.callerAccess(),

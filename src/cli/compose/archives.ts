@@ -8,6 +8,7 @@ import { readLocal, type LocalArchive, type OfflineRange } from '../../core/read
 import { peerArchives } from '../../core/read/peer-archives.js';
 import type { Archive } from '../../core/read/tail-archive.js';
 import type { CallerAccess } from './caller.js';
+import { thisMachine, type Machine } from './machine.js';
 
 export interface ArchiveOptions {
   /** The store and the address of a process may serve many lanes. */
@@ -24,22 +25,22 @@ export interface ArchiveOptions {
   view: ClusterView;
   onClose: (close: () => Promise<void> | void) => void;
   signal?: AbortSignal;
+  machine?: Machine | undefined;
 }
 
-type Local = Pick<ArchiveOptions, 'lane' | 'store' | 'backup' | 'onClose' | 'signal'>;
+type Local = Pick<ArchiveOptions, 'lane' | 'store' | 'backup' | 'onClose' | 'signal' | 'machine'>;
 
 const PEER_LIMIT_MS = 5000;
 
 /** The store and the backup that were named, each with its range. */
 async function localArchives(options: Local): Promise<LocalArchive[]> {
-  const { lane, store, backup, onClose, signal = new AbortController().signal } = options;
+  const { lane, store, backup, onClose, machine = thisMachine, signal = new AbortController().signal } = options;
   const archives: LocalArchive[] = [];
   if (store !== undefined) {
-    const { openStoreFolder, openStoreReader } = await import('../../adapters/store/lmdb-reader.js');
-    const reader = openStoreReader(store, lane);
+    const { openStoreReader } = await import('../../adapters/store/lmdb-reader.js');
+    const folder = (await machine.storeReader())(store);
+    const reader = openStoreReader(store, lane, folder);
     onClose(() => reader.close());
-    const folder = openStoreFolder(store);
-    await folder.close();
     archives.push({
       name: `the store ${store}`,
       id: store,
@@ -55,7 +56,13 @@ async function localArchives(options: Local): Promise<LocalArchive[]> {
   if (backup !== undefined) {
     const { backupChain, openTarget } = await import('./backups.js');
     const { first, head, read } = await backupChain(await openTarget(backup, signal, onClose), lane);
-    archives.push({ name: `the backup ${backup}`, id: backup, first: () => first, head: () => head, read });
+    archives.push({
+      name: `the backup ${backup}`,
+      id: backup,
+      first: () => first,
+      head: () => head,
+      read: (from, to) => read(from, Math.min(to, head)),
+    });
   }
   return archives;
 }

@@ -21,6 +21,7 @@ export default class RepairVerify extends RepairCommand<'repair.verify'> {
     ...REPAIR_LANES_FLAG,
     peer: REPAIR_FLAGS.peer,
     store: REPAIR_FLAGS.store,
+    backup: REPAIR_FLAGS.backup,
     ...CALLER_FLAGS,
   };
   protected readonly kind = 'repair.verify';

@@ -4,6 +4,7 @@ import { META } from '../../../src/adapters/store/chain-file.js';
 import { laneFile, type Environment } from '../../../src/adapters/store/lmdb/environment.js';
 import { LaneStores } from '../../../src/adapters/store/lane-stores.js';
 import { folderIn } from '../../../src/adapters/store/lmdb-reader.js';
+import { ownerOf } from '../../../src/adapters/store/records/owner-record.js';
 import { readNodeList, readRosterRecord } from '../../../src/adapters/store/records/roster-record.js';
 import { absent, locked } from '../../../src/adapters/store/store-errors.js';
 import type { StoreFolder } from '../../../src/core/ports/store-folder.js';
@@ -103,7 +104,7 @@ export class Disks {
     const home = laneFile(environment, '');
     const { text: roster, isCopy } = readRosterRecord(home) ?? {};
     const records = { roster, isCopy, nodeList: readNodeList(home), restoredAtMs: file.restoredAtMs };
-    return { ...folderIn(environment, dir), ...records, close: async () => undefined };
+    return { ...folderIn(environment, dir), ...records, owner: ownerOf(environment), close: async () => undefined };
   }
 
   snapshotsOf(dir: string, chain: { cluster: string; lane: string }): MemorySnapshots {

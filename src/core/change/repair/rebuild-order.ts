@@ -22,6 +22,7 @@ interface BlockedRebuild {
 export const SUPPLY_BLOCK: readonly NextStep[] = [
   advice('start a sequencer whose store has the block (seq run), and repair again when it is running'),
   seq('repair', { store: blank('DIR') }),
+  seq('repair', { backup: blank('TARGET') }),
 ];
 
 /** A rebuilt node votes and holds every block, so a rebuild never blocks another, and any possible one may be next. */
