@@ -29,6 +29,7 @@ export interface EvidenceNode extends Scanned {
 
 export interface RepairEvidence extends IntactCopies {
   view: ClusterView;
+  lane: string;
   nodes: EvidenceNode[];
   /** The proven committed head. */
   top: { height: Height; hash: Hash };
@@ -161,7 +162,7 @@ async function gatherOnce(options: EvidenceOptions): Promise<RepairEvidence | nu
     ({ kind, height, copies }) =>
       kind === 'conflict' || height >= top.height || copies.some(({ hash }) => hash !== (chain.get(height) ?? hash)),
   );
-  return { ...copies, view, nodes: rows, top, chain, contests, stores: [] };
+  return { ...copies, view, lane: options.lane, nodes: rows, top, chain, contests, stores: [] };
 }
 
 async function withStores(evidence: RepairEvidence, options: EvidenceOptions): Promise<RepairEvidence> {

@@ -87,6 +87,8 @@ export function firstCandidacy(plan: RepairPlan, evidence: RepairEvidence, optio
 export const newOwner = ({ host, random }: RepairTermOptions): string => `repair.${host}/${random.hex(8)}`;
 
 export async function prepare(plan: RepairPlan, evidence: RepairEvidence, options: RepairTermOptions): Promise<Work> {
+  // A conflict leaves its height unproven.
+  for (const { height, hash } of plan.chosen) if (!evidence.chain.get(height)) evidence.chain.set(height, hash);
   // The nodes' records may prove a head that their streams leave pending. The term must propose that one again, too.
   const settles =
     plan.goal.height > evidence.top.height ||

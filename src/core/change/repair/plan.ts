@@ -6,19 +6,19 @@ import { advice, seq, type NextStep } from '../../errors/steps.js';
 import type { ErrorCode } from '../../errors/error-codes.js';
 import { createHash } from 'node:crypto';
 import { quorumOf } from '../../timings/config.js';
-import { SeqError } from '../../errors/errors.js';
 import { incarnationNamed, newest } from '../../protocol/configuration.js';
 import { MAX_EPOCH_LEAP, type Epoch, type Hash, type Height, type NodeView } from '../../protocol/types.js';
 import type { ClusterView, Finding, LeaderRow } from '../../inspect/view/cluster-view.js';
 import { noQuorumText } from '../../inspect/view/findings/quorum.js';
 import { isHeld, saidByAll, standstill } from '../../inspect/view/standstill.js';
+import { deleteEpoch } from '../../inspect/view/nodes/epochs.js';
+import { chooseBlocks, resolveContests, type ChosenBlock, type RepairWish } from './contests.js';
 import { mark, sequencerLeads, type EvidenceNode, type RepairEvidence } from './evidence.js';
 import { streamFindings } from '../../inspect/stream/stream-findings.js';
 import { formatCount, formatHeightRange } from '../../inspect/view/text/words.js';
 import { findObstacles, type RepairObstacle } from './obstacles.js';
 import { lostText, orderRebuilds, SUPPLY_BLOCK } from './rebuild-order.js';
 import type { Contest, Copy } from './scan.js';
-import { refuseSilentStores, type SilentStores } from './store-copies.js';
 import { admissionText } from '../../protocol/refusals.js';
 
 type StepKind =
@@ -75,7 +75,7 @@ export interface RepairPlan {
   /** The head that every node will hold. With a leader it moves on. */
   goal: { height: Height; hash: Hash };
   /** Blocks that a person chose, by height. */
-  chosen: { height: Height; hash: Hash; holders: string[] }[];
+  chosen: ChosenBlock[];
   steps: RepairStep[];
   /** The nodes of the `replace` and `readmit` steps, in the order in which they are rebuilt, one at a time. */
   rebuilds: string[];
@@ -90,46 +90,14 @@ export interface RepairPlan {
   standstill: Finding | null;
 }
 
-export interface RepairWish extends SilentStores {
-  /** Hashes, or their first digits. */
-  choose: readonly string[];
-}
+export type { RepairWish };
 
 export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPlan {
-  const { view, nodes, top, floor } = evidence;
+  const { view, nodes, floor } = evidence;
   const leads = sequencerLeads(view);
   const chosen = chooseBlocks(evidence, wish);
-  const undecidable: Undecidable[] = [];
-  const replaced = new Map<string, { height: Height; why: string }>();
-  let goal = top;
-  let blocked = false;
-  for (const contest of evidence.contests) {
-    const mine = chosen.find((one) => one.height === contest.height);
-    const atHead = nodes.every(
-      (node) => node.view === null || node.view.admission !== 'admitted' || node.view.head <= contest.height,
-    );
-    if (contest.kind === 'conflict' && mine === undefined) {
-      undecidable.push(undecided(contest, evidence));
-      blocked ||= atHead;
-      continue;
-    }
-    const hash = mine?.hash ?? (atHead ? undefined : evidence.chain.get(contest.height)) ?? winner(contest).hash;
-    if (atHead && !leads) {
-      goal = { height: contest.height, hash };
-      continue;
-    }
-    for (const copy of contest.copies) {
-      if (copy.hash !== hash)
-        for (const id of copy.nodes)
-          replaced.set(id, {
-            height: contest.height,
-            why:
-              `it holds block ${copy.hash.slice(0, 8)} at height ${contest.height}, but block ` +
-              `${hash.slice(0, 8)} was chosen`,
-          });
-    }
-  }
-
+  const { goal, conflicts, isHeadUndecided, replaced, rivals } = resolveContests(evidence, chosen);
+  const undecidable = conflicts.map((contest) => undecided(contest, evidence));
   const configuration = newest(...nodes.map((node) => (node.view?.admission === 'admitted' ? node.view.config : '')));
   const counts = ({ id, view: shown }: EvidenceNode): boolean =>
     shown?.admission === 'admitted' &&
@@ -138,7 +106,7 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
   for (const node of nodes) {
     const open = openQuestion(node, view) ?? writtenByHand(node, view);
     if (open !== null) undecidable.push(open);
-    else {
+    else if (replaced.has(node.id) || !rivals.has(node.id)) {
       const step = stepFor(node, {
         quorum: view.quorum,
         isUncommitted: view.pending?.hash === goal.hash && !view.pending.mayBeCommitted,
@@ -155,12 +123,14 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
   }
   // A leader has the head in its store, so a damaged copy of it costs no vote there.
   const isTrusted = ({ id, distrust }: EvidenceNode): boolean =>
-    !replaced.has(id) && (distrust === null || (leads && distrust === 'head'));
+    !replaced.has(id) && !rivals.has(id) && (distrust === null || (leads && distrust === 'head'));
   const voters = nodes.filter((node) => counts(node) && isTrusted(node));
   const possible = possibleSteps(steps, evidence, voters, undecidable);
-  undecidable.push(...possible.withheld);
-  // An undecidable height at the head comes before everything else, because a term would have to decide it.
-  const written = blocked && !leads ? [] : possible.steps;
+  const needsRivals =
+    rivals.size > 0 && nodes.filter((node) => counts(node) && !rivals.has(node.id)).length < view.quorum;
+  if (!needsRivals) undecidable.push(...possible.withheld);
+  else if (conflicts.length === 0) undecidable.push(outvoted(evidence, rivals, undecidable));
+  const written = isHeadUndecided || needsRivals ? [] : possible.steps;
   const hand = handOf(evidence, voters, steps);
   const plan = {
     cluster: view.cluster,
@@ -172,7 +142,8 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
     undecidable,
     obstacles: hand.by === 'leader' ? findObstacles(view, written) : [],
     copiesOnly: evidence.contests.length === 0 && written.every(isCopy),
-    findings: streamFindings(view),
+    // `seq status` reads no payloads, so it takes a corrupt hash or parent for a conflict.
+    findings: streamFindings(view).filter(({ code }) => code !== 'CONFLICT' || evidence.contests.some(isConflict)),
     standstill: saidByAll(view),
   };
   return { digest: digestOf(evidence, plan), ...plan };
@@ -237,17 +208,34 @@ function stepsToQuorum({ view }: RepairEvidence, node: string, open: readonly Un
   return [...(standstill(view)?.next ?? []), START_A_SEQUENCER];
 }
 
+/** Without the rivals no term has a quorum, so none can rebuild them. A recovery can, once they are not admitted. */
+function outvoted(evidence: RepairEvidence, rivals: ReadonlySet<string>, open: readonly Undecidable[]): Undecidable {
+  const nodes = evidence.nodes.filter(({ id }) => rivals.has(id));
+  const names = [...rivals].join(', ');
+  const recovery = [...nodes.map(({ url }) => deleteEpoch(url, evidence.lane)), seq('cluster recover')];
+  return {
+    node: nodes[0]!.id,
+    height: nodes[0]!.view!.head,
+    class: 'outnumbered',
+    why:
+      `the block that was not chosen cannot be removed from ${names}, because the other nodes are no quorum; ` +
+      'delete the epoch key there, which removes the vote, and then recover the cluster',
+    copies: [],
+    stores: [],
+    next: open.length > 0 ? open.flatMap(({ next }) => next) : recovery,
+  };
+}
+
+function isConflict({ kind }: Contest): boolean {
+  return kind === 'conflict';
+}
+
 function isRebuild({ kind }: RepairStep): boolean {
   return kind === 'replace' || kind === 'readmit';
 }
 
 function isCopy({ kind, removes }: RepairStep): boolean {
   return kind === 'backfill' || (kind === 'readmit' && removes === '');
-}
-
-/** A claimant adopts the copy of the highest epoch. With one epoch only, the block with most copies counts. */
-function winner(contest: Contest): Copy {
-  return [...contest.copies].sort((a, b) => b.epoch - a.epoch || b.nodes.length - a.nodes.length)[0] as Copy;
 }
 
 function stepFor(
@@ -440,53 +428,6 @@ function undecided(contest: Contest, evidence: RepairEvidence): Undecidable {
       seq('repair plan', { 'choose-block': hash.slice(0, 16) }),
     ),
   };
-}
-
-function chooseBlocks(evidence: RepairEvidence, wish: RepairWish): RepairPlan['chosen'] {
-  return wish.choose.map((prefix) => {
-    const found = evidence.contests.flatMap((contest) =>
-      contest.copies.filter((copy) => copy.hash.startsWith(prefix.toLowerCase())).map((copy) => ({ contest, copy })),
-    );
-    const next = [seq('repair plan')];
-    if (new Set(found.map(({ copy }) => copy.hash)).size !== 1) {
-      throw new SeqError({
-        code: 'CHOICE_NOT_FOUND',
-        message:
-          `--choose-block ${prefix}: ` +
-          (found.length === 0
-            ? 'no conflicting block has that hash'
-            : 'more than one conflicting block starts with those digits'),
-        why: 'only a block that conflicts with another block at the same height can be chosen',
-        changed: 'nothing',
-        next,
-      });
-    }
-    const { contest, copy } = found[0] as { contest: Contest; copy: Copy };
-    const against = evidence.stores.find(
-      (one) => one.height === contest.height && one.hash !== null && one.hash !== copy.hash,
-    );
-    if (against !== undefined) {
-      throw new SeqError({
-        code: 'CHOICE_REFUSED',
-        message:
-          `${copy.hash.slice(0, 8)} cannot be chosen for height ${contest.height}: ${against.store} holds ` +
-          `${against.hash?.slice(0, 8)} as committed`,
-        why: 'a block in a store was acknowledged to clients, so choosing another one would fork the chain',
-        changed: 'nothing',
-        next: [seq('repair plan', { 'choose-block': against.hash?.slice(0, 16) })],
-      });
-    }
-    const stores = evidence.stores.filter((one) => one.height === contest.height);
-    // A store that holds the block proves that it was acknowledged. The stores of stopped sequencers add nothing then.
-    const isAcknowledged = stores.some(({ hash }) => hash === copy.hash);
-    refuseSilentStores(
-      stores.filter(({ isAbsent }) => !(isAbsent && isAcknowledged)),
-      `${copy.hash.slice(0, 8)} cannot be chosen for height ${contest.height} yet`,
-      wish,
-    );
-    const holders = found.filter((one) => one.copy.hash === copy.hash).flatMap((one) => one.copy.nodes);
-    return { height: contest.height, hash: copy.hash, holders };
-  });
 }
 
 function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[], steps: readonly RepairStep[]): Hand {

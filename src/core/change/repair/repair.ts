@@ -92,7 +92,7 @@ export async function applyRepair(options: RepairOptions): Promise<Repaired> {
       why: 'the repair stopped early; every block that it wrote is complete, and no node is worse off than before',
       changed: done.length > 0 ? 'some' : 'unknown',
       changedNodes: done,
-      next: distinct([...after.obstacles.flatMap(({ next }) => next), seq('repair plan')]),
+      next: distinct([...[...after.obstacles, ...after.undecidable].flatMap(({ next }) => next), seq('repair plan')]),
       retryable: true,
     });
   const blocks = result.nodes.reduce((sum, node) => sum + node.blocks, 0);

@@ -1,8 +1,16 @@
 // Scans the streams of all nodes for a repair (docs/PROTOCOL.md section 9). It yields the committed chain as hashes,
 // what each node lacks or holds instead, and heights with conflicting blocks. Its input is pieces in ascending order.
 // It keeps 32 bytes a height, and one for each node. Pure.
-import { readLedger, type NodeLedger } from '../../protocol/ledger.js';
-import { sequencerOf, type Entry, type Epoch, type Hash, type Height, type NodeView } from '../../protocol/types.js';
+import { readLedger, type HeightVerdict, type NodeLedger } from '../../protocol/ledger.js';
+import {
+  sequencerOf,
+  type DamagedEntry,
+  type Entry,
+  type Epoch,
+  type Hash,
+  type Height,
+  type NodeView,
+} from '../../protocol/types.js';
 import type { Chunk } from '../../inspect/stream/chunks.js';
 
 /** Copies of one block at a contested height. */
@@ -120,12 +128,14 @@ export class RepairScan {
       for (const node of [...verdict.missing, ...verdict.unknown.filter((id) => isRecorded(chunk, id, height))])
         this.damage(node, height, 'there is a hole', 'hole');
       for (const orphan of verdict.orphans) this.orphan(orphan.node, height, orphan, chunk);
-      if (verdict.verdict === 'conflict' || (verdict.evidence === null && verdict.candidates.length > 0)) {
+      const hidden = verdict.verdict === 'conflict' ? undefined : this.findCorruptRival(verdict, chunk);
+      const isConflict = verdict.verdict === 'conflict' || hidden !== undefined;
+      if (isConflict || (verdict.evidence === null && verdict.candidates.length > 0)) {
         this.contests.push({
           height,
-          kind: verdict.verdict === 'conflict' ? 'conflict' : 'pending',
-          why: verdict.why,
-          copies: verdict.candidates.map(({ hash, epoch, nodes }) => ({
+          kind: isConflict ? 'conflict' : 'pending',
+          why: hidden ? `epoch ${hidden.epoch} has two blocks, one of which is corrupt` : verdict.why,
+          copies: [...verdict.candidates, ...(hidden ? [hidden] : [])].map(({ hash, epoch, nodes }) => ({
             hash,
             epoch,
             nodes,
@@ -135,6 +145,23 @@ export class RepairScan {
       }
     }
     this.noteHolders(chunk);
+  }
+
+  /** A corrupt entry whose block, as its successor or the node's record names it, conflicts with an intact one. */
+  private findCorruptRival(
+    { height, damaged, candidates }: HeightVerdict,
+    chunk: Chunk,
+  ): Omit<Copy, 'owner'> | undefined {
+    for (const { node } of damaged) {
+      const { head, headHash } = this.views.get(node)!;
+      const hash =
+        head === height ? headHash : chunk.entries.get(node)?.find((one) => one.height === height + 1)?.parent;
+      const rival = candidates.find(
+        (one) => one.hash !== hash && corruptEntries(chunk, node).some(({ id }) => id === `${height}-${one.epoch}`),
+      );
+      if (hash !== undefined && rival !== undefined) return { hash, epoch: rival.epoch, nodes: [node] };
+    }
+    return undefined;
   }
 
   private noteHolders({ from, to, entries }: Chunk): void {
@@ -204,8 +231,13 @@ export function undamaged(): Scanned {
 }
 
 /** Whether the entry fails its own hash, as opposed to a valid block in the wrong place. */
-function isCorrupt({ ledgers }: Chunk, node: string, height: Height): boolean {
-  return ledgers.some((one) => one.id === node && one.answered && one.damaged.some((bad) => bad.height === height));
+function isCorrupt(chunk: Chunk, node: string, height: Height): boolean {
+  return corruptEntries(chunk, node).some((entry) => entry.height === height);
+}
+
+function corruptEntries({ ledgers }: Chunk, node: string): readonly DamagedEntry[] {
+  const ledger = ledgers.find(({ id }) => id === node);
+  return ledger?.answered ? ledger.damaged : [];
 }
 
 /** Whether the node's record says that it holds this height. The ledger sees only holes between two entries. */
