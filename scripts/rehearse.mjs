@@ -16,6 +16,7 @@ const MODES = {
   '--gaps': 'scenarios/gaps/stories',
   '--transitions': 'scenarios/transitions/stories',
   '--copies': 'rehearsal/copies/stories',
+  '--damage': 'rehearsal/damage/stories',
   '--everyday': 'rehearsal/everyday/stories',
   '--settings': 'scenarios/settings/stories',
 };

@@ -146,6 +146,18 @@ export const RUNS = [
     count: countStories,
   },
   {
+    name: 'rehearsal-damage',
+    title: 'Rehearsal of [damaged nodes](#damaged-nodes) in virtual time',
+    steps: inChunks('scripts/rehearse.mjs --damage --from', 2000, 250),
+    count: countStories,
+  },
+  {
+    name: 'rehearsal-damage-real',
+    title: 'Rehearsal of [damaged nodes](#damaged-nodes) on real processes',
+    steps: inChunks('scripts/rehearse.mjs --damage --real --from', 100, 20),
+    count: countStories,
+  },
+  {
     name: 'rehearsal-gaps',
     title: 'Rehearsal of [gaps](#trimming-and-lost-stores)',
     steps: ['scripts/rehearse.mjs --gaps'],

@@ -26,6 +26,14 @@ export const FAULTS = {
   ],
   // For `--copies`: the rule of release 0.7.0.
   'uncopied-blocks-trimmed': [['lane/copies/second-copy.ts', 'if (this.uncopied.hasBlockLimit)', 'if (true)']],
+  // For `--damage`: the rules of release 0.8.0.
+  'corrupt-entry-costs-vote': [
+    [
+      'change/repair/scan.ts',
+      "if (kind === 'contradiction') scanned.distrust = kind;",
+      "if (kind) scanned.distrust = 'contradiction';",
+    ],
+  ],
   // For `--gaps`.
   'abandoned-store-leads': [['lane/require-on-chain.ts', 'own && hasAbandonedBlocks(', 'false && hasAbandonedBlocks(']],
   'loss-not-stated': [['change/recovery/doubts.ts', "return 'possible';", "return 'none';"]],

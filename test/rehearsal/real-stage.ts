@@ -41,6 +41,7 @@ export class RealStage implements Stage {
   constructor(
     private readonly story: Story,
     private readonly tell?: (line: string) => void,
+    private readonly programFor: (words: readonly string[]) => string | undefined = () => undefined,
   ) {}
 
   /** Leaves no process and no file behind. */
@@ -69,7 +70,7 @@ export class RealStage implements Stage {
 
   seq(words: readonly string[], nodes: string): Running {
     const env = environment(this.home, { ...LENIENT, SEQ_NODE: nodes });
-    const child = spawn(process.execPath, ['--import', PUBLISH, bin, ...words], {
+    const child = spawn(process.execPath, ['--import', PUBLISH, this.programFor(words) ?? bin, ...words], {
       env,
       stdio: ['ignore', 'pipe', 'pipe'],
     });

@@ -12,6 +12,7 @@ import { drawStory, type Story } from './story.js';
 import { WRITTEN_STORIES } from './written-stories.js';
 
 const USAGE = `npm run rehearse -- [--from SEED] [--seeds N] [--only SEED,SEED] [--minutes M] [OPTION…]
+  --damage   plays stories of damaged nodes instead of recoveries
   --everyday plays stories of everyday faults instead of recoveries
   --minutes  begins no story after this time
   --fault    puts a fault of test/rehearsal/faults.mjs back, in virtual time
@@ -91,11 +92,12 @@ export function memoryStages(commands: Commands): StageOf {
   return (story, tell) => new MemoryStage(story, commands, tell);
 }
 
-async function realStages(): Promise<StageOf> {
+/** `programFor` may name another bin/run.js for a command. */
+export async function realStages(programFor?: (words: readonly string[]) => string | undefined): Promise<StageOf> {
   const { RealStage } = await import('./real-stage.js');
   // Only `exit` ends the processes of a story.
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
-  return (story, tell) => new RealStage(story, tell);
+  return (story, tell) => new RealStage(story, tell, programFor);
 }
 
 /** Returns the exit code. */
