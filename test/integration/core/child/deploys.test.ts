@@ -67,7 +67,7 @@ test('deploy: changed logic on an empty store → the history in its backup name
   const { height } = await replicas.submit(a, '5');
   // The nodes carry only the records of these.
   for (let item = 10; item < 30; item++) await replicas.submit(a, `${item}`);
-  const child = [process.execPath, join(root, 'test/support', CHILD)];
+  const child = [process.execPath, join(root, 'test/support/children', CHILD)];
   await until('the history in the backup', async () => {
     const { stdout } = await runSeq(newHome(), ['replay', '--backup', backup, '-o', 'json', '--', ...child]);
     return JSON.parse(stdout).data?.compared.results > 0 || undefined;
@@ -92,7 +92,14 @@ test('deploy: --trust-state from a snapshot → seq replay passes the build that
   expect(await total(replicas, trusted)).toBe(19);
   trusted.child.kill('SIGTERM');
   await once(trusted.child, 'exit');
-  const replay = ['replay', '--store', replicas.store('a'), '--', process.execPath, join(root, 'test/support', CHILD)];
+  const replay = [
+    'replay',
+    '--store',
+    replicas.store('a'),
+    '--',
+    process.execPath,
+    join(root, 'test/support/children', CHILD),
+  ];
   expect([(await runSeq(newHome(), [...replay, ...changed])).code, (await runSeq(newHome(), replay)).code]).toEqual([
     0, 1,
   ]);
