@@ -123,7 +123,7 @@ test.each(ROWS)('%s %s → commits, takeover and exit go on, and status names it
   if (part.read) void call(standby.url, part.read);
   for (const [at, { url }] of [leader, standby, leader].entries()) await commit(url, `new-${at}`);
 
-  const code = fault === 'hangs' ? 'PART_UNRESPONSIVE' : 'PART_DEGRADED';
+  const code = fault === 'hangs' && name !== 'DNS' ? 'PART_UNRESPONSIVE' : 'PART_DEGRADED';
   await until(`${code} for ${part.named}`, async () => {
     const { stdout } = await runSeq(home, ['status', ...flagsOf(nodes), '--node-timeout', '1s', '-o', 'json']);
     const { findings, notices = [] } = JSON.parse(stdout).data;

@@ -13,7 +13,7 @@ import type { BackupCalls } from './backup-calls.js';
 import { FileMirror } from './file-mirror.js';
 import { IoProcess, NoResponse } from './io-process.js';
 import type { Service } from './messages.js';
-import { PartHealth, TICK_MS, type EndCall } from './part-health.js';
+import { PartHealth, TICK_MS, type CallTraits, type EndCall } from './part-health.js';
 import { systemCalls, type SystemCalls } from './system-calls.js';
 
 const FILE_TIMEOUT_MS = 10_000;
@@ -30,13 +30,12 @@ const BULK_EXPECTED_MS = 60_000;
 /** Such a path means another file in another process. It is a pipe from the shell, or a file that is open already. */
 const OWN_DESCRIPTOR = /^\/(dev\/(fd\/|stdin$)|proc\/self\/)/;
 
-interface CallOptions {
+interface CallOptions extends CallTraits {
   process: IoProcess;
   service: Service;
   /** Its name in `seq status`. */
   part: string;
   timeoutMs?: number | undefined;
-  expectedMs?: number;
   /** The code of an error that is a normal outcome. */
   normalCode?: string;
 }
@@ -68,6 +67,7 @@ export class OptionalParts {
       process: this.processes.names,
       service: 'system',
       part: `the DNS lookup of ${host}`,
+      hasFallback: true,
       timeoutMs: NETWORK_TIMEOUT_MS,
     })('lookUp', host);
 
@@ -165,9 +165,9 @@ export class OptionalParts {
   }
 
   private call(options: CallOptions, method: string, args: unknown[]): Promise<unknown> {
-    const { process, service, part, timeoutMs, expectedMs, normalCode } = options;
+    const { process, service, part, timeoutMs, normalCode } = options;
     const isFailure = ({ code }: NodeJS.ErrnoException): boolean => code === undefined || code !== normalCode;
-    const end = this.health.begin(part, expectedMs);
+    const end = this.health.begin(part, options);
     return this.timed(end, process.call({ service, method, args }, timeoutMs), isFailure);
   }
 

@@ -17,6 +17,13 @@ interface PartFacts {
 /** `failure` says why the call has failed. */
 export type EndCall = (failure?: string) => void;
 
+export interface CallTraits {
+  /** This much of the call does not count. */
+  expectedMs?: number;
+  /** The caller works without a response, so silence only degrades the part. */
+  hasFallback?: boolean;
+}
+
 interface Problem {
   kind: 'unresponsive' | 'slow' | 'failing';
   text: string;
@@ -28,9 +35,11 @@ export class PartHealth {
   private readonly pending = new Set<{ part: string; sinceTick: number }>();
   /** By part: what its ended calls have shown. */
   private readonly problems = new Map<string, Problem>();
+  private readonly partsWithFallback = new Set<string>();
 
-  /** `part` completes "… is slow". The first `expectedMs` of the call do not count. */
-  begin(part: string, expectedMs = 0): EndCall {
+  /** `part` completes "… is slow". */
+  begin(part: string, { expectedMs = 0, hasFallback = false }: CallTraits = {}): EndCall {
+    if (hasFallback) this.partsWithFallback.add(part);
     const call = { part, sinceTick: this.ticks + expectedMs / TICK_MS };
     this.pending.add(call);
     return (failure) => {
@@ -55,7 +64,12 @@ export class PartHealth {
     }
     for (const { part, sinceTick } of this.pending)
       if (this.ticks - sinceTick >= UNRESPONSIVE_TICKS) unresponsive.add(part);
-    for (const part of unresponsive) degraded.delete(part);
+    for (const part of unresponsive) {
+      if (this.partsWithFallback.has(part)) {
+        unresponsive.delete(part);
+        degraded.set(part, `${part} gets no response`);
+      } else degraded.delete(part);
+    }
     return { unresponsiveParts: listed([...unresponsive]), degradedParts: listed([...degraded.values()]) };
   }
 

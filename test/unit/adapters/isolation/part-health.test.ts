@@ -22,3 +22,10 @@ test.each<[string, (number | string)[], string | undefined, string | undefined]>
   }
   expect(health.tick()).toEqual({ unresponsiveParts, degradedParts });
 });
+
+test('a silent part that has a fallback is only degraded', () => {
+  const health = new PartHealth();
+  health.begin('it', { hasFallback: true });
+  for (let tick = 0; tick < 10; tick++) health.tick();
+  expect(health.tick()).toEqual({ unresponsiveParts: undefined, degradedParts: 'it gets no response' });
+});

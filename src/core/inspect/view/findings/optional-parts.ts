@@ -11,8 +11,8 @@ const FINDINGS = {
     check: 'leader',
     explanation: {
       meaning:
-        'A sequencer has had no response for 3 s from its backup, its snapshot folder, a secret file, its log, ' +
-        'DNS or a peer. Commits do not wait for these.',
+        'A sequencer has had no response for 3 s from its backup, its snapshot folder, a secret file, its log ' +
+        'or a peer. Commits do not wait for these.',
       causes: ['a mount hangs', 'a server or a peer does not respond', 'nothing reads the log'],
       todo: ['restore the part that the message names; the sequencer needs no restart'],
     },
