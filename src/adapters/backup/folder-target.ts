@@ -1,10 +1,13 @@
 // A backup in a directory. A file is written under a draft name, synced, and then renamed.
 import { randomBytes } from 'node:crypto';
-import { lchown, mkdir, open, opendir, readFile, rename, rm, rmdir, stat, unlink } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { mkdir, open, opendir, readFile, rename, rm, rmdir, stat, unlink } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
 import { ROOT_PREFIX, formatOf } from '../../core/backup/layout/files.js';
 import { targetFailed, type BackupTarget, type Doing, type ListedFile } from '../../core/backup/target.js';
+import { withPinnedPath } from '../../core/base/foreign-links.js';
 import { unlessMissing } from '../../core/base/missing-file.js';
+import { sync } from '../snapshot/files.js';
+import { foreignFolders, handOver, inPinnedFolder, makeFolderFor, removeTree, type Owner } from './foreign-folder.js';
 
 const NAMES_AT_ONCE = 40_000;
 /** The buffer of a folder is freed only by a garbage collection, and each snapshot has a folder. */
@@ -15,11 +18,6 @@ interface Wanted {
   after: string;
 }
 
-interface Owner {
-  uid: number;
-  gid: number;
-}
-
 export function folderTarget(root: string): BackupTarget {
   const failed = (doing: Doing) => (error: unknown) => Promise.reject(targetFailed(root, doing, error));
   /** The top folder of a file that was seen. It is never made again: its disk may have been unmounted meanwhile. */
@@ -28,12 +26,17 @@ export function folderTarget(root: string): BackupTarget {
     // A file at the top is somebody else's.
     if (name.includes('/')) seen ??= join(root, name.split('/')[0]!);
   };
+  const isForeign = foreignFolders(root);
   const write = async (name: string, bytes: Buffer): Promise<void> => {
+    const path = resolve(root, name);
     const attempt = async (): Promise<void> => {
       const top = seen === undefined ? undefined : await stat(seen);
-      // A writer must still be able to read its backup after root has pruned it, or has added to it.
-      const owner = process.getuid?.() === 0 && top?.uid !== 0 ? top : undefined;
-      await writeWhole(resolve(root, name), bytes, owner);
+      // A writer must still be able to read its backup after root has begun it, pruned it, or added to it.
+      const dir = process.getuid?.() === 0 ? (top ?? (await stat(root).catch(unlessMissing))) : undefined;
+      const owner = dir?.uid === 0 ? undefined : dir;
+      if (!(await isForeign(name))) return writeWithFolders(path, bytes, owner);
+      const writeIn = (folder: string): Promise<void> => writeWhole(join(folder, basename(path)), bytes, owner);
+      await withPinnedPath(dirname(path), writeIn, (folder) => makeFolderFor(folder, owner));
     };
     try {
       await attempt();
@@ -44,6 +47,18 @@ export function folderTarget(root: string): BackupTarget {
     }
     see(name);
   };
+  const read = async (name: string): Promise<Buffer> =>
+    (await isForeign(name)) ? withPinnedPath(join(root, name), (path) => readFile(path)) : readFile(join(root, name));
+  const remove = async (name: string): Promise<void> => {
+    const at = (await isForeign(name)) ? inPinnedFolder : directly;
+    await at(join(root, name), unlink).catch(unlessMissing);
+    // Only an empty folder goes.
+    await at(dirname(join(root, name)), rmdir).catch(() => undefined);
+  };
+  const removeFolder = async (folder: string): Promise<void> =>
+    (await isForeign(folder))
+      ? inPinnedFolder(join(root, folder), removeTree).catch(unlessMissing)
+      : rm(join(root, folder), { recursive: true, force: true, maxRetries: 3 });
   return {
     name: root,
     atOnce: 8,
@@ -57,19 +72,16 @@ export function folderTarget(root: string): BackupTarget {
         throw targetFailed(root, 'read', error);
       }
     },
-    read: (name) => readFile(join(root, name)).catch(unlessMissing).catch(failed('read')),
-    remove: (name) => removeFile(join(root, name)).catch(failed('pruned')),
-    removeFolder: (folder) =>
-      rm(join(root, folder), { recursive: true, force: true, maxRetries: 3 }).catch(failed('pruned')),
+    read: (name) => read(name).catch(unlessMissing).catch(failed('read')),
+    remove: (name) => remove(name).catch(failed('pruned')),
+    removeFolder: (folder) => removeFolder(folder).catch(failed('pruned')),
     write: (name, bytes) => write(name, bytes).catch(failed('written')),
     close: () => undefined,
   };
 }
 
-async function removeFile(path: string): Promise<void> {
-  await unlink(path).catch(unlessMissing);
-  // Only an empty folder goes.
-  await rmdir(dirname(path)).catch(() => undefined);
+function directly(path: string, use: (path: string) => Promise<void>): Promise<void> {
+  return use(path);
 }
 
 async function* walk(root: string, folder: string, { prefix, after }: Wanted): AsyncGenerator<ListedFile> {
@@ -108,25 +120,22 @@ async function* namesIn(root: string, folder: string, isWanted: (name: string) =
   }
 }
 
-/** Some file systems, such as NFS with root squashing, choose the owner by themselves. */
-async function handOver(path: string, owner: Owner | undefined): Promise<void> {
-  if (owner === undefined) return;
-  await lchown(path, owner.uid, owner.gid).catch((error: NodeJS.ErrnoException) => {
-    if (!['EPERM', 'EINVAL', 'ENOTSUP'].includes(error.code ?? '')) throw error;
-  });
-}
-
-async function writeWhole(path: string, bytes: Buffer, owner: Owner | undefined): Promise<void> {
+async function writeWithFolders(path: string, bytes: Buffer, owner: Owner | undefined): Promise<void> {
   const folder = dirname(path);
   // A backup holds every item, so only its owner may read it.
   const made = await mkdir(folder, { recursive: true, mode: 0o700 });
   const top = made === undefined ? folder : dirname(made);
-  for (let at = folder; at !== top; at = dirname(at)) await handOver(at, owner);
-  const draft = join(folder, `.draft-${randomBytes(8).toString('hex')}`);
+  for (let at = folder; at !== top; at = dirname(at)) handOver(at, owner);
+  await writeWhole(path, bytes, owner);
+  for (let at = folder; at !== top; at = dirname(at)) await sync(dirname(at));
+}
+
+async function writeWhole(path: string, bytes: Buffer, owner: Owner | undefined): Promise<void> {
+  const draft = join(dirname(path), `.draft-${randomBytes(8).toString('hex')}`);
   try {
     const file = await open(draft, 'wx', 0o600);
     try {
-      await handOver(draft, owner);
+      handOver(file.fd, owner);
       await file.writeFile(bytes);
       await file.sync();
     } finally {
@@ -134,12 +143,8 @@ async function writeWhole(path: string, bytes: Buffer, owner: Owner | undefined)
     }
     await rename(draft, path);
   } finally {
-    await rm(draft, { force: true });
+    await unlink(draft).catch(unlessMissing);
   }
   // A new name is durable once the directory that holds it is synced.
-  for (let at = folder; ; at = dirname(at)) {
-    const handle = await open(at, 'r');
-    await handle.sync().finally(() => handle.close());
-    if (at === top) return;
-  }
+  await sync(dirname(path));
 }

@@ -20,6 +20,7 @@ import { chainPath, markFirstChain, openFirstChain } from './migration/first-lay
 import { LaneStores } from './lane-stores.js';
 import type { LmdbStore } from './lmdb-store.js';
 import { ResidentPages } from './lmdb/resident-pages.js';
+import { findRestoreOwner, giveStoreTo } from './files/ownership.js';
 import { createStoreDirectory } from './files/permissions.js';
 import { notEmpty } from './store-errors.js';
 import { takeWriterLock } from './files/writer-lock.js';
@@ -54,7 +55,10 @@ export interface Restoring {
   snapshots(store: string): Promise<void>;
 }
 
-/** Throws STORE_NOT_EMPTY (76), what `LaneStores.open` throws, and what the source throws. */
+/**
+ * Root gives the store to the user in whose directory it is. Throws STORE_NOT_EMPTY (76), what `LaneStores.open` throws,
+ * and what the source throws.
+ */
 export async function restoreStore(dir: string, restoring: Restoring): Promise<void> {
   createStoreDirectory(dir);
   const lock = lockForRestore(dir);
@@ -74,6 +78,7 @@ export async function restoreStore(dir: string, restoring: Restoring): Promise<v
     renameSync(lanesPath(draft), lanesPath(dir));
     syncDirectory(dir);
     discard();
+    giveStoreTo(dir, findRestoreOwner(dir));
   } catch (error) {
     // A repeat would meet the same damage, in the source or in the draft itself.
     if (error instanceof SeqError && (error.exit === EXIT.data || error.code === 'STORE_UNREADABLE')) discard();

@@ -1,10 +1,11 @@
 // The errors of a store directory, each with a step that an operator can take. A refused store is not changed.
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
-import { exists, isSystemError, readIfExists } from '../../core/base/missing-file.js';
+import { exists, findOwner, isSystemError, readIfExists } from '../../core/base/missing-file.js';
 import { ifInitialisedByMistake } from '../../core/ports/store-folder.js';
 import { clusterIdOf } from '../../core/format/chain/generation.js';
+import type { ForeignLinkError } from '../../core/base/foreign-links.js';
 import { readdirSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { advice, blank, program, seq, type NextStep } from '../../core/errors/steps.js';
 import { EXIT, SeqError } from '../../core/errors/errors.js';
 
@@ -25,7 +26,7 @@ export function unreadable(dir: string, why: string, cause?: unknown): SeqError 
 }
 
 /** How the names of a store's own files begin. */
-const OWN_FILE = new RegExp(
+export const OWN_FILE: RegExp = new RegExp(
   /^(chain\.mdb|lanes\.mdb|journal|accept-journal-loss|recent-history)/.source +
     /|^(last-run\.|backup-mark\.|restore\.|writer\.lock|snapshots$)/.source,
 );
@@ -65,6 +66,13 @@ export function noLocks(dir: string): SeqError {
     'file locking is not available in the store directory, so seq cannot prevent a second writer',
     [advice('install the program flock (util-linux or BusyBox), or point --store to a local disk')],
   );
+}
+
+export function foreignLink(dir: string, { link, message }: ForeignLinkError): SeqError {
+  return cannotRead(dir, message, [
+    program('ls', '-l', link),
+    advice('if the link is intended, give --store the real path or run the command as that user; otherwise remove it'),
+  ]);
 }
 
 export function firstFileGone(dir: string): SeqError {
@@ -197,10 +205,20 @@ const CAUSES: readonly Cause[] = [
     says: /EACCES|EPERM|Permission denied/i,
     means: 'this user lacks read or write permission for the store',
     next: (dir) => [
+      ...chownSteps(resolve(dir)),
       advice(`give this user read and write permission for ${dir}, or run the same command as its owner`),
     ],
   },
 ];
+
+/** For files that root has put into this user's directory. A dynamic user has no lasting name, hence `--reference`. */
+function chownSteps(dir: string): NextStep[] {
+  const uid = process.geteuid?.();
+  const own = [dirname(dir), dir].find((path) => findOwner(path)?.uid === uid);
+  if (!uid || own === undefined) return [];
+  const command = program('chown', '-R', `--reference=${own}/`, dir);
+  return [{ kind: 'advice', text: 'if root has restored or copied this store, run as root', command }];
+}
 
 function causeOf(error: unknown): Cause | undefined {
   return CAUSES.find(({ says }) => says.test(textOf(error)));

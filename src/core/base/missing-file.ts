@@ -36,3 +36,12 @@ export function mayExist(path: string): boolean {
     return true;
   }
 }
+
+/** Undefined if the path is missing, or the answer is unknown. */
+export function findOwner(path: string): { uid: number; gid: number } | undefined {
+  try {
+    return statSync(path);
+  } catch {
+    return undefined;
+  }
+}

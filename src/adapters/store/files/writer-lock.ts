@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { networkDisk } from './disk-kind.js';
 import { tryLock } from './file-lock.js';
 import { isAt } from './open-file.js';
+import { findOtherOwner, giveStoreTo, rejectForeignLinks } from './ownership.js';
 import { locked, noLocks, readFailed, unreadable } from '../store-errors.js';
 import { bootId, statOf } from '../../../core/base/processes.js';
 
@@ -41,8 +42,9 @@ export interface WriterLock {
   release(inOrder?: boolean): void;
 }
 
-/** Takes the lock or throws STORE_LOCKED. */
+/** Throws STORE_LOCKED. If root holds the lock of another user's store, the release gives root's files to that user. */
 export function takeWriterLock(dir: string): WriterLock {
+  rejectForeignLinks(dir);
   const path = join(dir, LOCK_FILE);
   for (let round = 0; round < ROUNDS; round++) {
     const fd = openLockFile(dir, path);
@@ -68,7 +70,7 @@ export function takeWriterLock(dir: string): WriterLock {
 
 function openLockFile(dir: string, path: string): number {
   try {
-    return openSync(path, constants.O_RDWR | constants.O_CREAT, 0o644);
+    return openSync(path, constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW, 0o644);
   } catch (error) {
     throw unreadable(dir, `cannot write a file in that directory: ${(error as Error).message}`, error);
   }
@@ -108,9 +110,11 @@ function keep(
     closeSync(fd);
     throw unreadable(dir, `cannot write a file in that directory: ${(error as Error).message}`, error);
   }
+  const owner = findOtherOwner(join(dir, 'lanes.mdb'), join(dir, 'chain.mdb'));
   return {
     afterCrash,
     release(inOrder = true) {
+      if (isAt(fd, path)) giveStoreTo(dir, owner);
       if (inOrder && isAt(fd, path)) rmSync(path, { force: true });
       closeSync(fd);
     },

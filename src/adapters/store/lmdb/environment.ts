@@ -18,6 +18,7 @@ import { checkedMeta } from '../records/checked-meta.js';
 import { MapRoom, mapBytes } from './map-size.js';
 import { checkPages } from './meta-pages.js';
 import { PageReader } from './page-reader.js';
+import { rejectForeignLinks } from '../files/ownership.js';
 import { STORE_FILE_MODE } from '../files/permissions.js';
 import { lmdbSays, unreadable } from '../store-errors.js';
 import { MOST_PAGES } from './tree-pages.js';
@@ -64,6 +65,7 @@ export const lanesPath = (dir: string): string => join(dir, 'lanes.mdb');
 /** Throws STORE_UNREADABLE (78). */
 export function openEnvironment(dir: string, path: string, opening: Opening): Environment {
   const { readOnly = false, afterCrash, skipsPageCheck } = opening;
+  rejectForeignLinks(dir);
   checkPages(dir, path, { readOnly, mostPages: afterCrash ? Infinity : skipsPageCheck ? 0 : MOST_PAGES });
   const tables = readOnly ? readerTables(dir, path) : openTables(dir, path);
   const inode = (): number | undefined => statSync(path, { throwIfNoEntry: false })?.ino;
