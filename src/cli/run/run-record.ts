@@ -7,6 +7,7 @@ import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { readLaunch, type Launch } from '../../core/errors/launch.js';
 import type { GivenSettings, RunHistory } from '../../core/base/run-history.js';
+import { resolveAsShown, workingDirectory } from '../../core/base/working-directory.js';
 import { withoutPasswords } from '../../core/text/url-password.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import { setting, settingText, type Sources } from '../config/settings.js';
@@ -83,7 +84,7 @@ export function describeStart(
     origins: originsOf(sources),
     cluster: recordedCluster(sources, cluster),
     configPath: resolve(configPath),
-    child: exec ? { command: exec.command, args: exec.args, cwd: exec.cwd ?? workingDirectory() } : undefined,
+    child: exec ? { command: exec.command, args: exec.args, cwd: exec.cwd ?? childDirectory(env) } : undefined,
     s3Variables: Object.fromEntries(
       S3_VARIABLES.filter(isSet).map((name) => [
         name,
@@ -101,7 +102,7 @@ export function recordedCluster(sources: Sources, cluster: ClusterSettings): Clu
   const commands = [...(sources.lastStart?.passwordCommands ?? []), ...passwordCommandsOf(sources)];
   return mapTexts(cluster, (key, text) => {
     if (key === 'passwordCommand') return commands.find(([, command]) => command === text)?.[0] ?? '';
-    return PATH_KEYS.includes(key) ? resolve(text) : text;
+    return PATH_KEYS.includes(key) ? resolveAsShown(text, sources.env) : text;
   });
 }
 
@@ -151,8 +152,9 @@ export function recordedText(sources: Sources, name: SettingName): string | unde
   if (origin === 'default' || value === false || value === '' || isDeepStrictEqual(value, [])) return undefined;
   const { type } = declarationOf(name);
   const text = exactText(type as SettingType<unknown>, value);
-  const isPath = type.placeholder === 'FILE' || (name === 'backup' && !text.startsWith('s3://'));
-  return isPath ? resolve(text) : withoutPasswords(text);
+  if (type.placeholder === 'FILE') return resolveAsShown(text, sources.env);
+  // A backup stays where it is when a link to the current directory changes.
+  return name === 'backup' && !text.startsWith('s3://') ? resolve(text) : withoutPasswords(text);
 }
 
 /** The first spelling that is read back as the same value. The usual format of sizes and durations rounds. */
@@ -177,9 +179,9 @@ function readsAs(type: SettingType<unknown>, text: string, value: unknown): bool
 }
 
 /** Undefined if the directory was deleted, which does not keep a child from starting. */
-function workingDirectory(): string | undefined {
+function childDirectory(env: NodeJS.ProcessEnv): string | undefined {
   try {
-    return process.cwd();
+    return workingDirectory(env);
   } catch {
     return undefined;
   }

@@ -1,7 +1,7 @@
 // What a store remembers of a start, and what `seq run --again` makes of it.
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, relative } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { surroundings, type Surroundings } from '../../../../src/cli/cluster/settings.js';
 import {
@@ -120,6 +120,21 @@ test('the config file is gone, and the shell names another cluster → the recor
     expect.stringMatching(/SEQ_NODE, SEQ_LANE, SEQ_BACKUP/),
     expect.stringContaining('context prod'),
   ]);
+});
+
+test.each([
+  ['a link to the current directory', '.', true],
+  ['outdated', '..', false],
+])('PWD is %s → the child and a relative file are remembered through it: %s, %s', async (_, target, isKept) => {
+  const PWD = join(fs.mkdtempSync(join(home, 'deploy-')), 'current');
+  fs.symlinkSync(join(process.cwd(), target), PWD);
+  const around = await shell({ 'http-token-file': 'token', 'http-ca': '../ca', backup: 'backup' }, { ...NODE, PWD });
+  const child = { command: './app', args: [], applies: true };
+  const base = isKept ? PWD : process.cwd();
+  expect(describeStart(around.sources, around.clusterSettings(), child)).toMatchObject({
+    child: { cwd: base },
+    settings: { 'http-token-file': join(base, 'token'), 'http-ca': resolve('../ca'), backup: resolve('backup') },
+  });
 });
 
 test('the child is repeated in its directory, unless another one is given', async () => {
