@@ -1,4 +1,5 @@
 import { Flags } from '@oclif/core';
+import { describeDirectory } from '../core/base/working-directory.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import type { Surroundings } from '../cli/cluster/settings.js';
 import type { RepeatedStart } from '../cli/run/again.js';
@@ -75,6 +76,11 @@ export default class Run extends SeqCommand<'run'> {
   }
 
   protected async perform(): Promise<ResultOf<'run'> | null> {
+    const withUnitStep = (await import('../cli/run/unit-failure.js')).unitFailures();
+    return this.serve().catch((error: unknown) => Promise.reject(withUnitStep(error)));
+  }
+
+  private async serve(): Promise<null> {
     const { argv, flags } = await this.parse(Run);
     // A terminal that was closed asks its processes to end. Without a terminal, SIGHUP never meant an end.
     const hangup = process.stdout.isTTY || process.stderr.isTTY ? () => undefined : onHangup;
@@ -110,6 +116,8 @@ export default class Run extends SeqCommand<'run'> {
       output: parts.logOutput,
     });
     if (repeated) log.line('info', repeated.summary, { event: 'settings' });
+    const cwd = settings.exec?.cwd;
+    if (cwd) log.line('info', `the child starts in ${describeDirectory(cwd)}`, { event: 'settings' });
     for (const text of [...unknownVariables(process.env), ...(repeated?.warnings ?? []), ...settings.warnings])
       log.line('warn', text, { event: 'settings' });
     hangup(() => log.line('info', 'SIGHUP ignored while the sequencer is starting', { event: 'hangup' }));

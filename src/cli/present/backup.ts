@@ -18,7 +18,8 @@ import { doubtsOf, lacksKeys, type PlannedLane } from '../../core/backup/restore
 import type { SavedRound } from '../../core/backup/save/save.js';
 import { surplusOf } from '../../core/backup/catalog/surplus.js';
 import { namesText } from '../../core/text/names-text.js';
-import { advice, blank, seq } from '../../core/errors/steps.js';
+import { systemctl, unitOfStore } from '../../core/errors/service-steps.js';
+import { advice, blank, seq, type NextStep } from '../../core/errors/steps.js';
 import { EXIT } from '../../core/errors/errors.js';
 import { formatSize } from '../../core/text/units.js';
 import type { Data } from '../output/outputs.js';
@@ -269,13 +270,21 @@ export function presentRestored(target: string, store: string, restored: Planned
     height,
     snapshotHeight: snapshot?.height ?? null,
   }));
+  const unit = unitOfStore(store);
+  const start: NextStep = unit
+    ? {
+        kind: 'advice',
+        text: 'if the cluster is still running, run on this host',
+        command: systemctl('start', { unit }),
+      }
+    : advice('if the cluster is still running, start a sequencer with this --store; it fetches the newer blocks');
   return {
     data: { target, store, lanes },
     warnings: restored.filter(lacksKeys).map((one) => describeShortOfKeys({ ...one, lane: one.chain.lane })),
     verdict: ok(`restored ${count(lanes.length, 'lane')} into ${store}`),
     tables: [{ columns: [LANE, { key: 'cluster' }, FIRST, number('height'), SNAPSHOT], rows: lanes.map(named) }],
     next: [
-      advice('if the cluster is still running, start a sequencer with this --store; it fetches the newer blocks'),
+      start,
       advice('if all nodes and stores are lost, pass this --store to seq cluster recover (docs/RECOVERY.md)'),
     ],
   };

@@ -51,8 +51,8 @@ export interface RedisStep {
 export type ManualAction =
   /** Start these sequencers, or all of them, with their existing stores. */
   | { type: 'start-sequencers'; ids?: readonly string[] }
-  /** Stop this running sequencer, and start it with the change that the sentence names. */
-  | { type: 'restart-running'; id: string }
+  /** Stop this running sequencer, and start it with the change that the sentence names, unless it `keepsFlags`. */
+  | { type: 'restart-running'; id: string; keepsFlags?: true }
   /** Make the stores of these sequencers readable, by starting them or by passing them with `--store`. */
   | { type: 'read-stores'; ids?: readonly string[] }
   /** Pass this directory, or every store, to `seq cluster recover`. */
@@ -65,7 +65,7 @@ export type ManualAction =
   | { type: 'use-backup'; from?: string }
   | { type: 'unlist-node'; id: string };
 
-interface ProgramStep {
+export interface ProgramStep {
   kind: 'program';
   words: readonly Word[];
 }

@@ -1,5 +1,5 @@
 // A sequencer whose store was deleted keeps writing to the open files, so nothing else shows the loss. Pure.
-import { advice, blank, restartRunning, seq } from '../../../errors/steps.js';
+import { advice, blank, manual, seq } from '../../../errors/steps.js';
 import type { SequencerRow } from '../sequencers/presence.js';
 import { canLead } from '../sequencers/why-unable.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
@@ -28,14 +28,21 @@ export const DELETED_STORE: Topic<typeof FINDINGS> = {
     sequencers.flatMap((one) => (one.alive && one.storeDeleted ? deletedStore(one, sequencers) : [])),
 };
 
-function deletedStore({ id, url, lanes, heightFrom = 1 }: SequencerRow, all: readonly SequencerRow[]): Observation {
+function deletedStore(
+  { id, url, lanes, launch, heightFrom = 1 }: SequencerRow,
+  all: readonly SequencerRow[],
+): Observation {
   const reason = [`the store of ${id} was deleted or moved`, `deleted blocks are lost from its disk when ${id} exits`];
   const peers = all.filter((one) => canLead(one) && !one.storeDeleted);
   // One lane does not show whether all lanes of a fleet's process have another copy.
   const hasCopy = lanes === undefined && peers.some((one) => (one.heightFrom ?? 1) <= heightFrom);
-  const restart = `restart ${id} with all its flags (not with --again)`;
+  const isByHand = launch === undefined || launch.by === 'command' || launch.by === 'lab';
+  const restart = isByHand ? `restart ${id} with all its flags (not with --again)` : `restart ${id} by its service`;
   const step = hasCopy
-    ? restartRunning(id, `move the directory back, or ${restart}, so that it copies the blocks of another sequencer`)
+    ? manual(
+        { type: 'restart-running', id, keepsFlags: true },
+        `move the directory back, or ${restart}, so that it copies the blocks of another sequencer`,
+      )
     : advice(
         `keep ${id} running until its blocks have another copy, and only then ${restart}; to save them now`,
         seq('backup create', blank('TARGET'), { http: url || blank('URL') }),

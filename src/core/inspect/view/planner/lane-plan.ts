@@ -1,17 +1,8 @@
 // The planner's part for one lane. It puts each observation under its cause, and turns those of its intents that can
 // succeed into steps. Commands that read a single lane stop here, and cluster-report.ts plans across lanes. Pure.
 import { DEFAULT_LANE } from '../../../text/default-lane.js';
-import {
-  advice,
-  blank,
-  distinct,
-  essential,
-  isSeq,
-  orExplain,
-  restartRunning,
-  seq,
-  type NextStep,
-} from '../../../errors/steps.js';
+import { fitRestart } from '../../../errors/service-steps.js';
+import { advice, blank, distinct, essential, isSeq, orExplain, seq, type NextStep } from '../../../errors/steps.js';
 import type { Notice } from '../cluster-view.js';
 import type { FaultId } from '../text/fault-id.js';
 import { uncordonStep, uncordonSteps } from '../findings/cordon.js';
@@ -24,7 +15,7 @@ import { mention, reasonText } from '../text/statements.js';
 import { canLead, reconnect } from '../sequencers/why-unable.js';
 import { prepareRestart, restartedBy, withStandby } from './safe-restarts.js';
 import { stageOf, withPreconditions } from './stages.js';
-import { additionSteps, lacksLastStart, restartSteps } from './starts.js';
+import { additionSteps, lacksLastStart, launchOf, restartSteps } from './starts.js';
 
 /** `all` are the observations of the lane, including this one. */
 export function planFinding(found: Observation, all: readonly Observation[], lane: LaneContext): Notice {
@@ -119,15 +110,16 @@ function stepsFor(intent: Intent, inMaintenance: readonly string[], lane: LaneCo
       return isBlocked ? [] : [essential(advice(text, seq('node replace', flags)))];
     }
     default:
-      return prepareRestart(dropFailingAgain(intent, lane), lane.facts);
+      return prepareRestart(intent, lane.facts).map((step) => fitToLaunch(step, lane));
   }
 }
 
-/** Drops a `--again` command that would fail. The step's sentence still names the flags. */
-function dropFailingAgain(step: NextStep, lane: LaneContext): NextStep {
+/** A restart goes through the sequencer's service. A `--again` that would fail is dropped, and the sentence remains. */
+function fitToLaunch(step: NextStep, lane: LaneContext): NextStep {
   const id = restartedBy(step);
-  if (id === undefined || step.kind !== 'advice' || !lacksLastStart(id, lane)) return step;
-  return restartRunning(id, step.text);
+  if (id === undefined || step.kind !== 'advice') return step;
+  const { command: _again, ...sentence } = step;
+  return fitRestart(lacksLastStart(id, lane) ? sentence : step, launchOf(id, lane.facts, lane.options.hosts));
 }
 
 /** The remedies for a hold and for cordons, where they would keep the next leader from ending the finding. */

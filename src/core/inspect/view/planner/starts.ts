@@ -1,5 +1,6 @@
 // The steps that start sequencers again, or add one. Pure.
 import { START_EACH, startStep, type Launch } from '../../../errors/launch.js';
+import { systemctl, unitOfStore } from '../../../errors/service-steps.js';
 import { shellWord } from '../../../errors/step-lines.js';
 import { advice, blank, essential, manual, seq } from '../../../errors/steps.js';
 import type { AdviceStep, NextStep, SeqStep, StepFlags } from '../../../errors/steps.js';
@@ -59,6 +60,10 @@ function startAdvice(text: string, command: SeqStep): NextStep {
 function restartStep(id: string, intent: Restart, lane: LaneContext): NextStep {
   const action = { type: 'start-sequencers', ids: [id] } as const;
   if (isWaiting(id, lane)) return manual(action, `remove the obstacle for which ${id} waits; it then starts by itself`);
+  const launch = launchOf(id, lane.facts, lane.options.hosts);
+  // systemd resumes a paused process when it stops it, and kills one that does not exit.
+  if (launch?.by === 'systemd' && lane.facts.absent.some((one) => one.id === id && one.hangs) && !isLocked(id, lane))
+    return { kind: 'advice', text: `restart ${id} on ${launch.host}`, command: systemctl('restart', launch), action };
   const first = findPrecondition(id, lane);
   const start = knownStart(id, intent, lane);
   if (start === undefined) {
@@ -111,8 +116,10 @@ function knownStart(
   if (summary && launch?.by === 'command' && lacksLastStart(id, lane)) return reconstructStart(summary, launch.store);
   if (seat === undefined || (launch?.host === seat.host && (launch.by !== 'command' || launch.store === seat.dir)))
     return launch && startStep(id, launch);
-  const text = `start ${id} on ${seat.host} with its store ${seat.dir}, by its service or else by hand`;
-  return { text, command: seq('run', { again: true, store: seat.dir }) };
+  const text = `start ${id} on ${seat.host} with its store ${seat.dir}`;
+  const unit = unitOfStore(seat.dir);
+  if (unit !== undefined) return { text, command: systemctl('start', { unit }) };
+  return { text: `${text}, by its service or else by hand`, command: seq('run', { again: true, store: seat.dir }) };
 }
 
 /** Even a known directory is a blank, because the command lacks the sequencer's address and its child. */
@@ -138,14 +145,19 @@ function runInGroup(flags: StepFlags, { facts, options: { group } }: LaneContext
 export function additionSteps(flags: StepFlags, lane: LaneContext): NextStep[] {
   const { sequencers, absent, leader } = lane.facts;
   const candidates = [...sequencers.filter(({ id }) => id === leader?.id), ...sequencers, ...absent];
-  const { id, settings = {} } = candidates.find(({ summary }) => summary !== undefined)?.summary ?? {};
+  const { id, launch, settings = {} } = candidates.find(({ summary }) => summary !== undefined)?.summary ?? {};
   const start =
     settings['child'] === 'apply'
       ? { ...runInGroup({ ...flags, apply: true }, lane), child: [blank('CMD')] }
       : runInGroup(flags, lane);
   const needed = ['backup', 'keep', ...GUARDS].flatMap((name) => (settings[name] === undefined ? [] : `--${name}`));
-  if (needed.length === 0) return [start];
-  return [start, essential(advice(`add the other flags of ${id}, above all ${list(needed)}`))];
+  const remarks = [
+    needed.length > 0 && `add the other flags of ${id}, above all ${list(needed)}`,
+    launch?.by === 'systemd' &&
+      `${id} runs as ${launch.unit} on ${launch.host}; to add one like it, print and enable such a unit on another ` +
+        'host, with its own --http (docs/DEPLOYING.md#systemd)',
+  ];
+  return [start, ...remarks.flatMap((text) => (text ? essential(advice(text)) : []))];
 }
 
 /** Its process runs, and waits for something that only the operator can change. */
@@ -178,6 +190,6 @@ function findSequencer(id: string, view: KnownSequencers): SequencerRow | Absent
 }
 
 /** Undefined for a sequencer of an older release, and after the nodes have lost their data. */
-function launchOf(id: string, view: KnownSequencers, hosts: readonly SequencerRow[] = []): Launch | undefined {
+export function launchOf(id: string, view: KnownSequencers, hosts: readonly SequencerRow[] = []): Launch | undefined {
   return [...view.sequencers, ...view.absent, ...hosts].find((one) => one.id === id && one.launch)?.launch;
 }

@@ -1,12 +1,15 @@
 // Steps are a plan: their order across findings, and their reach across the lanes of one finding.
 import { expect, test } from 'vitest';
 import { bestStep } from '../../../../../src/cli/present/best-step.js';
-import { startStep } from '../../../../../src/core/errors/launch.js';
+import type { Seat } from '../../../../../src/core/protocol/roster.js';
+import { startStep, type Launch } from '../../../../../src/core/errors/launch.js';
 import { stepLine, stepTexts, type Aim } from '../../../../../src/core/errors/step-lines.js';
 import { advice, blank, inLane, redis, seq, type NextStep } from '../../../../../src/core/errors/steps.js';
 import type { SeenReport } from '../../../../../src/core/format/node-records/start-report.js';
 import { buildReport, type LaneFindings } from '../../../../../src/core/inspect/view/planner/cluster-report.js';
 import type { Facts } from '../../../../../src/core/inspect/view/findings/facts.js';
+import { DELETED_STORE } from '../../../../../src/core/inspect/view/findings/deleted-store.js';
+import type { RuleContext } from '../../../../../src/core/inspect/view/findings/topic.js';
 import { inspectCluster } from '../../../../../src/core/inspect/view/inspect.js';
 import { planSteps } from '../../../../../src/core/inspect/view/planner/stages.js';
 import { judge } from '../../../../../src/core/inspect/view/verdict.js';
@@ -76,6 +79,42 @@ test.each<[string, Partial<Facts>, string[]]>([
   const { findings } = judge({ ...HEALTHY, sequencers: [OVER_BOUND], ...facts }, {});
   const { lines } = bestStep(findings.find(({ code }) => code === 'STORE_OVER_BOUND')!.next);
   expect(lines.map(({ text }) => text).filter((text) => /systemctl|--keep/.test(text))).toEqual(texts);
+});
+
+const UNIT = { host: 'h', by: 'systemd', unit: 'seq-prod.service' } as const;
+const RESTART_UNIT = 'systemctl restart seq-prod.service';
+
+test.each<[Launch, RegExp]>([
+  [UNIT, /--keep .*; on h, put that change into its unit .*: systemctl restart seq-prod.service$/],
+  [{ ...UNIT, isUserUnit: true }, /: systemctl --user restart seq-prod.service$/],
+  [{ host: 'h', by: 'runit', unit: 'seq' }, /on h, .*: sv restart seq$/],
+  [{ host: 'p', by: 'kubernetes', pod: 'p' }, /manifest of pod p$/],
+  [{ host: 'c', by: 'container' }, /recreate the container c/],
+  [{ host: 'h', by: 'command', store: '/a' }, /window$/],
+])('a flag must change under %j → advice that fits', (launch, text) => {
+  const { findings } = judge({ ...HEALTHY, sequencers: [{ ...OVER_BOUND, launch }, STANDBY] }, {});
+  const { next } = findings.find(({ code }) => code === 'STORE_OVER_BOUND')!;
+  expect([next[0]!.kind, stepTexts(next)[0]]).toEqual(['advice', expect.stringMatching(text)]);
+});
+
+test("a unit's store was deleted → a restart of the unchanged unit", () => {
+  const facts = { ...HEALTHY, sequencers: [LEADER, { ...STANDBY, launch: UNIT, storeDeleted: true } as const] };
+  const [text] = stepTexts(plannedSteps(DELETED_STORE.rule!({ facts } as unknown as RuleContext)[0]!.next, facts));
+  expect(text).toContain(`; on h run: ${RESTART_UNIT}`);
+  expect(text).not.toContain('--again');
+});
+
+test('a unit hangs → a restart, because a start would do nothing', () => {
+  const absent = [{ id: 'a', seenMs: 9000, launch: UNIT, hangs: true } as const];
+  expect(stepTexts(plannedSteps([restart(['a'])], { absent }))).toEqual([`restart a on h: ${RESTART_UNIT}`]);
+});
+
+test.each([
+  ['/var/lib/seq-prod/store', 'systemctl start seq-prod'],
+  ['/var/lib/seq/store', 'seq run --again --store /var/lib/seq/store'],
+])('after a power cut, only the store %s is known → %s', (dir, command) => {
+  const seat = { name: 'a', host: 'h', dir } as Seat;
+  expect(stepTexts(plannedSteps([restart(['a'], { seat })]))).toEqual([expect.stringMatching(`on h .*: ${command}$`)]);
 });
 
 test('b has exited on a full disk → its start comes after freeing the disk', () => {
