@@ -1,8 +1,9 @@
 // A printed service holds a copy of its context. It records its command and a digest of that context, so that it can be
 // printed again when the context changes.
 import { createHash } from 'node:crypto';
-import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
+import { workingDirectory } from '../../core/base/working-directory.js';
 import { shellWord } from '../../core/errors/step-lines.js';
 import { advice, essential, program, seq, type NextStep } from '../../core/errors/steps.js';
 import { printable } from '../../core/text/printable.js';
@@ -21,16 +22,6 @@ const PASSWORD_VARIABLE = /^SEQ_PASSWORD(?:_COMMAND)?(_\d+)?$/;
 const SERVICE_SETTINGS = SETTINGS.filter(
   ({ name, service, group }) => service || group in RUN_GROUPS || name === 'node' || name === 'lane',
 );
-
-/** Keeps a link such as `current` as the shell shows it, so that a service follows the next deploy. */
-export function workingDirectory(env: NodeJS.ProcessEnv): string {
-  const shown = env['PWD'];
-  try {
-    return shown?.startsWith('/') && realpathSync(shown) === process.cwd() ? shown : process.cwd();
-  } catch {
-    return process.cwd();
-  }
-}
 
 /** The comment lines that record a print. `argv` are the arguments after `seq service print`. */
 export function recordComments(service: Service, sources: Sources, argv: readonly string[]): string[] {

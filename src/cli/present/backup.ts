@@ -18,7 +18,8 @@ import { doubtsOf, lacksKeys, type PlannedLane } from '../../core/backup/restore
 import type { SavedRound } from '../../core/backup/save/save.js';
 import { surplusOf } from '../../core/backup/catalog/surplus.js';
 import { namesText } from '../../core/text/names-text.js';
-import { systemctl, unitOfStore } from '../../core/errors/service-steps.js';
+import { systemctl } from '../../core/errors/launch.js';
+import { unitOfStore } from '../../core/errors/service-steps.js';
 import { advice, blank, seq, type NextStep } from '../../core/errors/steps.js';
 import { EXIT } from '../../core/errors/errors.js';
 import { formatSize } from '../../core/text/units.js';

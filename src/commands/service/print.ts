@@ -22,7 +22,8 @@ import {
 import { composeFile } from '../../cli/deploy/compose.js';
 import { DEFAULT_VOLUME_BYTES, kubernetesFile } from '../../cli/deploy/kubernetes.js';
 import { systemdUnit } from '../../cli/deploy/systemd.js';
-import { recordComments, workingDirectory } from '../../cli/deploy/renewal.js';
+import { workingDirectory } from '../../core/base/working-directory.js';
+import { recordComments } from '../../cli/deploy/renewal.js';
 import { hostWarnings, placeChild, type PlacedChild } from '../../cli/deploy/systemd-host.js';
 import { serviceOf, secretComments, type Service } from '../../cli/deploy/service.js';
 import type { ResultOf } from '../../cli/present/result.js';

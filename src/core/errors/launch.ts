@@ -1,7 +1,7 @@
 // How a sequencer's process was started, and the step that starts it that way again. A launch is published on the
 // nodes, so it has no secret and not the process's command line. Pure.
 import { printable } from '../text/printable.js';
-import { blank, isBlank, isSeq, program, seq, type AdviceStep, type NextStep } from './steps.js';
+import { blank, isBlank, isSeq, program, seq, type AdviceStep, type NextStep, type ProgramStep } from './steps.js';
 
 export type Launch = { host: string } &
   /** `reloads`: `systemctl reload` renews its copies of the secrets. Otherwise only a restart is known to do so. */
@@ -16,6 +16,8 @@ export type Launch = { host: string } &
     /** Typed, or started by a supervisor that seq does not recognise. `store` is an absolute path. */
     | { by: 'command'; store: string }
   );
+
+export type UnitLaunch = Extract<Launch, { by: 'systemd' }>;
 
 export const MAX_HINT_LENGTH = 200;
 const MAX_PATH_LENGTH = 1024;
@@ -52,6 +54,10 @@ export const START_EACH = {
   action: { type: 'start-sequencers' },
 } as const satisfies AdviceStep;
 
+export function systemctl(verb: string, { unit, isUserUnit }: Omit<UnitLaunch, 'by' | 'host'>): ProgramStep {
+  return program('systemctl', ...(isUserUnit ? ['--user'] : []), verb, unit);
+}
+
 /** Always advice, because it belongs on the sequencer's host, and the silent process may still be running. */
 export function startStep(id: string, launch: Launch): AdviceStep {
   return { kind: 'advice', ...describeStart(id, launch), action: { type: 'start-sequencers', ids: [id] } };
@@ -67,7 +73,7 @@ function describeStart(id: string, launch: Launch): Pick<AdviceStep, 'text' | 'c
     case 'lab':
       return { text, command: seq('lab start', id) };
     case 'systemd':
-      return { text, command: program('systemctl', ...(launch.isUserUnit ? ['--user'] : []), 'start', launch.unit) };
+      return { text, command: systemctl('start', launch) };
     case 'runit':
       return { text, command: program('sv', 'up', launch.unit) };
     case 'kubernetes':

@@ -1,15 +1,9 @@
 // Steps for a sequencer whose flags are in the definition of a service, so that nobody stops and starts it by hand.
 // They are advice, because they belong on that sequencer's host. Pure.
-import type { Launch } from './launch.js';
-import { program, type AdviceStep, type NextStep, type ProgramStep } from './steps.js';
-
-export type UnitLaunch = Extract<Launch, { by: 'systemd' }>;
+import { systemctl, type Launch, type UnitLaunch } from './launch.js';
+import { program, type AdviceStep, type NextStep } from './steps.js';
 
 const HOW_TO_CHANGE = 'docs/DEPLOYING.md#change-a-flag';
-
-export function systemctl(verb: string, { unit, isUserUnit }: Omit<UnitLaunch, 'by' | 'host'>): ProgramStep {
-  return program('systemctl', ...(isUserUnit ? ['--user'] : []), verb, unit);
-}
 
 /** The printed unit of a context whose store has this absolute path. It stands in for a launch that is not known. */
 export function unitOfStore(dir: string): string | undefined {

@@ -1,6 +1,6 @@
 // The steps that start sequencers again, or add one. Pure.
-import { START_EACH, startStep, type Launch } from '../../../errors/launch.js';
-import { systemctl, unitOfStore } from '../../../errors/service-steps.js';
+import { START_EACH, startStep, systemctl, type Launch } from '../../../errors/launch.js';
+import { unitOfStore } from '../../../errors/service-steps.js';
 import { shellWord } from '../../../errors/step-lines.js';
 import { advice, blank, essential, manual, seq } from '../../../errors/steps.js';
 import type { AdviceStep, NextStep, SeqStep, StepFlags } from '../../../errors/steps.js';

@@ -9,7 +9,6 @@ import type { SeenReport } from '../../../../../src/core/format/node-records/sta
 import { buildReport, type LaneFindings } from '../../../../../src/core/inspect/view/planner/cluster-report.js';
 import type { Facts } from '../../../../../src/core/inspect/view/findings/facts.js';
 import { DELETED_STORE } from '../../../../../src/core/inspect/view/findings/deleted-store.js';
-import type { RuleContext } from '../../../../../src/core/inspect/view/findings/topic.js';
 import { inspectCluster } from '../../../../../src/core/inspect/view/inspect.js';
 import { planSteps } from '../../../../../src/core/inspect/view/planner/stages.js';
 import { judge } from '../../../../../src/core/inspect/view/verdict.js';
@@ -99,7 +98,7 @@ test.each<[Launch, RegExp]>([
 
 test("a unit's store was deleted → a restart of the unchanged unit", () => {
   const facts = { ...HEALTHY, sequencers: [LEADER, { ...STANDBY, launch: UNIT, storeDeleted: true } as const] };
-  const [text] = stepTexts(plannedSteps(DELETED_STORE.rule!({ facts } as unknown as RuleContext)[0]!.next, facts));
+  const [text] = stepTexts(plannedSteps(DELETED_STORE.rule!({ facts } as never)[0]!.next, facts));
   expect(text).toContain(`; on h run: ${RESTART_UNIT}`);
   expect(text).not.toContain('--again');
 });
