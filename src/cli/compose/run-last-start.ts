@@ -12,7 +12,7 @@ import { SeqError } from '../../core/errors/errors.js';
 import { startStep, type Launch } from '../../core/errors/launch.js';
 import type { HostLog } from '../../core/ports/log.js';
 import { isSystemError, mayExist } from '../../core/base/missing-file.js';
-import { nextHistory, type RunHistory } from '../../core/base/run-history.js';
+import { nextFormerIds, nextHistory, type RunHistory } from '../../core/base/run-history.js';
 import { commandLine, flagWords } from '../../core/errors/step-lines.js';
 import { advice, seq, type NextStep } from '../../core/errors/steps.js';
 import { readConfig } from '../config/file.js';
@@ -75,6 +75,7 @@ export function rememberStart(
   const { hostname: host } = settings;
   const previous = readPrevious(records, dir, warn);
   const history = nextHistory(previous?.history, given, nowMs, settings.intended);
+  if (previous) history.formerIds = nextFormerIds(previous.history, previous.id, settings.id, nowMs);
   const hint = given['restart-hint'];
   const launch: Launch = hint
     ? { host, by: 'supervisor', hint }
@@ -112,13 +113,13 @@ function readPrevious(
   records: RunRecords | undefined,
   dir: string,
   warn: (text: string) => void,
-): (StoredRunRecord & { history: RunHistory }) | undefined {
+): (StoredRunRecord & { history: RunHistory; id: string | undefined }) | undefined {
   try {
     const stored = records?.read(dir);
     if (stored === undefined || stored.distrust === 'copy') return undefined;
-    const history = parseRunRecord(stored.content)?.history;
+    const { history, launch } = parseRunRecord(stored.content) ?? {};
     if (history === undefined) warn(`${runRecordPath(dir)} is damaged or from a later release, and will be replaced`);
-    return history && { ...stored, history };
+    return history && { ...stored, history, id: history.settings['id'] ?? launch?.host };
   } catch (error) {
     warn(`cannot compare this start with the last one: ${(error as Error).message}`);
     return undefined;

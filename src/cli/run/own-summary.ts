@@ -10,7 +10,8 @@ const MAX_ROWS = 12;
 /** The findings need these, so the bound on lost values never evicts them. */
 const WATCHED = /^(child|backup|group|keep|admin|http(-.*)?)$/;
 
-export function ownSummary({ settings, previous, lost, intended }: RunHistory, launch: Launch): OwnSummary {
+export function ownSummary(history: RunHistory, launch: Launch): OwnSummary {
+  const { settings, previous, lost, intended, formerIds } = history;
   const now = publishedSettings(settings);
   const before = previous ? publishedSettings(previous.settings) : now;
   const changed = [...new Set([...Object.keys(before), ...Object.keys(now)])].filter(
@@ -32,6 +33,8 @@ export function ownSummary({ settings, previous, lost, intended }: RunHistory, l
       .sort(watchedFirst)
       .slice(0, 2 * MAX_ROWS),
     intended,
+    changed: history.changed?.filter(({ name }) => WATCHED.test(name)),
+    formerIds,
     launch,
   };
 }

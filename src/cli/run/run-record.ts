@@ -196,6 +196,8 @@ const SCHEMA = z.object({
     previous: z.optional(z.object(START)),
     lost: z.array(z.object({ name: z.string(), value: z.string(), atMs: z.number() })),
     intended: z.array(z.object({ name: z.string(), atMs: z.number() })),
+    changed: z.optional(z.array(z.object({ name: z.string(), atMs: z.number() }))),
+    formerIds: z.optional(z.array(z.object({ id: z.string(), untilMs: z.number() }))),
   }),
   launch: z.optional(z.unknown()),
   origins: z.optional(texts),

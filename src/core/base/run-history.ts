@@ -6,6 +6,12 @@
  */
 export type GivenSettings = Readonly<Record<string, string>>;
 
+/** An id under which the store was run until this time. */
+export interface FormerId {
+  id: string;
+  untilMs: number;
+}
+
 export interface RunHistory {
   settings: GivenSettings;
   startedAtMs: number;
@@ -14,9 +20,15 @@ export interface RunHistory {
   lost: readonly { name: string; value: string; atMs: number }[];
   /** The settings whose present value an operator has declared intended, and when. */
   intended: readonly { name: string; atMs: number }[];
+  /** The latest start that changed each setting. Releases before 0.9.0 drop this field and the next. */
+  changed?: readonly { name: string; atMs: number }[] | undefined;
+  formerIds?: readonly FormerId[] | undefined;
 }
 
 const MAX_LOST_PER_SETTING = 4;
+const MAX_FORMER_IDS = 8;
+/** The nodes remember an id as long. */
+const FORMER_ID_KEPT_MS = 86_400_000;
 
 /** The history after one more start. It forgets the earlier values of the settings in `intendedNames`. */
 export function nextHistory(
@@ -40,5 +52,17 @@ export function nextHistory(
   const unchanged = before.intended.filter(
     ({ name }) => settings[name] === before.settings[name] && !intendedNames.includes(name),
   );
-  return { settings, startedAtMs: nowMs, previous, lost, intended: [...declared, ...unchanged] };
+  const changed = [...new Set([...Object.keys(before.settings), ...Object.keys(settings)])].flatMap((name) =>
+    settings[name] === before.settings[name]
+      ? (before.changed?.find((one) => one.name === name) ?? [])
+      : { name, atMs: nowMs },
+  );
+  return { settings, startedAtMs: nowMs, previous, lost, intended: [...declared, ...unchanged], changed };
+}
+
+/** The store's other ids of the last day, newest first. `lastId` is that of the start that `before` describes. */
+export function nextFormerIds(before: RunHistory, lastId: string | undefined, id: string, nowMs: number): FormerId[] {
+  return [...(lastId === undefined ? [] : [{ id: lastId, untilMs: nowMs }]), ...(before.formerIds ?? [])]
+    .filter((one) => one.id !== id && nowMs - one.untilMs < FORMER_ID_KEPT_MS)
+    .slice(0, MAX_FORMER_IDS);
 }

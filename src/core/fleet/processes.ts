@@ -92,6 +92,11 @@ export function orderCall(id: string, token: string, by: string): Extract<NodeCa
   return { script: 'announce', presence: presenceRecord({ ...blank, id, facts }), ttlMs: HOST_TIMES.orderKeptMs };
 }
 
+/** Deletes the record with this name, and its entry in the lane's index of sequencers. */
+export function forgetCall(name: string): Extract<NodeCall, { script: 'announce' }> {
+  return { ...orderCall(name, '', ''), ttlMs: 0 };
+}
+
 /** The order that `quorum` nodes show. A record on fewer nodes is no order. */
 export function orderIn(views: Views, id: string, quorum: number): { token: string; by: string } | undefined {
   const shown = views

@@ -8,18 +8,20 @@ import type { EmitEvent, StopCode } from '../ports/events.js';
 import type { ChainStore, ClusterIdentity, NodePort, Producer } from '../ports/ports.js';
 import { largestItem } from '../format/chain/items.js';
 import type { SequencerFacts } from '../format/heartbeat/presence.js';
-import { HELD_LANE } from '../format/heartbeat/process-lane.js';
+import { HELD_LANE, PROCESS_LANE } from '../format/heartbeat/process-lane.js';
 import { configurationText, firstConfiguration, type AgreedSettings } from '../protocol/configuration.js';
 import type { Schedule } from '../ports/schedule.js';
 import { TIMES } from '../timings/times.js';
 import { generationOf } from '../format/chain/generation.js';
+import { withLanePorts } from '../nodes/discovery/mistaken-init.js';
 import { Inbox } from '../lane/lead/inbox.js';
 import { QueueTimeLimit } from '../lane/lead/queue-time-limit.js';
 import { Sequencer, type SequencerOptions } from '../lane/sequencer.js';
 import { EventRecorder } from './events/event-recorder.js';
+import { forgetFormerIds } from './former-ids.js';
 import type { RunningLane } from './lane-set.js';
 import { NeededBlocks } from './trim/needed-blocks.js';
-import type { HostCluster, LanePorts, LaneSettings } from './ports.js';
+import type { HostCluster, HostPorts, LanePorts, LaneSettings } from './ports.js';
 
 const INBOX_ITEMS = 200_000;
 const INBOX_BYTES = 64 * MIB;
@@ -46,7 +48,7 @@ export interface LaneSeat {
 
 export interface HostedLaneOptions extends Pick<SequencerOptions, 'backfillBudget' | 'uncopied'> {
   settings: LaneSettings;
-  ports: LanePorts;
+  ports: LanePorts & Pick<HostPorts, 'summary'>;
   seat: LaneSeat;
   store: ChainStore;
   emit: EmitEvent;
@@ -73,6 +75,7 @@ export class HostedLane implements RunningLane {
   isGivenUp = false;
   private readonly parts: SequencerOptions;
   private started = false;
+  private readonly stopping = new AbortController();
   private cancelPrepare = (): void => undefined;
 
   constructor(private readonly options: HostedLaneOptions) {
@@ -113,11 +116,24 @@ export class HostedLane implements RunningLane {
     // rolling restart it comes as soon as this sequencer is ready.
     const prepare = (): void => seat.nodes.forEach((node) => void node.prepare?.(ttlMs));
     this.cancelPrepare = ports.clock.after(TIMES.takeoverMs, prepare);
+    void this.forgetFormerIds();
+  }
+
+  /** A fleet also has an index of its processes, which is cleared together with the default lane that it holds. */
+  private async forgetFormerIds(): Promise<void> {
+    const { seat, settings, ports } = this.options;
+    const formerIds = ports.summary?.formerIds ?? [];
+    if (formerIds.length === 0) return;
+    const options = { clock: ports.clock, limitMs: settings.timing.nodeTimeoutMs };
+    await withLanePorts({ nodes: seat.path === null ? seat.nodes : [] }, PROCESS_LANE, (ofProcesses) =>
+      forgetFormerIds(formerIds, [...seat.nodes, ...ofProcesses], options, this.stopping.signal),
+    );
   }
 
   /** A lane that never started writes no last record: it would replace that of a running process with the same id. */
   async stop(code: StopCode, reason: string): Promise<void> {
     this.cancelPrepare();
+    this.stopping.abort();
     if (this.started) await this.sequencer.stop(code, reason);
   }
 

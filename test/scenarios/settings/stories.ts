@@ -117,6 +117,7 @@ const STORIES: [name: string, play: Play][] = [
         await site.succeed('cordon', 'a', '--undo', '--yes');
         await site.restart('b', { backup: '/mnt/b' });
         await site.restart('a', { backup: null });
+        await site.restart('b', { backup: '/mnt/b' });
         await site.restart('b', { backup: null, intended: 'backup' });
         await site.restart('b', { backup: null });
         site.start(await site.add(site.deployment.sequencers[0]!));

@@ -1,5 +1,6 @@
 // The summary of a sequencer's settings, as the nodes keep it (docs/PROTOCOL.md section 2). It is apart from the
 // heartbeat, so that a renewal does not carry it and so that it outlives the process. It has no secret. Pure.
+import type { FormerId } from '../../base/run-history.js';
 import { parseObject } from '../../net/http-answer.js';
 import { readLaunch, type Launch } from '../../errors/launch.js';
 import type { NodeCall, NodeView } from '../../protocol/types.js';
@@ -30,6 +31,9 @@ export interface OwnSummary {
   lost: readonly { name: string; value: string; atMs: number }[];
   /** The settings that an operator has named with `--intended`. */
   intended: readonly { name: string; atMs: number }[];
+  /** The latest start that changed each of the settings that findings watch. Absent before 0.9.0, as is the next. */
+  changed?: readonly { name: string; atMs: number }[] | undefined;
+  formerIds?: readonly FormerId[] | undefined;
   /** How its process was started. */
   launch?: Launch | undefined;
 }
@@ -80,7 +84,7 @@ export function summaryCall(summary: PublishedSummary): Extract<NodeCall, { scri
   return { script: 'note_summary', name, text: JSON.stringify({ version: VERSION, ...summary }) };
 }
 
-/** The newest summary of each sequencer, sorted by id. A brief view has none. */
+/** The newest summary of each sequencer, sorted by id, without those of former ids. A brief view has none. */
 export function summariesIn(views: readonly Pick<NodeView, 'summaries' | 'timeMs'>[]): SettingsSummary[] {
   const newest = new Map<string, SettingsSummary>();
   for (const { summaries = [], timeMs } of views)
@@ -91,7 +95,10 @@ export function summariesIn(views: readonly Pick<NodeView, 'summaries' | 'timeMs
       const key = `${summary.id} ${summary.isFleet}`;
       if (ageMs < (newest.get(key)?.ageMs ?? KEPT_MS)) newest.set(key, { ageMs, ...summary });
     }
-  return [...newest].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, summary]) => summary);
+  const all = [...newest].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, summary]) => summary);
+  const nowMs = Math.max(...views.map(({ timeMs }) => timeMs));
+  const formerIds = all.flatMap((one) => one.formerIds ?? []);
+  return all.filter(({ id, ageMs }) => !formerIds.some((one) => one.id === id && nowMs - ageMs <= one.untilMs));
 }
 
 /**
@@ -128,6 +135,8 @@ function readSummary(text: string): PublishedSummary | undefined {
     changes: rowsOf(fields['changes'], { name: '', from: '', to: '' }),
     lost: rowsOf(fields['lost'], { name: '', value: '', atMs: 0 }),
     intended: rowsOf(fields['intended'], { name: '', atMs: 0 }),
+    ...('changed' in fields && { changed: rowsOf(fields['changed'], { name: '', atMs: 0 }) }),
+    ...('formerIds' in fields && { formerIds: rowsOf(fields['formerIds'], { id: '', untilMs: 0 }) }),
     launch: readLaunch(fields['launch']),
     ...(typeof fields['url'] === 'string' && { url: fields['url'] }),
     ...(fields['hasStopped'] === true && { hasStopped: true }),

@@ -2,7 +2,7 @@
 // would ask the operator to restart sequencers that no longer run the lane.
 import type { Clock } from '../../ports/ports.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
-import { orderCall } from '../../fleet/processes.js';
+import { forgetCall } from '../../fleet/processes.js';
 import { runsManyLanes } from '../../format/heartbeat/presence.js';
 import { BY_PROCESS } from '../../format/heartbeat/process-lane.js';
 import { askAll } from '../../nodes/ask-all.js';
@@ -43,7 +43,7 @@ export class FormerSequencers {
       if (stopped.length === 0) return;
       const nodes = await openFound(access, found);
       for (const id of stopped) {
-        const call = { ...orderCall(id + BY_PROCESS, '', ''), ttlMs: 0 };
+        const call = forgetCall(id + BY_PROCESS);
         await askAll(nodes, (node) => node.call(call, access.limitMs), access);
       }
       await Promise.all(nodes.map((node) => node.close()));

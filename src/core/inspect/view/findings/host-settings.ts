@@ -98,6 +98,8 @@ export const HOST_SETTINGS: Topic<typeof FINDINGS> = {
 
 /** A backup host that is patched or rebooted is back within this time. */
 const BACKUP_HOST_AWAY_MS = 3_600_000;
+/** A backup that was added longer before another one was dropped is a second backup, and not its replacement. */
+const BACKUP_MOVE_MS = 7 * 86_400_000;
 /** Their loss does no harm yet. It is noticed while another sequencer of the lane still has them. */
 const SHARED_SETTINGS = ['child', 'http', 'admin', 'keep', 'group', 'backup'];
 
@@ -237,7 +239,7 @@ function missingChild(
 }
 
 function missingChildOf(id: string): FaultId {
-  return `shared missing child ${id}`;
+  return `missing child ${id}`;
 }
 
 /** Not so for a child that a rolling restart is adding, or for one of another group, which a move has checked. */
@@ -346,6 +348,12 @@ function hasChangedBackup({ changes }: SettingsSummary): boolean {
   return changes.some(({ name }) => name === 'backup');
 }
 
+/** The start that gave it its backup. Undefined if it always had that one, or has none. */
+function backupAddedAtMs(summary: SettingsSummary): number | undefined {
+  if (!hasBackup(summary)) return undefined;
+  return hasChangedBackup(summary) ? summary.startedAtMs : summary.changed?.find(({ name }) => name === 'backup')?.atMs;
+}
+
 function droppedSettings(
   row: SequencerRow,
   serving: readonly SequencerRow[],
@@ -366,9 +374,10 @@ function droppedSettings(
     (name) => summary.settings[name] === undefined && lossOf(summary, name) !== undefined && !isReported(name),
   );
   // A backup that is dropped alone has moved if another sequencer added one beforehand.
-  const hasMoved = peers.some(
-    (one) => hasBackup(one) && hasChangedBackup(one) && one.startedAtMs <= summary.startedAtMs,
-  );
+  const hasMoved = peers.some((one) => {
+    const earlierByMs = summary.startedAtMs - (backupAddedAtMs(one) ?? Infinity);
+    return earlierByMs >= 0 && (hasChangedBackup(one) || earlierByMs <= BACKUP_MOVE_MS);
+  });
   const isBackupSettled = hasMoved || !hasChangedBackup(summary);
   if (dropped.every((name) => name === 'backup' && isBackupSettled)) return [];
   const reason = `${nameOf(summary)} was restarted without ${list(dropped.map(flagOf))}`;

@@ -52,6 +52,8 @@ const REJECTING = { httpErrors: [{ route: 'query', code: 'NO_STATE_MACHINE', req
 test.each<[string, running: SequencerRow[], absent: SequencerRow[], codes: string[]]>([
   ['an older release may make the backup', [host('a', [BACKUP, {}]), older('b')], [], []],
   ['the backup has moved', [host('a', [BACKUP, {}]), host('b', [{}, BACKUP])], [], []],
+  ['its new host has restarted since', [host('a', [BACKUP, {}]), host('b', [{}, BACKUP, BACKUP])], [], []],
+  ['the other backup was added long before', [host('a', [BACKUP, {}], {}, 1e9), host('b', [{}, BACKUP, BACKUP])], [], ['SETTING_DROPPED']],
   ['both were dropped, and one was restored', [host('a', [BACKUP, {}]), host('b', [BACKUP, {}, BACKUP], {}, 200)], [], ['SETTING_DROPPED']],
   ['one of two backups was dropped', [host('a', [BACKUP, {}]), host('b', [BACKUP])], [], ['SETTING_DROPPED']],
   ['that was before its last start', [host('a', [BACKUP, {}, {}]), host('b', [BACKUP])], [], []],
