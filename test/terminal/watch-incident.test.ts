@@ -37,7 +37,7 @@ test('a new watch shows a node that was lost earlier and the load, and is read-o
     });
     await watch(lab);
     await shows(/items\/s +0 /);
-    await press(['l'], /disk free \d/);
+    await press(['l'], /disk free +\d/);
     await press(['a'], /read-only/);
     await press(['6', '/', 'r', '3', 'Enter'], /NODE_DOWN began: .*r3/);
   }));

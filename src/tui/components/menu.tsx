@@ -44,13 +44,15 @@ export function Menu({ views, hasPanels }: { views: Record<string, ViewEntry>; h
     ),
   );
   // Where a view has several panels, Ink handles Tab.
+  const tabs = available.toSorted((a, b) => (a.hotkeys < b.hotkeys ? -1 : 1));
   const showNeighbour = (offset: number) => (): void =>
-    show(available.at((available.findIndex(({ name }) => name === page.view) + offset) % available.length)!);
+    show(tabs.at((tabs.findIndex(({ name }) => name === page.view) + offset) % tabs.length)!);
   useKeys({ tab: showNeighbour(1), shiftTab: showNeighbour(-1) }, !hasPanels);
   if (!useTerminalFits(60, 16)) return null;
 
   let room = state.size.columns;
-  const fitting = available.filter(({ name }) => (room -= name.length + 3) >= 1);
+  const kept = available.filter(({ name }) => (room -= name.length + 3) >= 1);
+  const fitting = tabs.filter((tab) => kept.includes(tab));
   if (!fitting.some(({ name }) => name === page.view)) return <Breadcrumbs pages={state.stack} />;
   return (
     <Line paddingRight={0}>

@@ -1,5 +1,6 @@
 // Newest heights × nodes: the same letter is the same block. Uses the same ledger as `seq stream diff`. Pure.
 // docs/PROTOCOL.md section 9.
+import { foldRuns, RUN_CLASSES } from '../../core/inspect/stream/runs.js';
 import { shownBy } from '../../core/protocol/copies.js';
 import { readLedger, type HeightVerdict, type NodeLedger } from '../../core/protocol/ledger.js';
 import type { Height } from '../../core/protocol/types.js';
@@ -13,6 +14,8 @@ export interface AgreementRow {
   marks: string[];
   /** The block's own time, ms since the Unix epoch. Null when no copy was read. */
   timestamp: number | null;
+  /** Present if the row also stands for the heights from this one up to its own. */
+  heightFrom?: Height;
 }
 
 export function highestHead(data: LaneData): Height {
@@ -26,6 +29,16 @@ export function newestAgreement(data: LaneData, count: number): AgreementRow[] {
   const top = highestHead(data);
   if (top === 0 || count <= 0) return [];
   return agreementOf(data, { from: Math.max(1, top - count + 1), to: top }).reverse();
+}
+
+/** Of each run of rows that differ only in height, age and hash, the first remains. `rows` are newest first. */
+export function foldAgreement(rows: readonly AgreementRow[]): AgreementRow[] {
+  const shapeOf = ({ verdict, marks }: AgreementRow): string => [verdict.verdict, verdict.epoch, ...marks].join();
+  const continues = (one: AgreementRow, next: AgreementRow): boolean =>
+    RUN_CLASSES.has(one.verdict.verdict) && one.verdict.orphans.length === 0 && shapeOf(one) === shapeOf(next);
+  return foldRuns(rows, continues).map((run) =>
+    run.length === 1 ? run[0]! : { ...run[0]!, heightFrom: run.at(-1)!.verdict.height },
+  );
 }
 
 export function agreementOf(data: LaneData, range: { from: Height; to: Height }): AgreementRow[] {

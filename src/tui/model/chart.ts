@@ -12,6 +12,8 @@ export interface Sample {
   blocksPerSecond: number | null;
   lag: number | null;
   commitMs: number | null;
+  /** The time without commits, in the lane where it is longest. */
+  stoppedMs: number | null;
 }
 
 const WINDOW_MS = 15 * 60_000;

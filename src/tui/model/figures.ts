@@ -26,12 +26,19 @@ function latency(name: LatencyName): Figure {
 const RATE: Figure = { name: 'items/s', value: ({ load }) => load?.itemsPerSecond, format: countText };
 const OLDEST: Figure = { name: 'oldest', value: ({ load }) => load?.oldestWaitingMs, format: latencyText };
 
-export const MAIN_FIGURES: Figure[] = [RATE, { ...latency('receipt'), name: 'receipt p99' }, OLDEST];
+export const NO_COMMITS: Figure = { name: 'no commits', value: ({ stoppedMs }) => stoppedMs, format: latencyText };
+const RECEIPT: Figure = { ...latency('receipt'), name: 'receipt p99' };
+
+/** No latency that a leader measures shows an outage. While the charts hold one, it replaces `oldest`. */
+export function mainFigures(samples: readonly Sample[]): Figure[] {
+  return [RATE, RECEIPT, peakOf(NO_COMMITS, samples) ? NO_COMMITS : OLDEST];
+}
 
 export const LOAD_FIGURES: Figure[] = [
   RATE,
   { name: 'refused', value: ({ load }) => load?.refused, format: countText },
   { name: 'unknown', value: ({ load }) => load?.unknown, format: countText },
+  NO_COMMITS,
   latency('receipt'),
   ...RECEIPT_STAGES.map(latency),
   OLDEST,
@@ -44,6 +51,7 @@ export const CHAIN_FIGURES: Figure[] = [
   { name: 'commit latency', value: ({ commitMs }) => commitMs, format: latencyText },
   { name: 'blocks per second', value: ({ blocksPerSecond }) => blocksPerSecond, format: countText },
   { name: 'maximum lag in blocks', value: ({ lag }) => lag, format: countText },
+  NO_COMMITS,
 ];
 
 /** `?` is a figure that nobody reports, and `-` is a latency without a recent item. */

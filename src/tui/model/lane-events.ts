@@ -36,16 +36,17 @@ export const EVENT_LIMIT = 1000;
 const MERGE_MS = 60_000;
 const DIVERGENCES: Finding['code'][] = ['NODE_ORPHAN', 'DIVERGED'];
 
-/** `downSince`: when each node last gave a good answer, for "back after". */
+/** `downSince`: when each node last gave a good answer, for "back after". `stoppedMs`: as in `Progress`. */
 export function changes(
   before: ClusterView | null,
   after: ClusterView,
   now: number,
   downSince: ReadonlyMap<string, number | undefined>,
+  stoppedMs = 0,
 ): Change[] {
   if (before === null) return [{ level: 'info', kind: 'verdict', subject: '', text: 'watch started' }];
   return [
-    ...leadership(before, after),
+    ...leadership(before, after, stoppedMs),
     ...after.nodes.flatMap((node) => {
       const old = before.nodes.find((one) => one.id === node.id);
       return old === undefined ? [] : nodeChanges(old, node, now, downSince.get(node.id));
@@ -63,7 +64,7 @@ export function levelOf(verdict: ClusterView['verdict']): EventLevel {
   return verdict === 'OK' ? 'ok' : verdict === 'CRIT' ? 'crit' : 'warn';
 }
 
-function leadership(before: ClusterView, after: ClusterView): Change[] {
+function leadership(before: ClusterView, after: ClusterView, stoppedMs: number): Change[] {
   const was = before.leader;
   const is = after.leader;
   if (was?.owner === is?.owner) return [];
@@ -86,13 +87,14 @@ function leadership(before: ClusterView, after: ClusterView): Change[] {
           },
     ];
   }
+  const gap = stoppedMs === 0 ? '' : `, after about ${age(stoppedMs)} without commits`;
   if (was !== null && was.id === is.id)
     return [
       {
         level: 'info',
         kind: 'leader',
         subject: is.id,
-        text: `${is.id} renewed its term from epoch ${was.epoch} to ${is.epoch}`,
+        text: `${is.id} renewed its term from epoch ${was.epoch} to ${is.epoch}${gap}`,
       },
     ];
   return [
@@ -101,8 +103,7 @@ function leadership(before: ClusterView, after: ClusterView): Change[] {
       kind: 'leader',
       subject: is.id,
       also: was?.id,
-      text:
-        was === null ? `${is.id} leads in epoch ${is.epoch}` : `${is.id} took over from ${was.id} in epoch ${is.epoch}`,
+      text: `${is.id} ${was === null ? 'leads' : `took over from ${was.id}`} in epoch ${is.epoch}${gap}`,
     },
   ];
 }

@@ -5,6 +5,7 @@ import type { NodeProbe } from '../../core/nodes/node-probe.js';
 import type { EntriesRead, Height, NodeReply, NodeView } from '../../core/protocol/types.js';
 import type { KnownEntries } from './entries.js';
 import type { WatchEvent } from './lane-events.js';
+import type { Progress } from './progress.js';
 import type { Point } from './series.js';
 
 /** How the answers are judged, and how the next steps name the cluster. */
@@ -56,6 +57,7 @@ export interface LaneData {
   /** `at`: when the committed height was first seen. `sinceStart`: it may be older. */
   committed: { height: Height; at: number; sinceStart: boolean } | null;
   heights: readonly Point[];
+  progress?: Progress | undefined;
 }
 
 /** A term that has ended. `at`: when that was seen. */

@@ -4,11 +4,13 @@
 import { announcedTo, headsBehind } from '../../core/inspect/view/inspect.js';
 import { summarize } from '../../core/inspect/view/model.js';
 import type { ClusterView, SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
+import { lastRenewal } from '../../core/inspect/view/sequencers/lease.js';
 import { withServiceFindings } from '../../core/inspect/view/service.js';
 import type { NodeProbe } from '../../core/nodes/node-probe.js';
 import { sequencerOf, type EntriesRead, type Height, type NodeReply } from '../../core/protocol/types.js';
 import { addEvents, changes, steppedDown, type Change } from './lane-events.js';
 import { addEntries, checked, NO_ENTRIES } from './entries.js';
+import { nextProgress } from './progress.js';
 import { push } from './series.js';
 import {
   type Ceased,
@@ -241,7 +243,9 @@ function settled(data: LaneData, options: Judging, now: { at: number; wall: numb
 
   const downSince = new Map(data.nodes.map((node) => [node.id, lostAt(node, data)]));
   const { stepdowns, gone, ceased } = afterwards(data, view, now.at);
-  const found = [...changes(data.view, view, now.at, downSince), ...stepdowns.map(steppedDown)];
+  const height = view.committed?.height ?? null;
+  const progress = nextProgress(data.progress, { verdict: view.verdict, height, renewal: lastRenewal(view) }, now.at);
+  const found = [...changes(data.view, view, now.at, downSince, progress?.stoppedMs), ...stepdowns.map(steppedDown)];
   // A renewed term is the same leader under a new owner token. It is not an election.
   const elected = data.view !== null && view.leader !== null && view.leader.id !== leaderOf(data.term);
   const term =
@@ -267,6 +271,7 @@ function settled(data: LaneData, options: Judging, now: { at: number; wall: numb
     view,
     term,
     heights,
+    progress,
     events: addEvents(data.events, found, now, factsOf(view, options)),
     elections: data.elections + (elected ? 1 : 0),
     stepdowns: data.stepdowns + stepdowns.length,

@@ -14,6 +14,7 @@ import { addSample, type Sample } from './chart.js';
 import { trackFindings, withAges, type EventLog } from './event-log.js';
 import type { LaneData, LaneState } from './lane-state.js';
 import { loadSample } from './load.js';
+import { nextProgress, type Progress } from './progress.js';
 import { slope } from './series.js';
 
 export interface Reading extends Assessment {
@@ -45,6 +46,7 @@ export interface Reading extends Assessment {
 interface FleetData extends Overview {
   /** The last leader that was seen in each lane. */
   leaders: ReadonlyMap<string, string>;
+  progress: ReadonlyMap<string, Progress | undefined>;
 }
 
 const RATE_WINDOW_MS = 5000;
@@ -72,6 +74,7 @@ export function nextLaneReading(
       blocksPerSecond: rate === null ? null : Math.max(0, rate),
       lag: view.committed === null ? null : maxOf(view.nodes.map(({ lag }) => lag ?? 0)),
       commitMs: commitLatencyMs(data),
+      stoppedMs: data.progress?.stoppedMs ?? null,
     },
   );
 }
@@ -95,9 +98,13 @@ export function nextFleetReading(
     return { ...row, rate: rateOf(row.height - height, context.at - before!.at) };
   });
   const { whole, report, margin, sequencers } = overview;
-  const fleet = { ...overview, lanes, leaders };
+  const open = lanes.filter(({ state }) => state === 'open');
+  const progress = new Map(
+    open.map((row) => [row.name, nextProgress(before?.fleet?.progress.get(row.name), row, context.at)]),
+  );
+  const fleet = { ...overview, lanes, leaders, progress };
   const polls = (before?.polls ?? 0) + 1;
-  const loads = lanes.filter(({ state }) => state === 'open').map(({ load }) => load);
+  const loads = open.map(({ load }) => load);
   const rates = lanes.flatMap(({ rate }) => rate ?? []);
   const load = loadSample(loads, sequencers);
   return withHistory(
@@ -108,6 +115,7 @@ export function nextFleetReading(
       blocksPerSecond: rates.length === 0 ? null : rates.reduce((sum, rate) => sum + rate),
       lag: maxOf(lanes.flatMap(({ lag }) => lag ?? [])),
       commitMs: load?.latency.nodes?.p50Ms ?? null,
+      stoppedMs: maxOf([...progress.values()].flatMap((one) => one?.stoppedMs ?? [])),
     },
   );
 }

@@ -1,4 +1,4 @@
-// Every view of the screen. The menu lists those with a hotkey, in this order.
+// Every view of the screen. A narrow menu keeps those that come first here, and lists them in the order of their keys.
 import type { ViewEntry } from '../components/menu.js';
 import { Agreement } from './agreement.js';
 import { Block } from './block.js';

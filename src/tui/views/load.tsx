@@ -6,12 +6,12 @@ import { Label } from '../components/label.js';
 import { Panel } from '../components/panel.js';
 import { useSize, useTerminalFits } from '../hooks/use-size.js';
 import { useReading, useWatch } from '../hooks/use-watch.js';
-import { CHAIN_FIGURES, currentText, LOAD_FIGURES, MAIN_FIGURES } from '../model/figures.js';
+import { CHAIN_FIGURES, currentText, LOAD_FIGURES, mainFigures, NO_COMMITS } from '../model/figures.js';
 import { percentile } from '../model/series.js';
 import { countText, plural } from '../text.js';
 
 const LEGEND = '▲ new leader';
-const WIDTH = { name: 10, value: 14, peak: 11 };
+const WIDTH = { name: 11, value: 14, peak: 11 };
 
 /** For the overview: the main figures as charts, or as sparklines where rows are scarce. */
 export function LoadSummary(): ReactNode {
@@ -20,13 +20,14 @@ export function LoadSummary(): ReactNode {
   const failures = (['refused', 'unknown'] as const).flatMap((name) =>
     load?.[name] ? `${countText(load[name])} ${name}` : [],
   );
+  const figures = mainFigures(samples);
   // Charts of equal width have the same time scale.
-  const spareColumns = (useWatch().state.size.columns - 2) % MAIN_FIGURES.length;
+  const spareColumns = (useWatch().state.size.columns - 2) % figures.length;
   if (useTerminalFits(100, 40))
     return (
       <Panel title="LOAD" notes={[...failures, LEGEND]} flexGrow={0} flexShrink={0} flexBasis={7}>
         <Box flexGrow={1} paddingRight={spareColumns}>
-          {MAIN_FIGURES.map((figure) => (
+          {figures.map((figure) => (
             <Chart key={figure.name} figure={figure} />
           ))}
         </Box>
@@ -34,11 +35,12 @@ export function LoadSummary(): ReactNode {
     );
   return (
     <Box height={1} flexShrink={0} paddingX={1} columnGap={1}>
-      {MAIN_FIGURES.map((figure) => (
+      {figures.map((figure) => (
         <Fragment key={figure.name}>
           <Box>
             <Label>
-              <Label tone="dim">{figure.name}</Label> {currentText(figure, samples).padEnd(5)}
+              <Label tone="dim">{figure.name}</Label>{' '}
+              {figure === NO_COMMITS ? <Peak figure={figure} /> : currentText(figure, samples).padEnd(5)}
             </Label>
           </Box>
           <Sparkline figure={figure} />
@@ -95,12 +97,18 @@ export function Load(): ReactNode {
 
 export function History(): ReactNode {
   const { samples } = useReading();
+  const { ref, height } = useSize();
+  const rowsEach = Math.max(2, Math.floor(height / CHAIN_FIGURES.length));
   return (
-    <Panel title="HISTORY" notes={[LEGEND]}>
+    <Panel title="HISTORY" notes={[LEGEND]} contentRef={ref}>
       {CHAIN_FIGURES.map((figure) => {
-        const values = samples.flatMap((sample) => figure.value(sample) ?? []);
+        const values = figure === NO_COMMITS ? [] : samples.flatMap((sample) => figure.value(sample) ?? []);
         const [p50, p99] = [0.5, 0.99].map((part) => figure.format(percentile(values, part) ?? 0));
-        return <Chart key={figure.name} figure={figure} detail={values.length > 0 ? ` p50 ${p50}  p99 ${p99}` : ''} />;
+        return (
+          <Box key={`${figure.name} ${rowsEach}`} height={rowsEach} flexShrink={0}>
+            <Chart figure={figure} detail={values.length > 0 ? ` p50 ${p50}  p99 ${p99}` : ''} />
+          </Box>
+        );
       })}
     </Panel>
   );

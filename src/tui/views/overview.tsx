@@ -12,7 +12,7 @@ import { listNodes } from '../model/nodes.js';
 import { belongsToFleet, listSequencers } from '../model/sequencers.js';
 import { shareRows, type RowRequest } from '../model/share-rows.js';
 import { isInFleet } from '../model/state.js';
-import { Agreement, countHeights } from './agreement.js';
+import { Agreement, countBlockRows } from './agreement.js';
 import { Events, useEventLines } from './events.js';
 import { TopFindings, useTopFindings, type TopRows } from './findings.js';
 import { LaneMap, useLaneMap } from './lane-map.js';
@@ -77,7 +77,7 @@ function LanePanels({ height, isRoomy }: LayoutProps): ReactNode {
     nodes: { min: Math.floor(0.4 * rows), max: Math.max(1, nodeCount), rank: 1 },
     lists: {
       min: Math.min(Math.floor(rows / 5), Math.max(Math.floor(rows / 7), sequencerCount)),
-      max: hasLists ? Math.max(1, sequencerCount, countHeights(reading)) : 0,
+      max: hasLists ? Math.max(1, sequencerCount, countBlockRows(reading)) : 0,
       rank: 2,
     },
     events: { min: 2, max: Math.max(1, useEventLines()), rank: 0 },

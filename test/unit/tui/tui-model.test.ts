@@ -377,6 +377,7 @@ describe('tui: charts', () => {
     blocksPerSecond: 0,
     lag,
     commitMs: 0,
+    stoppedMs: 0,
   });
   const lags = (columns: Sample[][]) => columns.map((column) => peakOf(CHAIN_FIGURES[2]!, column));
 

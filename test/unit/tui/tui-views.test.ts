@@ -226,7 +226,7 @@ describe('one lane', () => {
 
   test.each([
     [80, 24, '', /items\/s 120 +_# +receipt p99 4s +# +oldest 3\.9s +_# +76 unknown/],
-    [80, 24, 'l', /receipt +2\.1s\/4s +# max 4s.*queue +- .*waiting +7 .*disk free 2\.0M/s],
+    [80, 24, 'l', /receipt +2\.1s\/4s +# max 4s.*queue +- .*waiting +7 .*disk free +2\.0M/s],
     [160, 50, '', /76 unknown.*items\/s 120 .*receipt p99 4s .*oldest 3\.9s/s],
   ])('slow receipts are shown at %ix%i after the key "%s"', async (columns, rows, key, expected) => {
     const screen = after(HEALTHY).resize(columns, rows);
@@ -237,7 +237,7 @@ describe('one lane', () => {
     expect(await screen.show({ ...screen.reading, samples }).press(key)).toMatch(expected);
   });
 
-  test('h → three charts with their scales, and the change of the leader on the axis', async () => {
+  test('h → the charts with their scales, and the change of the leader on the axis', async () => {
     const screen = after('b:x9@4 b:x9@4 b:x9@4');
     for (let head = 10; head < 30; head += 1) screen.probe(`x${head}@5 x${head}@5 x${head - 2}@5`);
     expect(await screen.press('h')).toMatch(

@@ -160,6 +160,7 @@ function laneTable(lanes: readonly LaneRow[], isBrief: boolean): Table {
         movingFrom,
         next: _,
         load: _load,
+        renewal: _renewal,
         settings: _settings,
         dedupWindow: _dedupWindow,
         freeze,

@@ -14,6 +14,7 @@ import { laneCopies, type LaneCopies } from '../view/sequencers/copies.js';
 import { findDelays, longestDelays, type Delay } from '../view/sequencers/delays.js';
 import { isMinCommitted } from '../view/nodes/write-refusal.js';
 import { laneLoad } from '../view/sequencers/lane-load.js';
+import { lastRenewal, type Renewal } from '../view/sequencers/lease.js';
 import { restartRisk } from '../view/nodes/restart-safety.js';
 import { mapConcurrently } from '../../base/concurrency.js';
 import type { LaneList, ListedLane } from './reader.js';
@@ -37,6 +38,7 @@ export interface LaneRow
   height: number | null;
   /** Without a quorum, more may be committed. */
   isMinHeight?: boolean;
+  renewal?: Renewal | undefined;
   /** Blocks a second. Null when it was not measured. */
   rate: number | null;
   /** Null when the lane has no leader, or its leader runs an older release. */
@@ -108,6 +110,7 @@ interface Head {
 }
 
 const HEADS_AT_ONCE = 128;
+const LIST_WITHOUT_QUORUM = { fault: 'quorum', text: 'the list of lanes may be incomplete' } as const;
 
 /** `rateMs`: measures each lane's rate over about this time, or over the time of the reading if that is longer. */
 export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage: Coverage = 'all'): Promise<Overview> {
@@ -152,7 +155,8 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
       set.options,
     ),
   ]);
-  const ofList = findingsOf(judgeWhole([], doubt));
+  const resultOf = doubt?.code === 'NO_QUORUM' ? LIST_WITHOUT_QUORUM : undefined;
+  const ofList = findingsOf(judgeWhole([], doubt)).map((one) => ({ ...one, resultOf }));
   sources.push({ lane: null, findings: ofList, unfinished: ofFleet }, ...ofProcesses);
   const { counts, troubles } = judgeWhole(lanes, doubt);
   const { headline, findings, notices, unfinished } = reportForPattern(sources, counts);
@@ -202,6 +206,7 @@ function rowOf({ entry: { name, state, by, atMs, place, group, movingFrom }, vie
     epoch: view.leader?.epoch ?? null,
     height: view.committed?.height ?? null,
     isMinHeight: isMinCommitted(view),
+    renewal: lastRenewal(view),
     rate: null,
     load: laneLoad(view),
     lag: view.committed === null ? null : Math.max(0, ...lags),

@@ -5,6 +5,7 @@
 // leader. Pure.
 import { sequencerOf, type NodeView } from '../../../protocol/types.js';
 import { duration } from '../../../text/duration.js';
+import type { ClusterView } from '../cluster-view.js';
 import type { SequencerRow } from './presence.js';
 
 /** A server counts a lease from the moment of the call, so no running lock has more than its ttl left. */
@@ -31,6 +32,17 @@ export function leaseTiming(id: string, sequencers: readonly SequencerRow[]): Le
     ttlMs: own?.ttlMs ?? longest(sequencers.map((one) => one.ttlMs)),
     renewMs: (own && renewMsOf(own)) ?? longest(sequencers.map(renewMsOf)) ?? BLOCK_TIME_MS,
   };
+}
+
+export interface Renewal {
+  ageMs: number;
+  intervalMs: number;
+}
+
+/** The latest renewal of the leader's lease. Undefined without a leader, or if nobody says how long a lease is. */
+export function lastRenewal({ leader, sequencers }: Pick<ClusterView, 'leader' | 'sequencers'>): Renewal | undefined {
+  if (leader === null || leader.renewedMs === null) return undefined;
+  return { ageMs: leader.renewedMs, intervalMs: leaseTiming(leader.id, sequencers).renewMs };
 }
 
 function renewMsOf({ restMs, blockTimeMs }: SequencerRow): number | null {
