@@ -18,7 +18,8 @@ export default class Status extends SeqCommand<'status'> {
       'its HTTP address, because it may be paused, or run without access to the nodes.',
     'On a terminal, each finding is followed by its best step. The lines `restart`, `automatic recovery` and ' +
       '`format` and the column FLOOR (highest trimmed height) appear only when they need attention. -o wide ' +
-      'shows all of them, and every step.',
+      'shows all of them, and every step. The line `recent` reports a failover, a recovery or a re-admitted node ' +
+      'of the last 15 minutes.',
     '--lanes evaluates many lanes and lists the worst first. Without it, the default lane is shown, and the verdict ' +
       'is OK only if every other lane can commit too. If every sequencer runs with --lanes, a terminal shows the ' +
       'lanes, groups and sequencers instead.',

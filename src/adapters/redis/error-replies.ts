@@ -23,12 +23,15 @@ const NO_INFO = /^UNSUPPORTED no-info (.*)/;
 const PROTECTED_MODE =
   'the server is in protected mode and rejects remote connections; set a password on that server (requirepass), ' +
   'which its other clients then need too';
+/** In place of the server's own paragraph, which does not name the cause either. */
+const SNAPSHOT_FAILED = 'MISCONF it cannot save to its disk';
 const MOST_CHARACTERS = 200;
 
 /** The server has answered, so the connection is fine. */
 export function parseErrorReply(message: string): Refused | Unknown {
   const line = (message.split('\n', 1)[0] ?? '').replace(PLACE_IN_SCRIPT, (_, dash) => (dash === '' ? 'ERR ' : ''));
   if (/^DENIED .*protected mode/.test(line)) return refusal('NOAUTH', PROTECTED_MODE);
+  if (/^MISCONF .*save RDB snapshots/.test(line)) return refusal('MISCONF', SNAPSHOT_FAILED);
   const unsupported = unsupportedBy(line);
   if (unsupported !== null) return unsupported;
   const reason = BY_FIRST_WORD.get(DENIED_IN_SCRIPT.test(line) ? 'NOPERM' : (/^[A-Z]+/.exec(line)?.[0] ?? ''));

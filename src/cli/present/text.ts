@@ -231,6 +231,8 @@ interface Parts<Text> {
 
 /** A second and a third fault matter more than fitting the screen. */
 const MIN_WARNINGS = 2;
+/** A summary gives up these lines, in this order, if its tables then fit. */
+const SPARE_FACTS = ['cluster', 'copies'];
 
 function people(result: AnyResult, style: TextStyle, allWarnings: readonly string[]): Parts<string[]> {
   const { wrap = whole, height = Infinity } = style;
@@ -248,6 +250,11 @@ function people(result: AnyResult, style: TextStyle, allWarnings: readonly strin
   const fits = (shown: readonly string[], rest = body): boolean =>
     rowsOf([...head, ...shown.flatMap((one) => wrap('warning: ', flat(one))), ...rest], style.width) < height;
   if (fits(warnings)) return { head, warnings, body };
+  for (let count = 1; result.isSummary && count <= SPARE_FACTS.length; count += 1) {
+    const facts = result.facts?.filter(([name]) => !SPARE_FACTS.slice(0, count).includes(name)) ?? [];
+    const rest = bodyLines({ ...result, facts }, style, true);
+    if (fits(warnings, rest)) return { head, warnings, body: rest };
+  }
   if (result.isSummary && result.tables?.some(({ isRoutine }) => isRoutine))
     return people({ ...result, tables: result.tables.filter(({ isRoutine }) => !isRoutine) }, style, warnings);
   if (result.isSummary && result.tables?.some(({ shorter }) => shorter))

@@ -40,7 +40,8 @@ const CAUSES_OF_LANE: Record<string, RegExp> = {
 };
 
 export function findRepeatedCause({ text }: Screen): string | undefined {
-  const words = text.replace(/\s+/g, ' ');
+  // The line `recent` is about an earlier outage, which a present fault may have caused too.
+  const words = text.replace(/^recent:.*(\n +.*)*/m, '').replace(/\s+/g, ' ');
   const causes = Object.entries({ ...CAUSES, ...(/\bl\d\b|\d lanes/.test(words) ? {} : CAUSES_OF_LANE) });
   return causes.find(([, pattern]) => {
     const subjects = [...words.matchAll(pattern)].map(([, ...groups]) => groups.join(''));

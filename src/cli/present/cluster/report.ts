@@ -30,7 +30,10 @@ const PINNED_CODES = ['STORE_FOREIGN', 'START_BLOCKED'];
 const MIN_SHOWN_AGE_MS = 60_000;
 
 /** The findings that are listed, with that of the headline first. */
-export function selectFindings({ findings, notices, counted: [first] }: ScopedReport): Found[] {
+export function selectFindings(
+  { findings, notices, counted }: ScopedReport,
+  first: Found | undefined = counted[0],
+): Found[] {
   // A root cause is left out where the text of its effect begins with it.
   const others = [...findings, ...notices].filter(
     (one) => one !== first && !findings.some((effect) => isCauseOf(one, effect)),
@@ -45,14 +48,24 @@ export function entryClauses(entry: SummaryEntry, ownLane: string): string[] {
   return [...dated, ...addedClauses(entry, ownLane)];
 }
 
-/** What follows the headline. Without the `entries` of a terminal, every finding has its own. */
+/** The steps that an entry has besides those of its finding. The advice for the same error would only be a repeat. */
+export function causeSteps({ causes, alike }: SummaryEntry): (readonly NextStep[])[] {
+  const commands = alike.map(({ next }) => next.slice(0, 1).filter(({ kind }) => kind !== 'advice'));
+  return [...causes.map(({ next }) => next), ...commands];
+}
+
+/** What follows the headline. Without the `entries` of a terminal below it, every finding has its own. */
 export function listFindings(
   report: ScopedReport,
   ownLane: string,
   entries?: readonly SummaryEntry[],
 ): ListedFinding[] {
-  const all = entries ?? selectFindings(report).map((found) => ({ found, causes: [], alike: [], results: [] }));
-  return all.slice(report.counted.length > 0 ? 1 : 0).map((entry): ListedFinding => {
+  const all =
+    entries ??
+    selectFindings(report)
+      .slice(report.counted.length > 0 ? 1 : 0)
+      .map((found) => ({ found, causes: [], alike: [], results: [] }));
+  return all.map((entry): ListedFinding => {
     const { found, causes } = entry;
     const { verdict = 'NOTICE', code, lane, next } = found;
     const text = findingText(found, ownLane);
@@ -63,7 +76,7 @@ export function listFindings(
       ...(verdict !== 'NOTICE' && { warning: lane === null || lane === ownLane ? text : `${code} in ${text}` }),
       // Until the operator has chosen a chain, any other step could extend the wrong one.
       next: report.headline.reasonCode === 'FORKED' ? [] : verdict === 'NOTICE' ? next.map(withCondition) : next,
-      nextOfCauses: causes.map((one) => one.next),
+      nextOfCauses: causeSteps(entry),
       isPinned: [found, ...causes].some((one) => PINNED_CODES.includes(one.code)),
       ...(verdict === 'NOTICE' && isNoticeOfWork(found) && { audience: 'programs' as const }),
     };

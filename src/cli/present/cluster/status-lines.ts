@@ -27,6 +27,7 @@ import { formatCount } from '../../../core/inspect/view/text/words.js';
 import { isMinCommitted } from '../../../core/inspect/view/nodes/write-refusal.js';
 import type { Fact } from '../result.js';
 import { seconds } from './cluster-view.js';
+import { recentLines } from './recent.js';
 
 export const UNREAD_LANES = { verdict: 'UNKNOWN', reason: 'reading the lanes timed out', counts: null } as const;
 
@@ -38,9 +39,14 @@ export function statusLines(status: Status, summary: FindingSummary | undefined)
   const survey = others?.survey;
   const cluster: Fact = ['cluster', view.cluster];
   // During an outage the outage comes first.
-  const copies = isBrief && ['OK', 'WARN'].includes(report.headline.verdict) ? copiesLines(status) : [];
+  const background = isBrief && ['OK', 'WARN'].includes(report.headline.verdict) ? backgroundLines(status) : [];
   if (survey && isPattern)
-    return [...fleetLines(survey, isBrief), ...copies, ...loadLines(status, true), ...powerCutLines(status, summary)];
+    return [
+      ...fleetLines(survey, isBrief),
+      ...background,
+      ...loadLines(status, true),
+      ...powerCutLines(status, summary),
+    ];
   if (survey && fleet && isBrief) {
     const hasLeader = survey.lanes.some(({ leader }) => leader !== null);
     const lanes = report.findings.length > 0 ? otherLaneLines(status) : [];
@@ -48,7 +54,7 @@ export function statusLines(status: Status, summary: FindingSummary | undefined)
       cluster,
       ...lanes,
       ...fleetLines(survey, true),
-      ...copies,
+      ...background,
       ...loadLines(status, hasLeader),
       ...riskLines(status, summary),
     ];
@@ -60,7 +66,7 @@ export function statusLines(status: Status, summary: FindingSummary | undefined)
     committedLine(view, isBrief),
     ['margin', laneMarginText(view)],
   ];
-  lines.push(...copies, ...riskLines(status, summary));
+  lines.push(...background, ...riskLines(status, summary));
   // A terminal has both as a finding or as unfinished work.
   if (pending && !isBrief) lines.push(['pending', `${pending.height} on ${pending.nodes.length}/${configured}`]);
   if (hold && !isBrief) lines.push(['hold', `by ${hold.by} for ${seconds(hold.ttlMs)} (${hold.reason})`]);
@@ -68,7 +74,11 @@ export function statusLines(status: Status, summary: FindingSummary | undefined)
 }
 
 /** Only a terminal and `-o wide` have these lines. */
-export function copiesLines({ own: { view }, others, isPattern, fleet, processes }: Status): Fact[] {
+export function backgroundLines(status: Status): Fact[] {
+  return [...recentLines(status.recent ?? [], status.own.name), ...copiesLines(status)];
+}
+
+function copiesLines({ own: { view }, others, isPattern, fleet, processes }: Status): Fact[] {
   const lanes = [
     ...(isPattern || fleet || view.locksOnly ? [] : [laneCopies(view)]),
     ...(others?.survey?.copies ?? []),

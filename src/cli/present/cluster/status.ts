@@ -1,10 +1,10 @@
 // The Result of `seq status`: the cluster report, followed by the details of one lane or the table of many. Pure.
 import type { Status } from '../../../core/inspect/report/status.js';
 import { overallVerdict } from '../../../core/inspect/survey/scoped-report.js';
+import type { ClusterNotice } from '../../../core/inspect/view/planner/cluster-report.js';
 import { FindingSummary } from '../../../core/inspect/view/planner/consequences.js';
+import { freezeNotice } from '../../../core/inspect/view/planner/freeze-notice.js';
 import { summarizeCallers, withCallersOf } from '../../../core/inspect/view/sequencers/callers.js';
-import { prefixed } from '../../../core/inspect/view/text/report-text.js';
-import { describeWork } from '../../../core/inspect/view/unfinished.js';
 import { asSummary } from '../best-step.js';
 import { allKeys } from '../all-keys.js';
 import type { Fact, Result, ResultOf } from '../result.js';
@@ -13,8 +13,16 @@ import { laneDetails, type ClusterData } from './cluster-view.js';
 import { windowFact } from './dedup-window.js';
 import { locksData, withLocks } from './locks.js';
 import { fleetDetails, groupTable } from './overview.js';
-import { entryClauses, findingFacts, listFindings, listUnfinished, reportData, selectFindings } from './report.js';
-import { copiesLines, autoRecoveryOutlookOf, restartSafetyOf, statusLines, UNREAD_LANES } from './status-lines.js';
+import {
+  causeSteps,
+  entryClauses,
+  findingFacts,
+  listFindings,
+  listUnfinished,
+  reportData,
+  selectFindings,
+} from './report.js';
+import { autoRecoveryOutlookOf, backgroundLines, restartSafetyOf, statusLines, UNREAD_LANES } from './status-lines.js';
 
 interface StatusDisplay {
   /** For a terminal, which shows only what needs attention. */
@@ -51,11 +59,9 @@ function withReport<Details, Row>(
 ): Result<Details & ClusterData, Row> {
   const { own, others, report } = status;
   const isBrief = summary !== undefined;
-  const listed = listFindings(report, own.name, summary?.entries);
-  const undescribed = report.unfinished.filter(({ fault, lanes }) => !(fault && summary?.describes(fault, lanes)));
-  // Without a finding, a freeze is what callers notice, so a terminal begins with it.
-  const freezes = isBrief && report.counted.length === 0 ? undescribed.filter(({ kind }) => kind === 'freeze') : [];
-  const unfinished = undescribed.filter((one) => !freezes.includes(one));
+  const first = leadingFinding(report) && summary?.entries[0];
+  const listed = listFindings(report, own.name, summary?.entries.slice(first ? 1 : 0));
+  const unfinished = report.unfinished.filter(({ fault, lanes }) => !(fault && summary?.describes(fault, lanes)));
   const processes = status.processes?.map((one) => withCallersOf(own.name, one)) ?? [];
   const callers = summarizeCallers([...own.view.sequencers, ...processes]);
   const groups = others?.survey?.groups ?? [];
@@ -66,10 +72,9 @@ function withReport<Details, Row>(
   if (groups.length > 0 && !(isBrief && areLanesUnknown))
     tables.splice(isBrief ? 1 : tables.length, 0, groupTable(groups, isBrief));
   const { next, ...headline } = report.headline;
-  const first = report.counted.length > 0 ? summary?.entries[0] : undefined;
-  const ofFreezes = [...freezes.map(describeWork), 'new items are refused', ...prefixed('otherwise, ', report.healthy)];
-  const ofFirst = first && [report.summary ?? [], entryClauses(first, own.name)].flat();
-  const clauses = ofFirst ?? (freezes.length > 0 ? ofFreezes : report.clauses);
+  const [counted] = report.counted;
+  const counts = counted && report.summary ? [report.summary] : [];
+  const clauses = first ? [...counts, ...entryClauses(first, own.name)] : report.clauses;
   const clusterData: ClusterData = {
     ...callers,
     groups: groups.length > 0 ? groups : undefined,
@@ -82,8 +87,8 @@ function withReport<Details, Row>(
     verdict: { ...headline, reason: clauses.join('; ') },
     reasonClauses: clauses,
     terminalVerdict: overallVerdict(report),
-    next: details.next ?? (first && first.found.key !== report.counted[0]!.key ? first.found.next : next),
-    nextOfCauses: (first?.causes ?? listUnfinished(freezes, true)).map((one) => one.next),
+    next: details.next ?? (first && counted && first.found.key !== counted.key ? first.found.next : next),
+    nextOfCauses: first ? [counted ? [] : first.found.next, ...causeSteps(first)] : [],
     findings: [
       ...listed.filter(({ verdict }) => verdict !== 'NOTICE'),
       ...listUnfinished(unfinished, isBrief),
@@ -94,14 +99,24 @@ function withReport<Details, Row>(
       ...statusLines(status, summary),
       ...listed.filter(({ verdict }) => verdict === 'NOTICE').map(({ text }): Fact => ['notice', text, null]),
     ],
-    wideFacts: [...(details.wideFacts ?? []), ...copiesLines(status), ...findingFacts(report), ...callerFacts(callers)],
+    wideFacts: [
+      ...(details.wideFacts ?? []),
+      ...backgroundLines(status),
+      ...findingFacts(report),
+      ...callerFacts(callers),
+    ],
     tables,
   };
   return withLocks(isBrief ? asSummary(result) : result, status.locks);
 }
 
+/** What a terminal begins with, unless the cluster simply works. */
+function leadingFinding({ counted, unfinished, healthy }: Status['report']): ClusterNotice | undefined {
+  return counted[0] ?? freezeNotice(unfinished, healthy);
+}
+
 function summarize({ report }: Status): FindingSummary {
-  return new FindingSummary(selectFindings({ ...report, notices: briefNotices(report) }));
+  return new FindingSummary(selectFindings({ ...report, notices: briefNotices(report) }, leadingFinding(report)));
 }
 
 /** Past failovers get no step beside a present fault, and say nothing about a missing quorum. */

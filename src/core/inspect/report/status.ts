@@ -12,33 +12,41 @@ import type { ClusterReading, Scope } from '../survey/scope.js';
 import type { InspectedLane } from '../survey/survey.js';
 import { mergePresence, type SequencerRow } from '../view/sequencers/presence.js';
 import { addRecordedAges, answeringNodes } from '../history/event-log.js';
+import type { Incident } from '../history/incidents.js';
+import { RecentLogs } from '../history/recent-logs.js';
 
 export interface Status extends ClusterReading {
   /** Null when they are unknown, or when a named lane was asked about. */
   locks: Agreed<LocksView> | null;
   /** For a named lane of a fleet, the default lane's rows of its processes, which report their callers only there. */
   processes?: SequencerRow[] | undefined;
+  /** The incidents that are over, most significant first. Null or absent when the logs were not read. */
+  recent?: Incident[] | null;
   /** What people get in place of the default lane, where a fleet only holds that. */
   fleet?: { survey: Overview; report: ScopedReport } | undefined;
 }
 
-export async function readStatus(scope: Scope, { isForPeople = false } = {}): Promise<Status> {
-  const { identity, nodes, views, nodeTimeoutMs: limitMs, clock } = scope.cluster;
+export async function readStatus(given: Scope, { isForPeople = false } = {}): Promise<Status> {
+  const { identity, nodes, views, nodeTimeoutMs: limitMs, clock } = given.cluster;
   const isBundle = nodes.some(({ recordedRttMs }) => recordedRttMs !== undefined);
   // A node that has cost its timeout once is not waited for again.
   const answering = nodes.filter(({ id }) => views.get(id)?.outcome === 'accepted');
+  const logs = new RecentLogs(isBundle ? [] : answering, { limitMs, clock });
+  const scope = given.observedBy(logs.addLane);
   const [locks, reading] = await Promise.all([
     identity.lane === DEFAULT_LANE && !isBundle ? readLocks(answering, '', { limitMs, clock }) : null,
     scope.read('closed too'),
   ]);
   const fleet = isForPeople ? await readFleet(scope, reading) : undefined;
   const { findings, unfinished } = (fleet ?? reading).report;
-  const [processes] = await Promise.all([
+  const isOwnWanted = !reading.isPattern && !(reading.own.name === DEFAULT_LANE && isUnserved(reading.own.view));
+  const [recent, processes] = await Promise.all([
+    isBundle ? null : logs.incidents(reading.own, isOwnWanted),
     isBundle ? undefined : readProcesses(reading.own, { limitMs, clock }),
     addRecordedAges(findings, reading.own, { limitMs, clock }),
     addHoldTimes(unfinished, (lane) => (lane === reading.own.name ? answering : []), { limitMs, clock }),
   ]);
-  return { ...reading, locks, processes, fleet };
+  return { ...reading, locks, processes, fleet, recent };
 }
 
 async function readFleet(scope: Scope, { own, others, isPattern }: ClusterReading): Promise<Status['fleet']> {

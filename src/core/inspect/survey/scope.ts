@@ -58,6 +58,8 @@ interface ScopeHooks {
   onPartialScan: (warning: string) => void;
   /** How many of the other lanes are evaluated without a pause. */
   lanesAtOnce?: number;
+  /** Called for each lane besides the command's own, as soon as it has been read. */
+  onLane?: (lane: InspectedLane, total: number) => void;
 }
 
 export class Scope<Cluster extends OpenCluster = OpenCluster> {
@@ -71,6 +73,10 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     private readonly timeoutMs: number,
     private readonly hooks: ScopeHooks,
   ) {}
+
+  observedBy(onLane: NonNullable<ScopeHooks['onLane']>): Scope<Cluster> {
+    return new Scope(this.cluster, this.listed, this.signal, this.timeoutMs, { ...this.hooks, onLane });
+  }
 
   lanes(listing: Listing, reading?: Reading): LaneSet {
     return this.listed?.lanes(listing) ?? this.ownLane(reading);
@@ -114,7 +120,16 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     const { overviewOf } = await import('./overview.js');
     // With a hanging node, two readings in a row could outlast the command.
     if (![...this.cluster.views.values()].some(isLate)) fleet.reader.hosts = (await ownLane).view.sequencers;
-    return overviewOf(fleet.lanes(listing));
+    return overviewOf(this.withHooks(fleet.lanes(listing)));
+  }
+
+  private withHooks<Lane extends InspectedLane>(lanes: LaneSet<Lane>, atOnce?: number): LaneSet<Lane> {
+    const survey: typeof lanes.survey = (evaluate) =>
+      lanes.survey((lane, total) => {
+        this.hooks.onLane?.(lane, total);
+        return evaluate(lane, total);
+      }, atOnce);
+    return { ...lanes, survey };
   }
 
   options(reading?: Reading): LaneOptions {
@@ -194,8 +209,7 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     reader.hosts = hosts;
     const { overviewOf } = await import('./overview.js');
     const lanes = reader.over(() => reader.list());
-    const inBatches: typeof lanes.survey = (evaluate) => lanes.survey(evaluate, this.hooks.lanesAtOnce);
-    const survey = await overviewOf({ ...lanes, survey: inBatches }, 0, coverage);
+    const survey = await overviewOf(this.withHooks(lanes, this.hooks.lanesAtOnce), 0, coverage);
     return { survey, sources: survey.sources };
   }
 }

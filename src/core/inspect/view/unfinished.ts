@@ -98,7 +98,7 @@ function freezeWork(lane: string, { freeze }: ClusterView): UnfinishedWork[] {
   if (freeze === undefined) return [];
   const { by, reason, sinceMs, untilMs } = freeze;
   const key = JSON.stringify(['freeze', by, reason]);
-  return [{ kind: 'freeze', key, by, reason, sinceMs, ...describeFrozen([lane], untilMs) }];
+  return [{ kind: 'freeze', key, fault: 'freeze', by, reason, sinceMs, ...describeFrozen([lane], untilMs) }];
 }
 
 function describeFrozen(lanes: string[], untilMs: number) {

@@ -81,7 +81,7 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
       if (code === 'PRODUCER_FAILED') {
         const byOtherLane = blameOtherLane(alike, 'other lanes are interrupted');
         if (byOtherLane) found.resultOf = byOtherLane;
-        else found.describes = [...found.describes, `shared child ${lane}`];
+        else found.describes = [...found.describes, 'child failure'];
       }
       if (code !== 'SNAPSHOT_FAILED' && alike.some(({ id }) => id === leader?.id)) found.impact = 'callers';
       if (code === 'SNAPSHOT_FAILED' && alike.some(({ child }) => child?.failure?.isOfSnapshot))
@@ -126,7 +126,7 @@ export function childFaults(sequencers: readonly SequencerRow[]): FaultId[] {
 /** Defined if the children that all lanes share have failed at a message of the same other lane. */
 export function blameOtherLane(failed: readonly SequencerRow[], text: string): Observation['resultOf'] {
   const [lane, ...others] = new Set(failed.map(({ child }) => child?.failure?.otherLane));
-  return lane === undefined || others.length > 0 ? undefined : { fault: `shared child ${lane}`, text };
+  return lane === undefined || others.length > 0 ? undefined : { fault: 'child failure', lane, text };
 }
 
 function failsOnlyAtSnapshots({ child = {} }: SequencerRow): boolean {

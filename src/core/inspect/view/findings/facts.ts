@@ -10,7 +10,7 @@ import type { OtherLeader } from '../sequencers/other-leader.js';
 import type { ClusterView, Diagnosis, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import type { FaultId } from '../text/fault-id.js';
 import { verb } from '../text/words.js';
-import { repairDisk, whyNoWrites } from '../nodes/write-refusal.js';
+import { repairDisks, whyNoWrites } from '../nodes/write-refusal.js';
 import { groupBy } from '../../../base/group-by.js';
 import { DEFAULT_LANE } from '../../../text/default-lane.js';
 import type { StartFacts } from '../../../format/node-records/start-report.js';
@@ -48,13 +48,6 @@ export function nodeFaults(nodes: readonly NodeRow[]): FaultId[] {
   return nodes.map(({ id }) => `node ${id}` as const);
 }
 
-/** Of those that are down or reject requests, which no lane can change. */
-export function serverFaults(nodes: readonly NodeRow[]): FaultId[] {
-  return nodes.flatMap((node) =>
-    isSilent(node) || whyNoWrites(node) !== '' ? (`shared server ${node.id}` as const) : [],
-  );
-}
-
 /** A restart or a loss of data is all that keeps it from voting. */
 export function hasLostWrites(node: NodeRow): boolean {
   const { hasRestarted, state, admission, info } = node;
@@ -77,15 +70,15 @@ export function letIn(node: NodeRow, options: SummarizeOptions): NextStep {
 
 /** The steps for nodes that show no state. A command can only test the connection, so advice comes first. */
 export function restoreNodes(nodes: readonly NodeRow[], { answered }: Facts, options: SummarizeOptions): NextStep[] {
-  const probes = nodes.flatMap((node) => [...repairIfUnsaved(node), letIn(node, options)]);
+  const probes = [...repairIfUnsaved(nodes), ...nodes.map((node) => letIn(node, options))];
   const resumes = resumeHanging(nodes, options);
   // If no node responds, the route of this command may only be slow.
   return [...startStopped(nodes, options), ...(answered > 0 ? [...resumes, ...probes] : [...probes, ...resumes])];
 }
 
 /** A server that cannot save rejects every script, so it shows no state. */
-export function repairIfUnsaved(node: NodeRow): NextStep[] {
-  return node.error?.code === 'MISCONF' ? [repairDisk(node)] : [];
+export function repairIfUnsaved(nodes: readonly NodeRow[]): NextStep[] {
+  return repairDisks(nodes.filter(({ error }) => error?.code === 'MISCONF'));
 }
 
 export function startStopped(nodes: readonly NodeRow[], options: SummarizeOptions): NextStep[] {

@@ -23,7 +23,6 @@ import {
   members,
   repairIfUnsaved,
   restoreNodes,
-  serverFaults,
   type Facts,
 } from './facts.js';
 import {
@@ -224,10 +223,11 @@ function nodeFindings(facts: Facts, blocker: Observation | undefined, options: S
     const fault = `node ${node.id}` as const;
     if (found === null) return [];
     if (blocker?.describes?.includes(fault)) return { ...found, resultOf: { fault } };
-    // Another lane may have lost its quorum to the same server.
-    const [ofServer] = serverFaults([node]);
     const describes = [fault, ...(found.describes ?? [])];
-    return { ...found, describes, ...(ofServer && { resultOf: { fault: ofServer } }) };
+    const serverError = isSilent(node) ? node.note : whyNoWrites(node);
+    if (serverError === '') return { ...found, describes };
+    // Another lane may have lost its quorum to the same server.
+    return { ...found, describes, resultOf: { fault }, sharedError: serverError };
   });
 }
 
@@ -251,7 +251,7 @@ function nodeFinding(
         'NODE_REFUSED',
         `${id} rejects requests (${note})`,
         [id],
-        [...alignPassword(facts, n), ...repairIfUnsaved(n), letIn(n, options)],
+        [...alignPassword(facts, n), ...repairIfUnsaved([n]), letIn(n, options)],
       );
     case 'FOREIGN':
       return foreignFinding(facts, n);

@@ -21,7 +21,6 @@ import {
   members,
   nodeFaults,
   restoreNodes,
-  serverFaults,
   type Facts,
 } from './facts.js';
 import { nodesUnreached } from './reachability.js';
@@ -58,7 +57,7 @@ export function noQuorum(facts: Facts, options: SummarizeOptions): Observation |
     ),
     ...describeNotAdmitted(out),
   ];
-  const describes = [...nodeFaults([...silent, ...out.filter(hasLostWrites)]), ...serverFaults(silent)];
+  const describes = nodeFaults([...silent, ...out.filter(hasLostWrites)]);
   const enoughWithSilent = admitted.length + silent.length >= quorum;
   // Before anything is recovered: what somebody wrote by hand is undone, and these nodes are as they were.
   const undone = out.flatMap((n) => undoByHand(facts, n));
@@ -128,11 +127,11 @@ function tooFewWrite(facts: Facts, options: SummarizeOptions): Observation | nul
   if (unreached !== null) return unreached;
   const others = nodes.filter((n) => !canVote(n));
   const notes = others.map((node) => mention(nodeFaults([node]), `${node.id}: ${node.note}`));
-  const found = observed('NO_QUORUM', [noQuorumText(facts), ...notes], idsOf(others), [
-    ...others.filter((n) => n.admitted).flatMap((n) => (isNearEnd(n) ? deleteEpoch(n.url, facts.lane) : letWrite(n))),
+  const refusing = others.filter(({ admitted }) => admitted);
+  return observed('NO_QUORUM', [noQuorumText(facts), ...notes], idsOf(others), [
+    ...refusing.flatMap((n) => (isNearEnd(n) ? deleteEpoch(n.url, facts.lane) : letWrite(n, refusing))),
     ...restoreNodes(others.filter(isSilent), facts, options),
   ]);
-  return { ...found, describes: serverFaults(others) };
 }
 
 function quorumDenied(denied: readonly NodeRow[], facts: Facts, options: SummarizeOptions): Observation {

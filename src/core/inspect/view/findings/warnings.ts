@@ -363,7 +363,8 @@ function evictionFindings(facts: Facts): Observation[] {
       'when its memory is full, it may evict locks or blocks',
       EVICTION_CAVEAT,
     ];
-    return observed('EVICTION', reason, [node.id], [configStep(node, 'maxmemory-policy', 'noeviction')]);
+    const fix = configStep(node, 'maxmemory-policy', 'noeviction');
+    return { ...observed('EVICTION', reason, [node.id], [fix]), sharedError: policy };
   });
 }
 

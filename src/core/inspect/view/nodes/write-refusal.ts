@@ -53,8 +53,8 @@ export function isMinCommitted({
   return committed !== null && nodes.filter(({ admitted }) => admitted).length < quorum;
 }
 
-/** The steps after which it takes writes again. */
-export function letWrite({ id, url, info }: NodeRow): NextStep[] {
+/** The steps after which it takes writes again. Its advice also covers those of `nodes` that have the same fault. */
+export function letWrite({ id, url, info }: NodeRow, nodes: readonly NodeRow[] = []): NextStep[] {
   if (info['write_refusal'] === 'NOREPLICAS')
     return [
       configStep({ url, info }, 'min-replicas-to-write', '0'),
@@ -62,11 +62,16 @@ export function letWrite({ id, url, info }: NodeRow): NextStep[] {
     ];
   // Redis tries its append-only file again by itself. After a failed snapshot it waits for a good one.
   const command = info['rdb_last_bgsave_status'] === 'err' ? 'bgsave' : 'info persistence';
-  return [repairDisk({ id }), redis(url, command)];
+  const alike = nodes.filter((node) => node.info['write_refusal'] === info['write_refusal']);
+  return [...repairDisks(alike.length > 0 ? alike : [{ id }]), redis(url, command)];
 }
 
-export function repairDisk({ id }: Pick<NodeRow, 'id'>): NextStep {
-  const repair = `free up space on the disk of ${id}, or repair it (the Redis log shows the error)`;
+/** One step for all of them, or none. */
+export function repairDisks(nodes: readonly Pick<NodeRow, 'id'>[]): NextStep[] {
+  if (nodes.length === 0) return [];
+  const ids = nodes.map(({ id }) => id).join(', ');
+  const [disks, them, server] = nodes.length === 1 ? ['disk', 'it', 'it'] : ['disks', 'them', 'a server'];
+  const repair = `free up space on the ${disks} of ${ids}, or repair ${them} (the Redis log shows the error)`;
   const restart = 'if its directory was deleted, create that again and restart the server';
-  return essential(advice(`${repair}; if it still rejects writes, send it BGSAVE; ${restart}`));
+  return [essential(advice(`${repair}; if ${server} still rejects writes, send it BGSAVE; ${restart}`))];
 }

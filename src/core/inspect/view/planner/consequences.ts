@@ -1,8 +1,7 @@
 // Arranges the findings for a terminal, so that each fault is described once. Programs get every finding. Pure.
 import type { ClusterFinding, ClusterNotice } from './cluster-report.js';
-import type { Statement } from '../cluster-view.js';
-import { isSharedByLanes, type FaultId } from '../text/fault-id.js';
-import { isSameFact } from '../text/statements.js';
+import type { FaultId } from '../text/fault-id.js';
+import { factKey } from '../text/statements.js';
 
 type Found = ClusterNotice & Partial<ClusterFinding>;
 
@@ -11,8 +10,8 @@ export interface SummaryEntry {
   found: Found;
   /** Less urgent findings, which take the place of its mentions. */
   causes: Found[];
-  /** The other subjects that report the same error. */
-  alike: string[];
+  /** The findings of other subjects that report the same error. */
+  alike: Found[];
   /** One clause for each finding that follows from it. */
   results: string[];
 }
@@ -26,9 +25,6 @@ export class FindingSummary {
   readonly entries: SummaryEntry[] = [];
   readonly #unplaced: Set<Found>;
   readonly #places: Place[] = [];
-  /** The statements with a mention that are shown in full. Other lanes may have the same ones. */
-  readonly #stated: Statement[] = [];
-  readonly #errors = new Map<string | undefined, SummaryEntry>();
 
   /** `all` are in the order of their urgency. The first entry has the verdict of the first finding. */
   constructor(all: readonly Found[]) {
@@ -43,7 +39,7 @@ export class FindingSummary {
 
   /** In all of these lanes. Without lanes, in any. */
   describes(fault: FaultId, lanes: readonly string[] = []): boolean {
-    return coverLanes(this.#placesOf(fault), lanesFor(fault, lanes));
+    return coverLanes(this.#placesOf(fault), lanes);
   }
 
   #placesOf(fault: FaultId): Place[] {
@@ -60,45 +56,45 @@ export class FindingSummary {
 
   /** Puts the finding into an earlier entry that has all its causes, or the same error. */
   #fold(found: Found): boolean {
-    const { describes = [], resultOf, sharedError, subject, texts } = found;
+    const { resultOf, texts } = found;
     const causes = [...(resultOf ? [resultOf.fault] : []), ...texts.flatMap(({ mention }) => mention?.faults ?? [])];
-    const lanes = isOfLanes(found) ? found.lanes : [];
+    const lanes = lanesOfCauses(found);
     this.#unplaced.delete(found);
     for (const cause of causes.flatMap((fault) => this.#accountsOf(fault)))
       if (this.#unplaced.has(cause)) this.#fold(cause);
     const isExplained = causes.length > 0 && causes.every((fault) => this.describes(fault, lanes));
-    const entry = isExplained
-      ? this.#placesOf(causes[0]!).find((one) => coverLanes([one], lanesFor(one.fault, lanes).slice(0, 1)))!.entry
-      : this.#errors.get(sharedError);
+    const place = isExplained
+      ? this.#placesOf(causes[0]!).find((one) => coverLanes([one], lanes.slice(0, 1)))
+      : errorOf(found).flatMap((fault) => this.#placesOf(fault))[0];
+    const entry = place?.entry;
     if (entry === undefined) {
       this.#unplaced.add(found);
       return false;
     }
     const headline = texts.map(({ text, mention }) => mention?.remainder ?? text).find(Boolean);
     const result = resultOf ? resultOf.text : headline;
-    if (!isExplained) entry.alike.push(subject.id);
+    if (!isExplained) entry.alike.push(found);
     else if (result) entry.results.push(result);
-    this.#record(describes, found, entry);
+    this.#record(found.describes ?? [], found, entry);
     return true;
   }
 
   /** Returns the finding without its mentions of what is described above, or by the causes that it adds to `entry`. */
   #place(found: Found, entry: SummaryEntry): Found {
-    const { describes = [], resultOf, sharedError, lane, lanes } = found;
-    const lanesOf = (isShared: boolean): string[] => (!isOfLanes(found) ? [] : isShared ? lanes : [lane!]);
+    const { describes = [], resultOf, statements } = found;
     this.#unplaced.delete(found);
-    if (sharedError !== undefined) this.#errors.set(sharedError, entry);
-    if (resultOf) this.#addCauses([resultOf.fault], lanesOf(true), entry);
+    this.#record(errorOf(found), found, entry);
+    if (resultOf) this.#addCauses([resultOf.fault], lanesOfCauses(found), entry);
     const texts = found.texts.flatMap((one, at) => {
-      const { faults = [], remainder } = one.mention ?? {};
-      if (remainder !== undefined && this.#addCauses(faults, lanesOf(one.isShared), entry))
-        return remainder === '' ? [] : { ...one, text: remainder };
-      this.#record(faults, found, entry);
-      const statement = one.mention && found.statements?.[at];
-      if (statement === undefined) return one;
-      if (at > 0 && this.#stated.some((other) => isSameFact(statement, other))) return [];
-      this.#stated.push(statement);
-      return one;
+      if (one.mention === undefined) return one;
+      const { faults, remainder } = one.mention;
+      // Other lanes may have the same statement. A headline stays, because it has the names of its lanes.
+      const text: FaultId = `text ${factKey(statements![at]!)}`;
+      const isDescribed = this.#addCauses(faults, lanesOfCauses(found, one.isShared), entry);
+      if (isDescribed) return remainder === '' ? [] : { ...one, text: remainder };
+      const isRepeat = at > 0 && this.describes(text);
+      this.#record([...faults, text], found, entry);
+      return isRepeat ? [] : one;
     });
     this.#record(describes, found, entry);
     return { ...found, texts };
@@ -107,11 +103,9 @@ export class FindingSummary {
   /** Adds nothing, and returns false, if one of the faults would still lack a description in one of the lanes. */
   #addCauses(faults: readonly FaultId[], lanes: readonly string[], entry: SummaryEntry): boolean {
     const missing = faults.filter((fault) => !this.describes(fault, lanes));
-    const accounts = missing.map((fault) =>
-      this.#accountsOf(fault).filter((one) => sharesLane(one, lanesFor(fault, lanes))),
-    );
+    const accounts = missing.map((fault) => this.#accountsOf(fault).filter((one) => sharesLane(one, lanes)));
     const isCovered = (fault: FaultId, at: number): boolean =>
-      coverLanes([...this.#placesOf(fault), ...accounts[at]!], lanesFor(fault, lanes));
+      coverLanes([...this.#placesOf(fault), ...accounts[at]!], lanes);
     if (!missing.every(isCovered)) return false;
     for (const cause of accounts.flat())
       if (this.#unplaced.has(cause) && !this.#fold(cause)) entry.causes.push(this.#place(cause, entry));
@@ -133,14 +127,18 @@ function findStatingCause({ resultOf, verdict }: Found, all: readonly Found[]): 
   return all.filter((one) => one.verdict === verdict && statesCause(one)).slice(0, 1);
 }
 
-/** A fleet's process reports on its host in the default lane, so the cause of such a finding may be in any lane. */
-function isOfLanes({ subject }: Found): boolean {
-  return subject.kind === 'lane' || subject.kind === 'group';
+function errorOf({ sharedError }: Found): FaultId[] {
+  return sharedError === undefined ? [] : [`text ${sharedError}`];
 }
 
-/** The lanes in which the fault needs a description. Empty if one in any lane will do. */
-function lanesFor(fault: FaultId, lanes: readonly string[]): readonly string[] {
-  return isSharedByLanes(fault) ? [] : lanes;
+/**
+ * The lanes in which its causes need a description. Empty if any lane will do: a node serves all lanes, and a fleet's
+ * process reports on its host in the default lane. `isShared`: the statement holds in all lanes of the finding.
+ */
+function lanesOfCauses({ subject, resultOf, lane, lanes }: Found, isShared = true): readonly string[] {
+  if (resultOf?.lane !== undefined) return [resultOf.lane];
+  if (subject.kind !== 'lane' && subject.kind !== 'group') return [];
+  return isShared ? lanes : [lane!];
 }
 
 /** A process reports a refused start only once, for all its lanes. */

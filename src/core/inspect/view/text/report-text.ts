@@ -30,7 +30,8 @@ export function findingClauses(found: Found, ownLane: string | null): string[] {
 export function addedClauses({ found, causes, alike, results }: SummaryEntry, ownLane: string | null): string[] {
   const isOfSameLanes = ({ lanes, texts }: Found): boolean =>
     lanes.join() === found.lanes.join() && texts.every(({ isShared }) => isShared);
-  const others = [...new Set(alike)].filter((id) => ![found, ...causes].some(({ subject }) => subject.id === id));
+  const named = [found, ...causes].map(({ subject }) => subject.id);
+  const others = [...new Set(alike.map(({ subject }) => subject.id))].filter((id) => !named.includes(id));
   return [
     ...causes.flatMap((one) => findingClauses(isOfSameLanes(one) ? { ...one, lane: null } : one, ownLane)),
     ...(others.length > 0 ? [`the same fault is also on ${namesText(others)}`] : []),

@@ -48,6 +48,11 @@ export function isSameFact(a: Statement, b: Statement): boolean {
   return a.length === b.length && a.every((part, at) => wordsOf(part) === wordsOf(b[at]!));
 }
 
+/** The same for statements that differ at most in their times. */
+export function factKey(statement: Statement): string {
+  return JSON.stringify([statement].flat().map(wordsOf));
+}
+
 /** `inOtherLanes` must be the same fact. The text then holds for all of them, so a time may become a range. */
 export function statementText(statement: Statement, inOtherLanes: readonly Statement[] = []): string {
   if (typeof statement === 'string') return statement;

@@ -29,14 +29,22 @@ const DIVERGED = found('WARN', 'STATE_DIVERGED', ['other state'], { describes: [
 const GROWS = found('WARN', 'RETENTION_LOST', ['over its bound'], {
   resultOf: { fault: 'child a', text: 'it grows' },
 });
-const SHARED_CHILD = found('WARN', 'PRODUCER_FAILED', ['crash'], { describes: ['shared child x'] });
-const FLAPPING = found('WARN', 'PRODUCER_FLAPPING', ['failovers', mention(['shared child x'], 'a crash')], {
-  resultOf: { fault: 'shared child x', text: 'others flap' },
+const SHARED_CHILD = found('WARN', 'PRODUCER_FAILED', ['crash'], { describes: ['child failure'] });
+const FLAPPING = found('WARN', 'PRODUCER_FLAPPING', ['failovers', mention(['child failure'], 'a crash')], {
+  resultOf: { fault: 'child failure', lane: 'x', text: 'others flap' },
 });
 const cutOff = (id: string) =>
   found('CRIT', 'NO_LEADER', [mention([`absence ${id}`], `${id} is cut off`), mention(['cause e'], 'NOAUTH')], {
     subject: { kind: 'group', id },
   });
+const refusing = (id: string, sharedError = 'MISCONF') =>
+  found('WARN', 'NODE_REFUSED', [`${id} refuses`], {
+    subject: { kind: 'node', id },
+    describes: [`node ${id}`],
+    resultOf: { fault: `node ${id}` },
+    sharedError,
+  });
+const NO_QUORUM = found('CRIT', 'NO_QUORUM', ['no quorum without r2'], { describes: ['node r2'] });
 
 // prettier-ignore
 test.each<[string, Record<string, Finding[]>, string[]]>([
@@ -52,9 +60,13 @@ test.each<[string, Record<string, Finding[]>, string[]]>([
   ['the effect has a second cause', { x: [CHILD, found('WARN', 'NO_STANDBY', ['no standby', unready('a'), unready('b')])] }, ['x: crash', 'x: no standby; b is unready']],
   ['the cause is in another lane', { x: [NO_LEADER], y: [CHILD] }, ['x: no leader; a is unready', 'y: crash']],
   ['a process fails at another lane', { x: [SHARED_CHILD], y: [FLAPPING] }, ['x: crash; as a result, others flap']],
-  ['that cause is less urgent', { x: [{ ...FLAPPING, verdict: 'CRIT' }], y: [SHARED_CHILD] }, ['x: failovers; y: crash']],
+  ['that cause is less urgent', { y: [{ ...FLAPPING, verdict: 'CRIT' }], x: [SHARED_CHILD] }, ['y: failovers; x: crash']],
   ['two groups are cut off alike', { x: [cutOff('a')], y: [cutOff('b')] }, ['x: a is cut off; NOAUTH', 'y: b is cut off']],
   ['two findings of different lanes state the same', { x: [NO_LEADER], y: [NO_STANDBY] }, ['x: no leader; a is unready', 'y: no standby']],
+  ['the child has failed in a third lane', { z: [SHARED_CHILD], y: [FLAPPING] }, ['y: failovers; a crash', 'z: crash']],
+  ['two nodes have one error', { x: [refusing('r2'), refusing('r3')] }, ['x: r2 refuses; the same fault is also on r3']],
+  ['two nodes have different errors', { x: [refusing('r2'), refusing('r3', 'OOM')] }, ['x: r2 refuses', 'x: r3 refuses']],
+  ['a server costs another lane its quorum', { x: [refusing('r2')], y: [NO_QUORUM] }, ['y: no quorum without r2']],
   ['the cause is in more lanes', { x: [NO_LEADER, CHILD], y: [CHILD] }, ['x: no leader; x, y: crash']],
   ['the effect is in more lanes', { x: [CHILD, NO_STANDBY], y: [NO_STANDBY] }, ['x: crash', 'x, y: no standby; a is unready']],
 ])('%s', (_, lanes, expected) => {
