@@ -1,14 +1,26 @@
 // The printed unit under a real systemd, installed by the lines of docs/DEPLOYING.md: with all its hardening it starts,
-// reads its credentials, is started again after a kill and after a hang, and drains when it is stopped.
+// reloads its secrets, is started again after a kill and after a hang, and drains when it is stopped.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { root } from '../support/spawn-seq.js';
+import { PACKAGE } from '../support/network/debian-hosts.js';
 import { mayBoot, SystemdHost } from '../support/network/systemd-host.js';
 
-const INSTALL = /## systemd\n[\s\S]*?```sh\n([\s\S]*?)```/.exec(
-  readFileSync(join(root, 'docs/DEPLOYING.md'), 'utf8'),
-)![1]!;
+const PAGE = readFileSync(join(root, 'docs/DEPLOYING.md'), 'utf8');
+const blockOf = (heading: string) => /```sh\n([\s\S]*?)```/.exec(PAGE.slice(PAGE.indexOf(`# ${heading}\n`)))![1]!;
+const INSTALL = blockOf('systemd');
+const RENEW = blockOf('Renew a service');
+/** A state machine that first does what ordinary programs do. */
+const CHILD = `
+import fs from 'node:fs'; import os from 'node:os'; import { serve } from '${PACKAGE}/dist/app.js';
+if (os.cpus().length === 0 || !os.networkInterfaces().lo || !fs.readFileSync('/proc/meminfo')) process.exit(1);
+os.setPriority(5);
+for (const folder of [os.homedir(), os.tmpdir()]) {
+  fs.writeFileSync(folder + '/file', os.userInfo().username);
+  fs.chownSync(folder + '/file', process.getuid(), process.getgid());
+}
+serve({ version: '1', initial: () => ({}), apply: () => 1 });`;
 const CLUSTER = `
 ip addr add 10.0.0.11/32 dev lo
 umask 077
@@ -47,6 +59,54 @@ describe.skipIf(!mayBoot)('the unit under systemd', () => {
     expect(await journal()).not.toMatch(/"level":"?(warn|error|[45]0)/);
   });
 
+  test('status → the role and the epoch', async () => {
+    await expect.poll(() => show('StatusText'), slowly).toMatch(/^leader in epoch \d+$/);
+  });
+
+  test('reload → the same process uses the new token and password, which other users cannot read', async () => {
+    const pid = await show('MainPID');
+    await host.run(`
+      export REDISCLI_AUTH=$(cat /etc/seq/redis-password)
+      for name in redis-password token; do openssl rand -hex 24 > /etc/seq/new; mv /etc/seq/new /etc/seq/$name; done
+      for n in 1 2 3; do redis-cli -p 700$n acl setuser default ">$(cat /etc/seq/redis-password)"; done
+      systemctl reload seq-prod`);
+    await expect.poll(journal, slowly).toMatch(/all were read/);
+    await host.run(`for n in 1 2 3; do
+      printf 'acl setuser default resetpass >%s\\nclient kill type normal\\n' $(cat /etc/seq/redis-password) |
+        REDISCLI_AUTH=$(cat /etc/seq/redis-password) redis-cli -p 700$n; done`);
+    await takes('reloaded');
+    expect(await show('MainPID')).toBe(pid);
+    expect(await host.run('setpriv --reuid 65534 find /run/seq-prod.d -type f 2>/dev/null || :')).toBe('');
+  });
+
+  test('reload with a missing file → it fails, and the service goes on', async () => {
+    const reload = 'cd /etc/seq; mv token away; systemctl reload seq-prod || echo failed; mv away token';
+    expect(await host.run(reload)).toContain('failed');
+    await takes('unchanged');
+  });
+
+  test('SIGHUP to every process → the same process goes on notifying', async () => {
+    const pid = await show('MainPID');
+    await host.run('systemctl kill -s HUP seq-prod');
+    const heard = await show('WatchdogTimestampMonotonic');
+    await expect.poll(() => show('WatchdogTimestampMonotonic'), slowly).not.toBe(heard);
+    expect(await show('MainPID')).toBe(pid);
+    expect(await journal()).not.toContain('cannot notify');
+  });
+
+  test('a node is down → the journal has the warning under its priority, as JSON', async () => {
+    const redis = '$(ss -Hltnp sport = :7003 | grep -oP "pid=\\K\\d+" | head -1)';
+    const levels = async () =>
+      (await host.run('journalctl -t seq -p warning -o cat'))
+        .split('\n')
+        .flatMap((line) => (line.startsWith('{') ? (JSON.parse(line) as { level: string }).level : []));
+    const before = (await levels()).length;
+    await host.run(`kill -STOP ${redis}`);
+    await expect.poll(async () => (await levels()).length, slowly).toBeGreaterThan(before);
+    await host.run(`kill -CONT ${redis}`);
+    expect(await levels()).not.toContain('info');
+  });
+
   test.each([
     ['SIGKILL', "Failed with result 'signal'"],
     ['SIGSTOP', 'Watchdog timeout'],
@@ -66,6 +126,16 @@ describe.skipIf(!mayBoot)('the unit under systemd', () => {
     expect(await show('MainPID')).toBe(pid);
   });
 
+  test('a backup directory in the context → doctor says to renew, and the renewed unit writes the backup', async () => {
+    const changed = "seq context set prod --setting 'backup=/srv/new backups/seq' --setting backupEvery=1s 2>&1";
+    expect(await host.run(changed)).toContain('systemctl daemon-reload');
+    expect(await host.run('seq doctor 2>&1')).toContain('earlier settings');
+    await host.run(RENEW);
+    expect(await host.run('seq doctor 2>&1')).not.toContain('earlier settings');
+    await takes('backed-up');
+    await expect.poll(() => host.run("ls '/srv/new backups/seq'"), slowly).toMatch(/^seq-backup-/);
+  });
+
   test('stop → it ends by itself with 0, and the lock is free', async () => {
     await host.run('systemctl stop seq-prod');
     expect([await show('Result'), await show('ExecMainStatus')]).toEqual(['success', '0']);
@@ -78,5 +148,26 @@ describe.skipIf(!mayBoot)('the unit under systemd', () => {
     expect(
       await host.run('seq wait --lane tile-2 --for leader --timeout 1m; echo a | seq submit --lane tile-2'),
     ).toMatch(/SEQUENCED/);
+    await expect.poll(() => show('StatusText'), slowly).toBe('leads 2 of 2 lanes');
+  });
+
+  test('a child with a relative path, behind a link → it works in the sandbox, also after a renewal', async () => {
+    await host.run(`
+      mkdir -p /opt/app/1; ln -s 1 /opt/app/current; cd /opt/app/current
+      cat > store.mjs <<'END'${CHILD}\nEND
+      seq service print systemd --http 0.0.0.0:7070 --apply -- node store.mjs > /etc/systemd/system/seq-prod.service
+      cd /\n${RENEW}`);
+    expect(await show('WorkingDirectory')).toBe('/opt/app/current');
+    await takes('applied');
+    expect(await host.run('cat /var/lib/seq-prod/file')).toBe('seq-prod');
+  });
+
+  test('the directives of 0.8.0 → it serves on 0.0.0.0, and SIGHUP says to restart', async () => {
+    await host.run(`
+      seq service print systemd --http 0.0.0.0:7070 --lanes 'tile-*' |
+        sed -e 's/ AF_NETLINK//; s|=/run/seq-prod.d/secrets/redis|=%t/credentials/%n/redis|' \\
+          -e '/^Type=/a LoadCredential=redis-password:/etc/seq/redis-password' > /etc/systemd/system/seq-prod.service
+      systemctl daemon-reload; systemctl restart seq-prod; systemctl kill -s HUP --kill-whom=main seq-prod`);
+    await expect.poll(journal, slowly).toMatch(/were not applied.*restart the service/);
   });
 });

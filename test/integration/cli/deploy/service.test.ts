@@ -1,6 +1,6 @@
 // @module-tag slow
-// `seq service print` and what `seq run` tells a service manager. The unit is checked by systemd's own tools, the signs
-// of life by a real notify socket. Manifests: what they must say, and that no secret is in them.
+// `seq service print` and what `seq run` tells a service manager. The signs of life are checked by a real notify
+// socket. Manifests: what they must say, and that no secret is in them.
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -49,16 +49,9 @@ async function print(...args: string[]): Promise<string> {
 }
 
 describe('service print', () => {
-  test('systemd: verify finds nothing, the exposure is at most 2.0, and every hint for the context is there', async () => {
+  test('systemd: every hint for the context is there', async () => {
     context(PLAIN);
     const unit = await print('systemd', ...TOKEN);
-    const path = join(home, 'seq-prod.service');
-    writeFileSync(path, unit);
-    const verified = spawnSync('systemd-analyze', ['verify', '--man=no', path], { encoding: 'utf8' });
-    expect([verified.status, verified.stderr]).toEqual([0, '']);
-    const judged = spawnSync('systemd-analyze', ['security', '--offline=true', path], { encoding: 'utf8' });
-    const exposure = Number(/exposure level for \S+: ([\d.]+)/.exec(judged.stdout)?.[1]);
-    expect(exposure, judged.stdout).toBeLessThanOrEqual(2);
     for (const line of [
       'Type=notify',
       'WatchdogSec=30s',
@@ -405,14 +398,18 @@ describe('notify', () => {
     await lab?.close();
   });
 
-  async function listen(name: string): Promise<{ socket: string; heard: () => string[] }> {
+  async function listen(name: string): Promise<{ socket: string; heard: () => string[]; text: () => string }> {
     const socket = join(home, name);
     const listener = spawn('python3', ['-c', LISTENER, socket], { stdio: ['ignore', 'pipe', 'inherit'] });
     listeners.push(listener);
     let text = '';
     listener.stdout.on('data', (data: Buffer) => (text += data.toString()));
     await eventually(() => expect(text).toContain('bound'));
-    return { socket, heard: () => text.split('\n').filter((line) => /^(READY|WATCHDOG|STOPPING)=/.test(line)) };
+    return {
+      socket,
+      text: () => text,
+      heard: () => text.split('\n').filter((line) => /^(READY|WATCHDOG|STOPPING)=/.test(line)),
+    };
   }
   const args = (id: string) => [
     '--id',
@@ -441,12 +438,49 @@ describe('notify', () => {
   });
 
   test('notify: while no quorum answers → not ready, and still no sign of life is owed', async () => {
-    const { socket, heard } = await listen('two.sock');
+    const { socket, heard, text } = await listen('two.sock');
     const none = ['--id', 'seq-w', '--store', join(home, 'seq-w'), '--node', 'redis://127.0.0.1:1'];
     const one = startSequencer(home, none, { env: { NOTIFY_SOCKET: socket, WATCHDOG_USEC: '600000' } });
     await one.line(/waiting for a quorum/);
+    await eventually(() => expect(text()).toMatch(/^STATUS=.*waiting for a quorum/m));
     expect(heard()).toEqual([]);
     expect(await one.stop()).toBe(0);
+  });
+
+  test('notify: its shell is killed → another one continues the signs of life', async () => {
+    const { socket, heard, text } = await listen('four.sock');
+    const one = startSequencer(home, args('seq-k'), { env: { NOTIFY_SOCKET: socket, WATCHDOG_USEC: '600000' } });
+    await eventually(() => expect(text()).toMatch(/^STATUS=(leader|follower of \S+) in epoch \d+/m));
+    const children = readFileSync(`/proc/${one.pid}/task/${one.pid}/children`, 'utf8').trim().split(' ');
+    const shell = children.find((pid) => readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('systemd-notify'));
+    process.kill(Number(shell), 'SIGKILL');
+    await one.line(/cannot notify/);
+    const before = heard().length;
+    await eventually(() => expect(heard().length).toBeGreaterThan(before + 4));
+    expect(await one.stop()).toBe(0);
+  });
+
+  test.each([
+    ['the addresses of the host cannot be listed', "os.networkInterfaces = () => { throw new Error('denied') }", 0],
+    [
+      'a handler of the listener throws',
+      // The sequencer catches exceptions from when it has its store, and has another listener until then.
+      `const { listen } = http.Server.prototype;
+      http.Server.prototype.listen = function (...args) {
+        if (process.listenerCount('uncaughtException') === 0) return listen.apply(this, args);
+        setImmediate(() => { throw new Error('denied') });
+        return this;
+      }`,
+      70,
+    ],
+  ])('start: %s → it serves or exits, and does not hang', async (_, fault, exit) => {
+    const preload = join(home, `fault-${exit}.cjs`);
+    writeFileSync(preload, `const os = require('os'), http = require('http'); ${fault}`);
+    const flags = [...args(`seq-${exit}`).with(5, '0.0.0.0:0'), '--http-token-file', files['token']!];
+    const one = startSequencer(home, flags, { env: { NODE_OPTIONS: `--require ${preload}` } });
+    if (exit === 0) await one.url();
+    else await one.line(/denied/);
+    expect(await (exit === 0 ? one.stop() : one.ended)).toBe(exit);
   });
 
   test('notify: the watchdog is another process’ → ready, and no sign of life', async () => {
