@@ -128,6 +128,7 @@ export const SHELL = {
     todo: [
       'replace the certificate mentioned in the finding, and do not restart anything before you have replaced it',
       'make Redis load its new file with CONFIG SET tls-cert-file; a sequencer reloads its own files automatically',
+      'under the printed systemd unit, also run systemctl reload on the host of that sequencer',
     ],
   },
   CERTIFICATE_EXPIRING: {

@@ -29,6 +29,7 @@ const FINDINGS = {
       todo: [
         'do not restart the sequencers, because they could not reconnect',
         'give the server its full certificate chain, or add the CA to the CA file; the finding then clears by itself',
+        'under the printed systemd unit, a changed CA file also needs systemctl reload',
       ],
     },
   },

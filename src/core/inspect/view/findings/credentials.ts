@@ -1,4 +1,5 @@
 // Findings about the tokens and client certificates with which sequencers are called. Pure.
+import { describeReload, type Launch } from '../../../errors/launch.js';
 import { advice } from '../../../errors/steps.js';
 import type { SequencerRow } from '../sequencers/presence.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
@@ -11,7 +12,7 @@ const FINDINGS = {
     explanation: {
       meaning: 'A sequencer cannot load its token file. It keeps the previous tokens, and would fail to restart.',
       causes: ['the file has a bad line, or cannot be read'],
-      todo: ['correct the file; the sequencer reloads it by itself'],
+      todo: ['correct the file; the sequencer reloads it by itself, or under the printed unit at systemctl reload'],
     },
   },
 } satisfies Declarations;
@@ -37,16 +38,22 @@ function deniedRelay(process: SequencerRow, leader: string): Observation | undef
   return aboutSequencer(id, observed('FORWARDING_DEGRADED', reason, [], [advice(fix)]));
 }
 
-function invalidTokenFile({ id, tokenFileProblem }: SequencerRow): Observation {
+function invalidTokenFile({ id, tokenFileProblem, launch }: SequencerRow): Observation {
   const reason = [`${id} cannot load its token file, and keeps the previous tokens`, tokenFileProblem];
-  const fix = advice(`correct the token file of ${id} before any restart; it is reloaded automatically`);
+  const fix = advice(`correct the token file of ${id} before any restart; ${describeNextStep(launch)}`);
   return aboutSequencer(id, observed('TOKEN_FILE_INVALID', reason, [], [fix]));
+}
+
+/** What makes a changed file take effect. `more` follows a step that the operator has to take. */
+function describeNextStep(launch: Launch | undefined, more = ''): string {
+  const step = describeReload(launch);
+  return step === undefined ? 'it is reloaded automatically' : `then ${step}${more}`;
 }
 
 /** Undefined unless the leader answers the follower and rejects its credentials. A handover would not help then. */
 export function deniedForwarding(
   code: 'FORWARDING_DEGRADED' | 'LEADER_UNREACHED',
-  { id, tokenDeniedBy, certificateDeniedBy }: SequencerRow,
+  { id, tokenDeniedBy, certificateDeniedBy, launch }: SequencerRow,
   leader: string,
 ): Observation | undefined {
   const isToken = tokenDeniedBy?.includes(leader);
@@ -55,8 +62,9 @@ export function deniedForwarding(
     `the leader ${leader} rejects the ${isToken ? 'token' : 'client certificate'} of ${id}`,
     `submissions through ${id} fail with FORWARD_DENIED`,
   ];
+  const reload = describeNextStep(launch, `, and do likewise for ${leader} if its file changes`);
   const fix = isToken
-    ? `give ${id} and ${leader} the same first token in --http-token-file; it is reloaded automatically`
-    : `give ${id} a client certificate that is signed by the --http-client-ca of ${leader}`;
+    ? `give ${id} and ${leader} the same first token in --http-token-file; ${reload}`
+    : `give ${id} a client certificate that is signed by the --http-client-ca of ${leader}; ${reload}`;
   return aboutSequencer(id, { ...observed(code, reason, [], [advice(fix)]), describes: [`forwarding ${id}`] });
 }

@@ -275,6 +275,8 @@ test.each([2, 6, 30])('%i findings fit 24 rows, each with its step, and a blocke
   expect(head).toContain('c cannot start');
 });
 
+const UNIT = { by: 'systemd', host: 'b', unit: 'u' } as const;
+
 test.each<[Row, string, string]>([
   [{ lostLeaders: ['seq-a'], tokenDeniedBy: ['seq-a'] }, 'FORWARDING_DEGRADED', '--http-token-file'],
   [{ lostLeaders: ['seq-a'], certificateDeniedBy: ['seq-a'] }, 'FORWARDING_DEGRADED', '--http-client-ca'],
@@ -285,6 +287,8 @@ test.each<[Row, string, string]>([
     '--http-token-file',
   ],
   [{ tokenFileProblem: 'see line 2' }, 'TOKEN_FILE_INVALID', 'token file'],
+  [{ tokenFileProblem: 'see line 2', launch: { ...UNIT, reloads: true } }, 'TOKEN_FILE_INVALID', 'systemctl reload u'],
+  [{ unreached: ['seq-a'], tokenDeniedBy: ['seq-a'], launch: UNIT }, 'LEADER_UNREACHED', 'systemctl restart u'],
 ])('a standby with %j has the finding %s, and one step about its credentials', (standby, code, remedy) => {
   const { findings } = buildReport([laneFindings('', viewOf({ url: 'http://a' }, standby))]);
   expect(findings).toMatchObject([
