@@ -204,7 +204,7 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
   const belowFirst = (height: Height): SeqError => {
     const lowest = backfillTo() ?? first();
     const where = `the store ${dir}`;
-    return height >= lowest ? new BlockPending(height, where) : new BlockTrimmed(height, lowest, where);
+    return height >= lowest ? new BlockPending(height, where, first()) : new BlockTrimmed(height, lowest, where);
   };
   const blockAt: BlockAt = (height) => either(height, () => readHeader(file, height));
   let recent: ReturnType<typeof readRecentRecords> | undefined;

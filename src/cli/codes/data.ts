@@ -87,10 +87,15 @@ export const DATA = {
     meaning:
       'The block was committed, and this store does not have it yet. A new sequencer copies the newest blocks ' +
       'first, and then backfills the older ones.',
-    causes: ['the backfill is still running', 'the sequencer was stopped before its backfill had ended'],
+    causes: [
+      'the backfill is still running',
+      'the sequencer was stopped before its backfill had ended',
+      'the sequencer that has the block is down',
+    ],
     todo: [
       'use another sequencer, its store or a backup',
       'or let the sequencer run, and retry when `seq status` no longer shows the backfill',
+      'if the store that had the block is lost for good, run `seq store forget ID`; readers then get BLOCK_TRIMMED',
     ],
   },
   BLOCK_TRIMMED: {

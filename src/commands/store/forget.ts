@@ -1,5 +1,6 @@
 import { Args } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
+import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { rosterAt } from '../../core/change/roster/auto-recover.js';
 import type { Data } from '../../cli/output/outputs.js';
 import type { ResultOf } from '../../cli/present/result.js';
@@ -14,27 +15,35 @@ import {
   forkWarnings,
   readRoster,
   refusalWithoutQuorum,
-  requireAbsent,
+  selectStores,
+  type RosterAt,
 } from '../../core/change/roster/edit-roster.js';
 import { onlyCopyWarnings, readLaneCopies } from '../../core/change/roster/only-copies.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { laneAccess } from '../../core/fleet/lane-access.js';
+import { unlistedLanes } from '../../core/fleet/lanes-held.js';
+import { declareLost, readSequencers } from '../../core/fleet/lost-sequencers.js';
 import { Fleet } from '../../core/inspect/survey/fleet.js';
 import { auditChange } from '../../core/nodes/records/audit-record.js';
 import type { LaneAccess } from '../../core/nodes/discovery/find-lane.js';
 import type { OpenCluster } from '../../core/nodes/discovery/found-cluster.js';
-import { describeRosterStore } from '../../core/nodes/records/roster-heartbeats.js';
-import { openForks } from '../../core/protocol/roster.js';
+import { describeRosterStore, type RosterReading } from '../../core/nodes/records/roster-heartbeats.js';
+import { EMPTY_ROSTER, openForks } from '../../core/protocol/roster.js';
 
 export default class StoreForget extends ChangeCommand<'store.forget'> {
-  static override summary = 'Stop automatic recovery from waiting for a permanently lost store';
+  static override summary = 'Stop automatic recovery and backfills from waiting for a permanently lost store';
   static override description = [
     'Automatic recovery waits for every store on its list, the roster. Use this command when a store ' +
       'will never be used again, and delete the store if it still exists. The command warns if the store may have ' +
       'the only copy of some blocks.',
+    'A new store that lacks older blocks also stops waiting for this one, with or without automatic recovery. ' +
+      'Its readers then get BLOCK_TRIMMED instead of BLOCK_PENDING. It still copies the blocks if they appear again.',
     'Do not start a sequencer on a forgotten store again. If it starts first after a power cut, and ' +
       "that store's own copy of the roster lists none of the remaining stores, it can recover an " +
       'outdated chain and cause a fork. The command warns about such stores. See docs/RECOVERY.md.',
     'STORE is a store id, or a sequencer id, which selects the stores of that sequencer that are not ' +
-      'in use. --dry-run without STORE lists the roster. A process that is drained with seq lane drain ' +
+      'in use. --dry-run without STORE lists the roster, and the sequencers that a backfill waits for. ' +
+      'A process that is drained with seq lane drain ' +
       'leaves the roster by itself.',
   ].join('\n');
   static override examples = [
@@ -53,27 +62,45 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
     const dryRun = Boolean(flags['dry-run']);
     if (argv.length === 0 && !dryRun)
       throw usageError('no store was specified', [seq('store forget', { 'dry-run': true })]);
-    const cluster = await this.cluster({ lane: DEFAULT_LANE });
-    const at = await rosterAt(cluster);
-    const seen = await readRoster(at);
-    const gone = requireAbsent(seen, argv as string[]);
+    const names = argv as string[];
+    const { cluster, at, seen } = await this.open();
+    const { listed, unserved } = await this.readLanes(cluster);
+    const { lane: mainLane } = cluster.identity;
+    const separate = (await unlistedLanes(at, (lane) => listed.includes(lane))).names;
+    const lanes = await readSequencers(at, [mainLane, ...listed, ...separate]);
+    const { registered: gone, unregistered, lost } = selectStores(seen, lanes, names);
+    const ids = [...gone.map(({ id }) => id), ...unregistered];
     const refusal = gone.length > 0 ? await refusalWithoutQuorum(at) : undefined;
     if (refusal !== undefined && !dryRun) throw refusal;
-    const name = namesText(gone.map(describeRosterStore));
-    const warnings =
-      gone.length > 0 ? [...(await this.lossWarnings(name, cluster, at)), ...forkWarnings(gone, seen)] : [];
-    if (!dryRun && gone.length > 0) {
-      const what = `forget ${gone.map(describeRosterStore).join(', ')}`;
-      const effect = ['automatic recovery will no longer wait for this store', ...warnings].map((line) => `  ${line}`);
+    const described = [...gone.map(describeRosterStore), ...unregistered.map((id) => `the store of ${id}`)];
+    const served = [...listed.filter((lane) => !unserved.includes(lane)), ...lost.map(({ found }) => found.lane)];
+    const copies = ids.length > 0 ? await readLaneCopies(at, served) : [];
+    const existing = copies.filter(({ lane }) => lane !== DEFAULT_LANE || mainLane === DEFAULT_LANE);
+    const warnings = [
+      ...onlyCopyWarnings({ name: namesText(described) }, existing),
+      ...(ids.length > 0 && unserved.length > 0 ? [unservedWarning(unserved)] : []),
+      ...forkWarnings(gone, seen),
+    ];
+    if (!dryRun && ids.length > 0) {
+      const what = `forget ${described.join(', ')}`;
+      const effect = [
+        ...(gone.length > 0 ? ['automatic recovery will no longer wait for this store'] : []),
+        ...(lost.length > 0 ? ['readers of blocks that only this store has will get BLOCK_TRIMMED'] : []),
+        ...warnings,
+      ].map((line) => `  ${line}`);
       await this.confirmed({ level: 'disruptive', what, effect }, flags);
       this.changing();
-      await forgetStores(
-        at,
-        gone.map(({ id }) => id),
-      );
-      const record = { what: 'store forget', before: what, after: 'off the roster', outcome: 'forgotten' };
+      await declareLost(at, lost);
+      if (gone.length > 0)
+        await forgetStores(
+          at,
+          gone.map(({ id }) => id),
+        );
+      const after = gone.length > 0 ? 'off the roster' : 'declared lost';
+      const record = { what: 'store forget', before: what, after, outcome: 'forgotten' };
       warnings.push(...(await auditChange({ ...this.changeOptions(flags, cluster), ...at }, record)));
     }
+    const awaited = names.length > 0 ? [] : [...new Set(lanes.flatMap((lane) => lane.awaited))];
     const stores: Data<'store.forget'>['stores'] = [...seen.roster.stores].map(([id, { name, host, dir }]) => {
       const post = seen.posts.find((one) => one.id === id && one.isLive);
       const running = post?.joined ? 'running' : 'joining';
@@ -81,7 +108,6 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
       return { store: id, sequencer: name, state: isGone ? 'forgotten' : post ? running : 'absent', host, dir };
     });
     const columns = ['store', 'sequencer', 'state', 'host', 'dir'].map((key) => ({ key }));
-    const ids = gone.map(({ id }) => id);
     const forget = seq('store forget', ...ids, { yes: true });
     const isForked = openForks(seen.roster).size > 0;
     const apply = isForked
@@ -89,29 +115,46 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
       : [forget];
     return {
       data: { dryRun, forgets: ids, stores },
-      facts: [[dryRun ? 'would forget' : 'forgot', ids.join(', ') || 'no store']],
+      facts: [
+        [dryRun ? 'would forget' : 'forgot', ids.join(', ') || 'no store'],
+        ...(awaited.length > 0 ? [['a backfill waits for', awaited.join(', ')] as [string, string]] : []),
+      ],
       tables: [{ columns, rows: [...stores] }],
       warnings: [...(refusal ? [refusal.message] : []), ...warnings],
       next: refusal?.steps ?? (dryRun && ids.length > 0 ? apply : [seq('status')]),
     };
   }
 
-  /** The roster does not say which lanes a store has. It may be the only store of a lane that nobody runs. */
-  private async lossWarnings(name: string, cluster: OpenCluster, access: LaneAccess): Promise<string[]> {
+  /** Servers that have only lanes of `cluster init --lane` have no roster. The lane of the settings is used then. */
+  private async open(): Promise<{ cluster: Cluster; at: RosterAt & LaneAccess; seen: RosterReading }> {
+    const cluster = await this.cluster({ lane: DEFAULT_LANE }).catch((error: unknown) => {
+      if (error instanceof SeqError && error.code === 'NOT_INITIALISED') return this.cluster();
+      throw error;
+    });
+    if (cluster.identity.lane === DEFAULT_LANE) {
+      const at = await rosterAt(cluster);
+      return { cluster, at, seen: await readRoster(at) };
+    }
+    const at = { ...(await laneAccess(cluster)), cluster: cluster.identity.cluster };
+    return { cluster, at, seen: { roster: EMPTY_ROSTER, posts: [], trouble: '', founding: false } };
+  }
+
+  /** `unserved`: those of the open lanes that have blocks and no running sequencer. */
+  private async readLanes(cluster: OpenCluster): Promise<{ listed: string[]; unserved: string[] }> {
     const { reader } = await Fleet.open(cluster, '*', { signal: this.signal, starts: {} });
     const open = (await reader.list()).entries.filter(({ state }) => state === 'open');
     const found = await reader.each(open, ({ entry, view }) =>
       view.sequencers.length === 0 && (view.committed?.height ?? 0) > 0 ? [entry.name] : [],
     );
-    const lanes = found.flat();
-    const served = open.map((entry) => entry.name).filter((lane) => !lanes.includes(lane));
-    const onlyCopies = onlyCopyWarnings({ name }, await readLaneCopies(access, served));
-    if (lanes.length === 0) return onlyCopies;
-    return [
-      ...onlyCopies,
-      `no sequencer runs ${namesText(lanes)}, so a power cut could lose blocks that no other store ` +
-        'has; start a sequencer for each of these lanes, and do not delete any store until those lanes ' +
-        'have a leader',
-    ];
+    return { listed: open.map(({ name }) => name), unserved: found.flat() };
   }
+}
+
+/** The roster does not say which lanes a store has. It may be the only store of a lane that nobody runs. */
+function unservedWarning(lanes: readonly string[]): string {
+  return (
+    `no sequencer runs ${namesText(lanes)}, so a power cut could lose blocks that no other store ` +
+    'has; start a sequencer for each of these lanes, and do not delete any store until those lanes ' +
+    'have a leader'
+  );
 }

@@ -38,7 +38,7 @@ export async function* olderBlocks(sources: Sources, from: Height): AsyncGenerat
   const expected = expectedFrom(state) ?? store.first();
   const where = "this sequencer's store";
   if (from < lowest && from >= expected)
-    throw state?.awaitsSource ? new BlockAwaitsSource(from, lowest, where) : new BlockPending(from, where);
+    throw state?.awaitsSource ? new BlockAwaitsSource(from, lowest, where) : new BlockPending(from, where, lowest);
   if (from < lowest)
     throw new BlockTrimmed(
       from,

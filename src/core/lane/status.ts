@@ -140,6 +140,7 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       backfillTo,
       canTakeOver,
       backfillSuspended: options.store.backfill?.state?.isSuspended || undefined,
+      ...parts.backfill?.facts(),
       firstHeight,
       backupId: backup?.id,
       backupRange: backup?.range,

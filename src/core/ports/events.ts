@@ -76,7 +76,7 @@ export type SeqEvent =
   | { type: 'store-begun'; height: Height; why: string; cause?: HistorySkipCause }
   /** The progress of a long catch-up from peers or the backup. */
   | { type: 'catch-up'; phase: 'verifying' | 'copying'; height: Height; to: Height; why: string }
-  /** The store's backfill has got down to `height`. It has ended if that is `to`. */
+  /** The store's backfill has got down to `height`. It expects to end at `to`. */
   | { type: 'store-backfill'; height: Height; to: Height; why: string }
   /** A peer or the backup could not supply a block, and another copy was used. */
   | { type: 'copy-skipped'; source: string; height: Height; why: string }

@@ -2,7 +2,7 @@
 import type { Height } from '../protocol/types.js';
 import { SeqError } from '../errors/errors.js';
 import type { CommittedBlock } from './public-types.js';
-import { advice } from '../errors/steps.js';
+import { advice, seq } from '../errors/steps.js';
 import { BlockTrimmed } from './trimmed.js';
 
 export interface BackfillState {
@@ -39,19 +39,33 @@ export function expectedFrom(state: BackfillState | undefined): Height | undefin
 }
 
 export class BlockPending extends SeqError {
-  /** `where` completes "block 5 is not in …". */
-  constructor(height: Height, where: string) {
+  /** `where` completes "block 5 is not in …". `firstHeight`: the lowest block that can be read there now. */
+  constructor(
+    height: Height,
+    where: string,
+    readonly firstHeight?: Height,
+  ) {
     super({
       code: 'BLOCK_PENDING',
-      message: `block ${height} is not in ${where} yet`,
+      message: `block ${height} is not in ${where} yet${firstHeight ? `; the first block there is ${firstHeight}` : ''}`,
       why: 'the store is new, and its sequencer has not finished copying the older blocks',
       changed: 'nothing',
       retryable: true,
       next: [
         advice('use another sequencer or store, or let this sequencer run until seq status shows no backfill'),
         advice('if the sequencer with the older blocks is down, start it; the backfill then continues'),
+        advice(
+          'only if its store is lost for good, declare that with seq store forget ID, and readers get BLOCK_TRIMMED; ' +
+            'this lists the ids',
+          seq('store forget', { 'dry-run': true }),
+        ),
       ],
     });
+  }
+
+  /** The fields that programs get with this error over HTTP. */
+  get facts(): Record<string, number> {
+    return this.firstHeight === undefined ? {} : { firstHeight: this.firstHeight };
   }
 }
 
@@ -61,7 +75,7 @@ export class BlockAwaitsSource extends BlockPending {
   readonly trimmed: BlockTrimmed;
 
   constructor(height: Height, firstHeight: Height, where: string) {
-    super(height, where);
+    super(height, where, firstHeight);
     this.trimmed = new BlockTrimmed(height, firstHeight, where);
   }
 }

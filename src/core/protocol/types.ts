@@ -311,8 +311,11 @@ export interface LaneText {
 
 /** The two logs of a lane (format/node-records/term-record.ts, format/node-records/event-record.ts). */
 export type LogName = 'terms' | 'events';
-/** `standbys` exists only in a store, and lists the stopped sequencers that a leader retains blocks for. */
-export type StoredLogName = LogName | 'standbys';
+/**
+ * Two lists exist only in a store. `standbys` has the stopped sequencers that a leader retains blocks for, and
+ * `sources` has those that may have the blocks of a backfill.
+ */
+export type StoredLogName = LogName | 'standbys' | 'sources';
 
 export type ScriptName = NodeCall['script'];
 
@@ -549,6 +552,8 @@ export interface NodeView extends HeadFacts {
    * Absent where nobody read it. `lanes`: it was a process of a fleet.
    */
   absent?: readonly { id: string; seenAtMs: number; lastWord?: string; lanes?: 'many' }[];
+  /** The sequencers whose stores an operator has declared lost in the last day, and when, by the server's clock. */
+  forgotten?: readonly { id: string; atMs: number }[];
   /** A lock of `seq lock` was granted at some time. Only a default lane without blocks says so. */
   knowsLocks?: true;
   /** What the last leader has left of its child's history, with `announce` (format/node-records/carried-history.ts). */

@@ -66,7 +66,8 @@ export function peerArchive(id: string, url: string, access: PeerAccess): Archiv
         if (first.outcome !== 'refused') throw new Error(first.why);
         const { error } = first;
         refuseTrimmed(url, from, error);
-        if (error.code === 'BLOCK_PENDING') throw new BlockPending(from, `the store of ${id || url}`);
+        const firstHeight = typeof error.facts['firstHeight'] === 'number' ? error.facts['firstHeight'] : undefined;
+        if (error.code === 'BLOCK_PENDING') throw new BlockPending(from, `the store of ${id || url}`, firstHeight);
         const head = typeof error.facts['head'] === 'number' ? error.facts['head'] : Infinity;
         throw error.code === 'NO_BLOCK' && head < from ? new NotReached(error.message) : new Error(error.message);
       }

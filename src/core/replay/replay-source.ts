@@ -74,7 +74,7 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
       read(from) {
         if (from >= source.first) return source.read(from, to);
         const isPending = from >= (source.backfillTo ?? Infinity);
-        throw isPending ? new BlockPending(from, source.name) : trimmed(source, from, damages);
+        throw isPending ? new BlockPending(from, source.name, source.first) : trimmed(source, from, damages);
       },
       nextSnapshot: async () => (await snapshots.next()).value ?? undefined,
       async recordAt(height) {

@@ -4,6 +4,7 @@ import type { SubmitOutcome } from '../ports/ports.js';
 import type { ErrorCode } from '../errors/error-codes.js';
 import { EXIT, SeqError } from '../errors/errors.js';
 import { RAISE_BLOCK_LIMIT } from '../errors/remedies.js';
+import { BlockPending } from '../ports/store-backfill.js';
 import { BlockTrimmed } from '../ports/trimmed.js';
 import type { Body, ErrorFacts } from '../format/http/bodies.js';
 import { presentBody } from '../format/http/present-body.js';
@@ -178,7 +179,7 @@ export function failureFrom(error: unknown): HttpFailure {
       why: error.why,
       next: error.next,
       retryable: error.retryable,
-      ...(error instanceof BlockTrimmed && { facts: error.facts }),
+      ...((error instanceof BlockTrimmed || error instanceof BlockPending) && { facts: error.facts }),
     };
   }
   const { statusCode, message } = (error ?? {}) as { statusCode?: unknown; message?: unknown };

@@ -39,7 +39,7 @@ export class MemoryStore implements ChainStore {
     end: async (): Promise<void> => this.backfillTo(Infinity),
   };
   keysWholeAt = 0;
-  private readonly logs: Record<StoredLogName, string> = { terms: '', events: '', standbys: '' };
+  private readonly logs: Record<StoredLogName, string> = { terms: '', events: '', standbys: '', sources: '' };
   private blocks: CommittedBlock[] = [];
   private firstHeight = 1;
   private keyed: number[] = [];

@@ -17,6 +17,7 @@ const LOG_KEYS: Record<StoredLogName, Buffer> = {
   terms: Buffer.from('term log'),
   events: Buffer.from('event log'),
   standbys: Buffer.from('standbys'),
+  sources: Buffer.from('sources'),
 };
 const leaderKey = (epoch: Epoch): Buffer => Buffer.from(`leader ${epoch}`);
 

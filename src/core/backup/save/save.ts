@@ -187,7 +187,7 @@ class Round {
     for (const pair of this.sound()) {
       const { isBackfilling, first } = pair.source;
       if (isBackfilling && first - 1 > headOf(pair.chain))
-        this.fail(pair, new BlockPending(first - 1, 'the source store'));
+        this.fail(pair, new BlockPending(first - 1, 'the source store', first));
     }
   }
 

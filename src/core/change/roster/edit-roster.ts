@@ -34,6 +34,7 @@ import { MAX_NUMBER, type Height } from '../../protocol/types.js';
 import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from '../../nodes/discovery/find-lane.js';
 import { mapConcurrently } from '../../base/concurrency.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
+import type { LaneSequencers, LostSequencer } from '../../fleet/lost-sequencers.js';
 import { storesToForget, type KnownRoster } from '../recovery/roster-evidence.js';
 import type { LocalStoreFolder } from '../recovery/read-store.js';
 
@@ -212,8 +213,56 @@ export function forgettingWarnings(known: KnownRoster | undefined): string[] {
   ];
 }
 
+export interface ForgottenStores {
+  /** The stores on the roster. */
+  registered: (Seat & { id: string })[];
+  /** The ids of the sequencers that have no absent store on it. */
+  unregistered: string[];
+  /** Where a backfill may be waiting for one of them. */
+  lost: LostSequencer[];
+}
+
+/** Resolves the arguments of `seq store forget`. Throws for a name that is unknown, or whose sequencer runs. */
+export function selectStores(
+  seen: RosterReading,
+  lanes: readonly LaneSequencers[],
+  names: readonly string[],
+): ForgottenStores {
+  const hasRoster = isOn(seen.roster);
+  // A roster also tells a backfill that is not running now, so only the waiting ones need a record.
+  const lostOf = (ids: readonly string[]): LostSequencer[] =>
+    lanes.flatMap(({ found, stopped, awaited }) =>
+      [...new Set(ids)]
+        .filter((id) => awaited.includes(id) || (!hasRoster && stopped.includes(id)))
+        .map((id) => ({ id, found })),
+    );
+  const isAbsent = (id: string): boolean => absentStores(seen).some(({ name }) => name === id);
+  const unregistered = [...new Set(lostOf(names).map(({ id }) => id))].filter((id) => !isAbsent(id));
+  const others = names.filter((name) => !unregistered.includes(name));
+  const unknown = others.find(
+    (name) => !isAbsent(name) && !seen.roster.stores.has(name) && !seen.roster.gone.has(name),
+  );
+  if (!hasRoster && seen.trouble === '' && unknown !== undefined) throw notStopped(unknown, lanes);
+  const registered = others.length === 0 && names.length > 0 ? [] : requireAbsent(seen, others);
+  return { registered, unregistered, lost: lostOf([...unregistered, ...registered.map(({ name }) => name)]) };
+}
+
+/** Scripts rely on this code for every name that a cluster without automatic recovery refuses. */
+function notStopped(id: string, lanes: readonly LaneSequencers[]): SeqError {
+  return new SeqError({
+    code: 'STORE_NOT_FOUND',
+    exit: EXIT.notFound,
+    message: lanes.some(({ running }) => running.includes(id))
+      ? `${id} is running or has just stopped; stop it, and wait until seq status shows that`
+      : `no stopped sequencer named ${id} is known`,
+    why: 'without automatic recovery, a store is named by the id of its stopped sequencer',
+    changed: 'nothing',
+    next: [seq('store forget', { 'dry-run': true })],
+  });
+}
+
 /** The stores that these identities or ids of sequencers mean. Throws for one that is unknown, or runs. */
-export function requireAbsent(seen: RosterReading, names: readonly string[]): (Seat & { id: string })[] {
+function requireAbsent(seen: RosterReading, names: readonly string[]): (Seat & { id: string })[] {
   const absent = absentStores(seen);
   const isMeant = (name: string) => (seat: Seat & { id: string }) => seat.id === name || seat.name === name;
   const wrong = names.find((name) => !absent.some(isMeant(name)) && !seen.roster.gone.has(name));

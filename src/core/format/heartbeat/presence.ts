@@ -192,6 +192,10 @@ const SEQUENCER = {
   canTakeOver: yesOrNo,
   /** Present while no source supplies the next block of its backfill. `backfillTo` is absent then. */
   backfillSuspended: yesOrNo,
+  /** The stopped sequencers that may have the blocks of its backfill, and whose stores were not declared lost. */
+  backfillAwaits: ids,
+  /** Present while its store has joined the chain above block 1, and holds clearly less than its `--keep` allows. */
+  shortOfKeep: yesOrNo,
   /** The lowest block of its store. Absent in the records of releases before 0.6.0. */
   firstHeight: positive,
   /** The lane in its backup (BackupReport). */
@@ -244,6 +248,8 @@ const LEADER = {
 const ENDED = {
   /** `CODE: reason`. */
   lastWord: text,
+  /** `seq store forget` has written the record. `seenAtMs` is then the time of the heartbeat that it replaced. */
+  forgotten: yesOrNo,
 };
 
 /** A process of a fleet, in the lane of the processes. */

@@ -51,7 +51,9 @@ const errorFacts = {
   limit: long.describe('The limit that was exceeded.'),
   head: long.describe('The highest block of this sequencer.'),
   floor: long.describe('The height just below the oldest block that this sequencer still has.'),
-  firstHeight: long.describe('BLOCK_TRIMMED: the first block that is kept.'),
+  firstHeight: long.describe(
+    'BLOCK_TRIMMED: the first block that is kept. BLOCK_PENDING: the first one that can be read now.',
+  ),
   firstTimestamp: long.describe('BLOCK_TRIMMED for `since`: the timestamp of that block.'),
   leader: text.describe('LANE_MOVED: the new leader of the lane.'),
   url: text.describe('LANE_MOVED: the new address of the lane, or an empty string.'),

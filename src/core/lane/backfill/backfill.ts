@@ -1,6 +1,7 @@
 // Copies the history below a new store's first block, while its sequencer follows or leads (docs/DISK.md, "A sequencer
 // that joins"). The store records the target and the progress, so a restart continues where the last process ended.
 import { MIB } from '../../timings/config.js';
+import type { SequencerFacts } from '../../format/heartbeat/presence.js';
 import type { HistorySkipCause } from '../../ports/events.js';
 import { namesText } from '../../text/names-text.js';
 import { PeerBusy } from '../../ports/peer-port.js';
@@ -18,11 +19,14 @@ import { BackfillBudget, estimateStoredBytes } from '../follow/backfill-budget.j
 import { describeCause } from '../follow/describe-cause.js';
 import { BackfillSources, type SourceOptions } from './backfill-sources.js';
 import { ChunkReader } from './chunk-reader.js';
+import { estimateKeptFrom, filledShare } from './keep-estimate.js';
 
 /** Long enough for the restart of a peer. */
 const SOURCE_TIMEOUT_MS = 30_000;
 const RETRY = { active: { firstMs: 100, mostMs: 2000 }, suspended: { firstMs: 2000, mostMs: 15_000 } };
 const LOG_INTERVAL_MS = 5000;
+/** A store that has filled this share of its `--keep` counts as complete. */
+const FULL_SHARE = 0.9;
 /** A commit may have to wait for one such transaction. `keepShare` limits how far it can exceed a `--keep` size. */
 const MAX_WRITE = { blocks: 1024, bytes: 2 * MIB, keepShare: 0.02 };
 
@@ -32,7 +36,7 @@ export interface BackfillHooks {
   stopping: AbortSignal;
   /** A leader does not probe the nodes by itself. */
   probe(): Promise<ProbeResult>;
-  /** The backfill has ended, or was suspended or resumed. */
+  /** The backfill has ended, was suspended or resumed, or waits for other sequencers than before. */
   onStateChanged(): void;
   onFailure(error: unknown): void;
 }
@@ -64,6 +68,11 @@ export class Backfill {
     return this.outage ? `${text}, waiting for a source (${this.outage.why})` : text;
   }
 
+  facts(): SequencerFacts {
+    const awaited = this.store.state === undefined ? [] : this.sources.awaitedIds;
+    return { backfillAwaits: awaited.length > 0 ? awaited : undefined, shortOfKeep: this.isShortOfKeep() || undefined };
+  }
+
   learn(seen: ProbeResult): void {
     if (this.store.state !== undefined || this.options.store.head().height === 0) this.sources.learn(seen);
   }
@@ -89,6 +98,8 @@ export class Backfill {
       }
     }
     this.isRunning = false;
+    this.outage = undefined;
+    this.sources.clear();
     const height = store.first();
     emit({ type: 'store-backfill', height, to: height, why: `the backfill has ended at block ${height}` });
     this.hooks.onStateChanged();
@@ -129,6 +140,28 @@ export class Backfill {
     return Math.max(keptFrom, this.store.state?.target ?? store.first());
   }
 
+  /** The lowest block that it expects to copy. Only the progress depends on it. */
+  private estimateEnd(): Height {
+    const { store, keep } = this.options;
+    const first = store.first();
+    if (this.store.state === undefined) return first;
+    const { lowestOffered } = this.sources;
+    const keptFrom = keep ? estimateKeptFrom(keep, store, this.budget.usedBytes) : 1;
+    return Math.min(first, Math.max(this.lowestWanted(), keptFrom, lowestOffered < first ? lowestOffered : 1));
+  }
+
+  /** Whether the store still begins where it joined or where its backfill ended, well within its `--keep`. */
+  private isShortOfKeep(): boolean {
+    const { store, keep } = this.options;
+    if (keep === undefined || store.first() === 1 || store.first() > (store.keysWholeAt ?? 0)) return false;
+    try {
+      return filledShare(keep, store, this.budget.usedBytes) < FULL_SHARE;
+    } catch {
+      // A store that is closed or has a damaged header must not stop the heartbeats.
+      return false;
+    }
+  }
+
   private isTooOld({ timestamp }: Pick<CommittedBlock, 'timestamp'>): boolean {
     const { store, keep } = this.options;
     return keep?.unit === 'ms' && timestamp < store.head().timestamp - keep.amount;
@@ -161,26 +194,31 @@ export class Backfill {
 
   private async awaitSource(failure: BlockUnavailable): Promise<void> {
     const { clock, keep } = this.options;
-    const { faults } = failure;
-    const isAbsent = faults.length > 0 && faults.every(({ kind }) => kind !== 'failed');
+    const shortage = this.sources.evaluate(failure);
+    // With `--keep`, it is normal that every source has trimmed old blocks.
+    if (shortage === 'trimmed' && keep !== undefined) return this.store.end();
     const outage = (this.outage ??= { since: clock.now(), attempts: 0, why: '' });
     outage.why = describeOutage(failure);
     // The lanes of a fleet compete for a peer's feeds, and each gets one eventually.
-    if (faults.some(({ error }) => error instanceof PeerBusy)) outage.since = clock.now();
-    if (this.store.state?.isSuspended === false && (isAbsent || clock.now() - outage.since >= SOURCE_TIMEOUT_MS)) {
-      // With `--keep`, it is normal that every source has trimmed old blocks.
-      if (isAbsent && keep !== undefined) return this.store.end();
-      await this.store.suspend({ awaitsSource: !this.sources.isFinal(failure) });
+    if (failure.faults.some(({ error }) => error instanceof PeerBusy)) outage.since = clock.now();
+    const awaitsSource = shortage === 'failing' || shortage === 'stopped';
+    // A store that knows no source may have been started before its peers.
+    const isTransient = shortage === 'failing' || this.sources.isEmpty(failure);
+    const { state } = this.store;
+    if (state?.isSuspended === false && (!isTransient || clock.now() - outage.since >= SOURCE_TIMEOUT_MS)) {
+      await this.store.suspend({ awaitsSource });
       this.warn('no-source', `no source supplied them (${outage.why}). The backfill continues if one appears`);
       this.hooks.onStateChanged();
       outage.attempts = 0;
-    }
-    if (this.store.state?.awaitsSource && this.sources.isFinal(failure)) await this.store.suspend();
+    } else if (state?.isSuspended && awaitsSource !== (state.awaitsSource ?? false))
+      await this.store.suspend({ awaitsSource });
     const isSuspended = this.store.state?.isSuspended;
     if (isSuspended) this.sources.excludeExhausted(failure);
     const delayMs = backoffMs(isSuspended ? RETRY.suspended : RETRY.active, ++outage.attempts);
     await sleep({ clock, signal: this.hooks.stopping }, delayMs);
+    const awaited = this.sources.awaitedIds.join();
     this.learn(await this.hooks.probe());
+    if (this.sources.awaitedIds.join() !== awaited) this.hooks.onStateChanged();
   }
 
   /** The time without a source does not count for the rate. */
@@ -207,7 +245,7 @@ export class Backfill {
     const { store, clock, emit } = this.options;
     const height = store.first();
     const top = store.keysWholeAt || store.head().height;
-    const to = this.lowestWanted();
+    const to = this.estimateEnd();
     this.meter.update(top - height + 1, top - to + 1, clock.now());
     if (clock.now() - this.loggedAt < LOG_INTERVAL_MS || this.progress === '') return;
     this.loggedAt = clock.now();

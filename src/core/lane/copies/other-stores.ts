@@ -76,7 +76,8 @@ function storeIn(views: readonly NodeView[], id: string, before: OtherStore | un
   if (record !== undefined) {
     const state = stateOf(record);
     const backupId = factOf(record, 'backupId');
-    const isTrimmed = factOf(record, 'keep') !== undefined && factOf(record, 'backfillTo') === undefined;
+    const hasBackfill = factOf(record, 'backfillTo') !== undefined || factOf(record, 'backfillSuspended') === true;
+    const isTrimmed = factOf(record, 'keep') !== undefined && !hasBackfill;
     const lacksTo = isTrimmed ? undefined : (factOf(record, 'firstHeight') ?? 1) - 1;
     const height = factOf(record, 'storeDeleted') ? 0 : record.height;
     return { id, height, lacksTo, state, seenAtMs: nowMs, backupId, isFleet: runsManyLanes(record) };

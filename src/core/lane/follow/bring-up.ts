@@ -7,8 +7,8 @@ import type { EmitEvent } from '../../ports/events.js';
 import type { ChainStore, Clock, CommittedBlock, Producer } from '../../ports/ports.js';
 import type { Schedule } from '../../ports/schedule.js';
 import { BlockTrimmed, type BackedBlocks, type Bound } from '../../ports/trimmed.js';
-import { feedOf } from '../../format/heartbeat/presence.js';
-import type { Block, Epoch, Height, NodeView } from '../../protocol/types.js';
+import { factOf, feedOf, isOrder } from '../../format/heartbeat/presence.js';
+import type { Block, Epoch, Height, NodeView, Presence } from '../../protocol/types.js';
 import { estimateStoredBytes, type BackfillBudget } from './backfill-budget.js';
 import { catchUpFromPeers, OtherChain, type BeginAnew, type CatchUpOptions } from './catch-up.js';
 import { CatchUpProgress } from './catch-up-progress.js';
@@ -17,6 +17,7 @@ import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 const NO_SPACE = 'the blocks that this store needs may not fit on its disk; free some space or enlarge the disk';
 
 export interface BringUpOptions {
+  id?: string;
   clock: Clock;
   schedule?: Pick<Schedule, 'fleetUrls' | 'isInTransit'>;
   backfillBudget?: BackfillBudget | undefined;
@@ -45,6 +46,8 @@ interface Sources {
   others: string[];
   formerPeers: string[];
   silentPeer: string | undefined;
+  /** A store may have older blocks than those that `others` report. */
+  hasUnaskedStore: boolean;
 }
 
 /** The lowest block that a producer needs. */
@@ -126,7 +129,8 @@ export class BringUp {
     }
   }
 
-  private fetch({ target, others, formerPeers, silentPeer }: Sources, mayBeginAnew: boolean): Promise<void> {
+  private fetch(sources: Sources, mayBeginAnew: boolean): Promise<void> {
+    const { target, others, formerPeers, silentPeer, hasUnaskedStore } = sources;
     const { clock, store, emit, backup, peerPort, catchUp = catchUpFromPeers } = this.options;
     // A recovery from a trimmed store puts the floor below every store. Then a node's head proves the blocks.
     const to =
@@ -142,7 +146,7 @@ export class BringUp {
       formerPeers,
       silentPeer,
       backup,
-      anew: mayBeginAnew ? this.anew() : undefined,
+      anew: mayBeginAnew ? { ...this.anew(), hasUnaskedStore } : undefined,
       peerPort,
       signal: this.signal,
       silenceClock: clock,
@@ -164,7 +168,7 @@ export class BringUp {
 
   /** The node with the lowest floor, and the peers that have reached it. Undefined: no node is ahead of the store. */
   private sourcesIn(seen: ProbeResult): Sources | undefined {
-    const { store, url, peers, schedule } = this.options;
+    const { id: ownId, store, url, peers, schedule } = this.options;
     const views = admittedViews(seen).filter((view) => view.head > store.head().height);
     const target = views.sort((a, b) => a.floor - b.floor)[0];
     if (!target) return undefined;
@@ -173,7 +177,13 @@ export class BringUp {
     const running = new Set([url, ...known, ...views.flatMap((view) => view.sequencers.map(feedOf))]);
     const formerPeers = schedule?.fleetUrls?.().filter((one) => !running.has(one)) ?? [];
     const silentPeer = running.has(this.lastPeer ?? url) ? undefined : this.lastPeer;
-    return { target, formerPeers, silentPeer, others: [...known].filter((one) => one !== '' && one !== url) };
+    const others = [...known].filter((one) => one !== '' && one !== url);
+    const mayHaveMore = (one: Presence): boolean =>
+      factOf(one, 'backfillSuspended') === true || (one.height > 0 && !others.includes(feedOf(one)));
+    const hasUnaskedStore = views
+      .flatMap(({ sequencers, absent = [] }) => [...sequencers.filter(mayHaveMore), ...absent])
+      .some((one) => one.id !== ownId && !isOrder(one));
+    return { target, formerPeers, silentPeer, others, hasUnaskedStore };
   }
 
   /** Old blocks are given up only with `--keep`, when nobody can continue them, and the backup has got them. */

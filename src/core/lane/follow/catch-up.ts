@@ -53,6 +53,8 @@ export interface BeginAnew {
   takes: 'all' | 'stored' | 'needed';
   /** Whether it leaves the blocks that a leader does not need to a backfill. */
   backfills?: boolean;
+  /** A store that is not among the peers may have older blocks, so the peers do not tell how far a backfill can get. */
+  hasUnaskedStore?: boolean;
 }
 
 interface CatchUpCopy extends BlockCopy {
@@ -74,6 +76,8 @@ class CatchUp {
   /** The store does without the blocks between its head and this one. */
   private start: Height = 1;
   private backfillTo: Height | undefined;
+  /** The names of the copies that have told where they begin. */
+  private readonly answered = new Set<string>();
 
   constructor(private readonly options: CatchUpOptions) {
     const { formerPeers = [], peerPort, signal } = options;
@@ -128,11 +132,12 @@ class CatchUp {
   }
 
   /** The read then skips the blocks that no source has. */
-  private async chooseStart({ takes, backfills, needed }: BeginAnew): Promise<void> {
+  private async chooseStart({ takes, backfills, needed, hasUnaskedStore }: BeginAnew): Promise<void> {
     if (needed <= 1) return;
     this.start = takes === 'all' ? 1 : await this.askStart(takes);
     if (!backfills || takes === 'needed') return;
-    this.backfillTo = this.start;
+    const isKnown = !hasUnaskedStore && this.options.peers.every((url) => this.answered.has(url));
+    this.backfillTo = isKnown ? this.start : 1;
     this.start = await this.askStart('needed');
   }
 
@@ -149,6 +154,7 @@ class CatchUp {
         // A peer whose own store is still empty answers 1. No copy stores a block below 1.
         if (takes === 'needed' ? start > 1 : start === 1) decided ??= start;
         lowest = Math.min(lowest, start);
+        this.answered.add(copy.name);
       } catch (error) {
         faults.push({ copy, height, kind: 'failed', error: error as Error });
       }

@@ -65,7 +65,7 @@ const FINDINGS = {
       ],
       todo: [
         'start a sequencer whose store has the blocks, or give the new one a --backup that has them',
-        'if the blocks are gone for good, nothing needs to be done',
+        'if that store is lost for good, run `seq store forget ID`, so that readers get BLOCK_TRIMMED',
       ],
     },
   },
@@ -165,9 +165,13 @@ function lostBackup({ id, alive, backup, launch }: SequencerRow): Observation[] 
   return [{ subject: { kind: 'backup', id }, ...observed('BACKUP_LOST', reason, [], next) }];
 }
 
-function suspendedBackfill({ id, alive, backfillSuspended, heightFrom }: SequencerRow): Observation[] {
+function suspendedBackfill(row: SequencerRow): Observation[] {
+  const { id, alive, backfillSuspended, backfillAwaits = [], heightFrom } = row;
   if (!alive || !backfillSuspended) return [];
   const reason = `${id} lacks the blocks below ${heightFrom}, and has found no source for them`;
   const keep = advice(`keep any store that has those blocks; ${id} copies them when that store's sequencer runs`);
-  return [aboutSequencer(id, observed('BACKFILL_SUSPENDED', reason, [], [keep]))];
+  const forget = backfillAwaits.map((source) =>
+    advice(`only if the store of ${source} is lost for good`, seq('store forget', source, { 'dry-run': true })),
+  );
+  return [aboutSequencer(id, observed('BACKFILL_SUSPENDED', reason, [], [keep, ...forget]))];
 }

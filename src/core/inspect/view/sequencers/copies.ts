@@ -14,8 +14,8 @@ export interface LaneCopies {
   /** The running sequencers that follow the chain. Empty if that is unknown. */
   stores: string[];
   /**
-   * Those of them that lack older blocks. Empty unless one of those has no `--keep` or is still copying them. The
-   * others are then listed too, so that nobody takes them for complete.
+   * Those of them that lack older blocks. Empty if `--keep` is the reason for all of them. Otherwise all are listed, so
+   * that nobody takes one for complete.
    */
   partial: { id: string; heightFrom: number }[];
   backup: BackupState;
@@ -29,8 +29,13 @@ export function laneCopies(view: ClusterView): LaneCopies {
   const hasStandby = running.some((one) => one !== leader && (one.ready || one.canTakeOver));
   const following = running.filter(({ margin, storeDeleted }) => margin !== 'outside' && !storeDeleted);
   const partial = following.filter(({ heightFrom = 1, backfillHeight }) => backfillHeight || heightFrom > 1);
+  const lowest = Math.min(...following.map(({ heightFrom = Infinity }) => heightFrom));
   const isExpected = partial.every(
-    ({ backfillHeight, summary }) => !backfillHeight && (!summary || summary.settings['keep']),
+    ({ backfillHeight, backfillSuspended, shortOfKeep, heightFrom = 1, summary }) =>
+      !backfillHeight &&
+      !backfillSuspended &&
+      !(shortOfKeep && heightFrom > lowest) &&
+      (!summary || summary.settings['keep']),
   );
   return {
     stores: following.map(({ id }) => id),

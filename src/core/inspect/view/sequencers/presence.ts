@@ -52,6 +52,10 @@ export interface SequencerRow extends CopyFacts, Pick<SequencerFacts, (typeof OP
   canTakeOver?: true;
   /** Present while no source supplies the blocks below `heightFrom`. */
   backfillSuspended?: true;
+  /** The stopped sequencers that may have those blocks. */
+  backfillAwaits?: readonly string[];
+  /** Present while its store has joined above block 1, and holds clearly less than its `--keep` allows. */
+  shortOfKeep?: true;
   /** Present while that disk is almost full. */
   diskLow?: true;
   /** Present while its process cannot open a file or accept a connection. */
@@ -205,6 +209,8 @@ const OPTIONAL_FACTS = [
   'catchUp',
   'canTakeOver',
   'backfillSuspended',
+  'backfillAwaits',
+  'shortOfKeep',
   'child',
   'blockedByChild',
   'storeDeleted',

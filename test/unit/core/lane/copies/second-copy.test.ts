@@ -6,7 +6,8 @@ import { readRange, writeRange } from '../../../../../src/core/format/heartbeat/
 import { BACKUPS } from '../../../../../src/core/inspect/doctor/doctor-backup.js';
 import { STORE_DISKS } from '../../../../../src/core/inspect/doctor/doctor-disk.js';
 import type { CheckedNode, DoctorOptions } from '../../../../../src/core/inspect/doctor/doctor-finding.js';
-import { copiesText, type LaneCopies } from '../../../../../src/core/inspect/view/sequencers/copies.js';
+import { copiesText, laneCopies, type LaneCopies } from '../../../../../src/core/inspect/view/sequencers/copies.js';
+import type { ClusterView } from '../../../../../src/core/inspect/view/cluster-view.js';
 import { OtherStores } from '../../../../../src/core/lane/copies/other-stores.js';
 import type { NodeView } from '../../../../../src/core/protocol/types.js';
 import { UncopiedBudget } from '../../../../../src/core/lane/copies/uncopied-budget.js';
@@ -130,6 +131,21 @@ test.each<[Partial<LaneCopies>[], string]>([
   expect(
     copiesText(lanes.map((one) => ({ stores: ['a', 'b'], backup: BACKUP, partial: [], waiting: undefined, ...one }))),
   ).toBe(text);
+});
+
+test.each([
+  ['has trimmed', {}, 1, false],
+  ['has a suspended backfill', { backfillSuspended: true }, 1, true],
+  ['began too high', { shortOfKeep: true }, 1, true],
+  ['began where the other one does', { shortOfKeep: true }, 9, false],
+])('a store with --keep %s → whether the line shows its first block', (_, facts, otherFrom, isShown) => {
+  const row = { alive: true, role: 'follower', summary: { settings: { keep: '30d' } } };
+  const sequencers = [
+    { ...row, id: 'a', heightFrom: otherFrom },
+    { ...row, id: 'b', heightFrom: 9, ...facts },
+  ];
+  const { partial } = laneCopies({ sequencers, absent: [], leader: null } as unknown as ClusterView);
+  expect(partial).toEqual(isShown ? [{ id: 'b', heightFrom: 9 }] : []);
 });
 
 test.each([

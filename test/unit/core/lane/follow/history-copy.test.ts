@@ -57,6 +57,10 @@ interface Scenario {
   /** When the nodes list a stopped sequencer, which this process has never seen running. */
   stopped?: Period;
   uncopied?: BackfillOptions['uncopied'];
+  /** When the process restarts, in seconds. */
+  restartAt?: number;
+  /** When the nodes record that the store of the first peer is lost, in seconds. */
+  forgottenAt?: number;
   /** For each block. */
   readMs?: number;
 }
@@ -121,6 +125,7 @@ async function join(scenario: Scenario) {
       admission: 'admitted',
       sequencers,
       absent,
+      forgotten: during([scenario.forgottenAt ?? Infinity, Infinity]) ? [{ id: '0', atMs: 0 }] : [],
       floor: FLOOR,
       floorHash: CHAIN.at(-1)!.hash,
       head: FLOOR + 1,
@@ -135,9 +140,17 @@ async function join(scenario: Scenario) {
     expect.unreachable,
   );
   const onFailure = (error: unknown) => expect.unreachable(String(error));
-  const backfill = new Backfill(options, store.backfill, { stopping, probe, onStateChanged() {}, onFailure });
+  let life = new AbortController();
+  const newBackfill = () =>
+    new Backfill(options, store.backfill, { stopping: life.signal, probe, onStateChanged() {}, onFailure });
+  let backfill = newBackfill();
   const shown: string[] = [];
   while ((store.head().height < FLOOR || store.backfill.state) && during([0, 200])) {
+    if (clock.now() === (scenario.restartAt ?? -1) * 1000) {
+      life.abort();
+      life = new AbortController();
+      backfill = newBackfill();
+    }
     backfill.learn(await probe());
     if (store.head().height < FLOOR) void bringUp.from(await probe());
     else backfill.start();
@@ -145,7 +158,17 @@ async function join(scenario: Scenario) {
     shown.push(bringUp.progress || backfill.progress);
   }
   const causes = events.flatMap((event) => (event.type === 'store-begun' && event.cause) || []);
-  return { blocks: blocks(), events, causes, shown, sent, requests, store, state: store.backfill.state };
+  return {
+    blocks: blocks(),
+    events,
+    causes,
+    shown,
+    sent,
+    requests,
+    store,
+    state: store.backfill.state,
+    facts: backfill.facts(),
+  };
 }
 
 const keep: Bound = { unit: 'ms', amount: 30 * 86_400_000, text: '30d' };
@@ -220,6 +243,39 @@ test.each<[string, Scenario, awaitsSource: true | undefined]>([
     expect(state).toEqual({ target: 1, isSuspended: true, awaitsSource });
   },
 );
+
+const AWAITING = { target: 1, isSuspended: true, awaitsSource: true };
+const NOT_AWAITING = { target: 1, isSuspended: true };
+/** The nodes list no stopped sequencer, and the backup lacks the old blocks. */
+const RESTART: Scenario = { keep, needed: Infinity, isFleet: false, backup: { first: 15 }, restartAt: 12 };
+const DIES: Source = { down: [10, Infinity] };
+
+test.each<[string, Scenario, first: number, state?: object]>([
+  ['its source stays down', { peers: [DIES] }, WINDOW_FROM, AWAITING],
+  ['its source returns', { peers: [{ down: [10, 100] }] }, 1],
+  ['its source is declared lost', { peers: [DIES], forgottenAt: 100 }, WINDOW_FROM, NOT_AWAITING],
+  ['its source is declared lost, and returns', { peers: [{ down: [10, 100] }], forgottenAt: 20 }, 1],
+  ['the other store has trimmed the blocks', { peers: [DIES, { first: 9 }] }, 9, AWAITING],
+  ['its source was down when it joined', { peers: [{ first: 9 }], stopped: [0, Infinity] }, 9, AWAITING],
+  ['the nodes no longer list that source', { peers: [{ first: 9 }], stopped: [0, 11] }, 9, NOT_AWAITING],
+  ['a source that was silent at first has trimmed the blocks', { peers: [{ first: 9, down: [0.2, 0.4] }] }, 9],
+])('a backfill with --keep restarts, and %s', async (_, scenario, first, state = undefined) => {
+  const result = await join({ ...RESTART, ...scenario });
+  expect([result.store.first(), result.state]).toEqual([first, state]);
+  expect(result.facts.backfillAwaits !== undefined).toBe(state === AWAITING);
+  expect(result.facts.shortOfKeep).toBe(first > 1 || undefined);
+});
+
+test.each<[string, Scenario, totals: number[]]>([
+  ['an age', moveKeeping('ms', AGE_MS), [14]],
+  ['a count', moveKeeping('blocks', 12), [12]],
+  // The block that exceeds the size is the last one.
+  ['a size', { keep: { ...keep, unit: 'bytes', amount: bytesOf(CHAIN.slice(8)) }, needed: Infinity }, [12, 13]],
+])('the progress of a backfill that keeps %s counts only what it will copy', async (_, scenario, expected) => {
+  const { shown } = await join(scenario);
+  const totals = shown.flatMap((text) => /^backfilling .* of (\d+) blocks/.exec(text)?.[1] ?? []);
+  expect(new Set(totals.map(Number))).toEqual(new Set(expected));
+});
 
 test('the key window arrives first, and every block is sent once', async () => {
   const { sent } = await join({});
@@ -335,7 +391,7 @@ test('large blocks below many empty ones → no chunk exceeds its memory', async
 });
 
 test.each([
-  [5, { target: 3, isSuspended: false }, { code: 'BLOCK_PENDING', retryable: true }],
+  [5, { target: 3, isSuspended: false }, { code: 'BLOCK_PENDING', retryable: true, firstHeight: 9 }],
   [2, { target: 3, isSuspended: false }, { code: 'BLOCK_TRIMMED', firstHeight: 3 }],
   [5, { target: 3, isSuspended: true }, { code: 'BLOCK_TRIMMED', firstHeight: 9 }],
 ])('a reader of block %d during the backfill %j → %j', async (height, state, error) => {
