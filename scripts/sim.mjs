@@ -3,6 +3,7 @@
 // `--lanes` takes test/sim/lanes/run.ts instead: a fleet of processes with many lanes.
 // `--children` takes test/sim/children/run.ts: one child that serves many lanes, and is slow, hangs or crashes.
 // `--copies` takes test/sim/copies/run.ts: trimming, backups, and machines that are destroyed.
+// `--backfills` takes test/sim/backfills/run.ts: a new store whose sources come and go.
 // `--break NAME` bundles it with one rule of the engine broken. The simulation must then find an anomaly
 // (test/sim/broken.mjs lists the rules).
 import { spawn } from 'node:child_process';
@@ -44,7 +45,12 @@ const dir = mkdtempSync(join(tmpdir(), 'seq-sim-'));
 const outfile = join(dir, 'sim.mjs');
 await build({
   entryPoints: [
-    join(root, 'test/sim', ['lanes', 'children', 'copies'].find((kind) => args.includes(`--${kind}`)) ?? '', 'run.ts'),
+    join(
+      root,
+      'test/sim',
+      ['lanes', 'children', 'copies', 'backfills'].find((kind) => args.includes(`--${kind}`)) ?? '',
+      'run.ts',
+    ),
   ],
   outfile,
   bundle: true,

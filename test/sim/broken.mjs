@@ -220,6 +220,31 @@ export const broken = [
     args: ['--copies', '--seeds', '12'],
     by: 'second-copy',
   },
+  {
+    // The rule of 0.8.0.
+    name: 'backfill-ends-when-those-asked-lack-the-block',
+    file: 'lane/backfill/backfill.ts',
+    from: "shortage === 'trimmed' &&",
+    to: "failure.faults.length > 0 && failure.faults.every(({ kind }) => kind !== 'failed') &&",
+    args: ['--backfills', '--seeds', '30'],
+    by: 'backfill',
+  },
+  {
+    name: 'backfill-sources-not-saved',
+    file: 'lane/backfill/known-sequencers.ts',
+    from: 'const isResumed = store.backfill?.state !== undefined;',
+    to: 'const isResumed = false;',
+    args: ['--backfills', '--seeds', '30'],
+    by: 'backfill',
+  },
+  {
+    name: 'backfill-target-of-those-that-answer',
+    file: 'lane/follow/catch-up.ts',
+    from: 'isKnown ? this.start : 1',
+    to: 'this.start',
+    args: ['--backfills', '--seeds', '30'],
+    by: 'backfill',
+  },
   // Second lines of defence: without one of these rules, another rule still prevents harm (docs/PROOF.md names it).
   {
     name: 'unadmitted-nodes-counted',

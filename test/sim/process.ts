@@ -121,6 +121,8 @@ export class SimProcess {
   ports: Partial<HostPorts> = {};
   /** Whether its store keeps what `saveLog` gets. */
   keepsLogs = false;
+  /** Whether its store can be backfilled. */
+  backfills = false;
   private startingAgain = false;
 
   constructor(
@@ -154,8 +156,8 @@ export class SimProcess {
     if (this.disk) this.disk.error ??= error;
   }
 
-  emptyStore(): void {
-    this.storeOptions = { ...this.storeOptions };
+  emptyStore(options: Partial<MemoryStoreOptions> = {}): void {
+    this.storeOptions = { ...this.storeOptions, ...options };
     this.store = new MemoryStore(this.storeOptions);
   }
 
@@ -207,7 +209,7 @@ export class SimProcess {
     const { id, eager, priority, rests = false } = plan;
     const clock = clockIn(life, wire.clock, () => this.wallOffsetMs);
     const disk = (this.disk = new FailingDisk(clock));
-    const store = disk.wrap(storeIn(life, this.store));
+    const store = { ...disk.wrap(storeIn(life, this.store)), ...(this.backfills && backfillIn(life, this.store)) };
     if (this.keepsLogs) {
       store.savedLog = (log) => this.store.savedLog(log);
       store.saveLog = (log, text) => void (life.alive && this.store.saveLog(log, text));
@@ -288,6 +290,21 @@ export function clockIn(life: OneLife, clock: Wire['clock'], wallOffsetMs = () =
       if (!wanted) return () => {};
       const cancel = clock.after(ms, () => life.deliver(() => wanted && run()));
       return () => ((wanted = false), cancel());
+    },
+  };
+}
+
+function backfillIn(life: OneLife, store: MemoryStore): Pick<ChainStore, 'begin' | 'backfill'> {
+  const { backfill } = store;
+  return {
+    begin: (...args) => (life.touch() ? store.begin(...args) : never()),
+    backfill: {
+      get state() {
+        return backfill.state;
+      },
+      prepend: (blocks) => (life.touch() ? backfill.prepend(blocks) : never()),
+      suspend: (options) => (life.touch() ? backfill.suspend(options) : never()),
+      end: () => (life.touch() ? backfill.end() : never()),
     },
   };
 }
