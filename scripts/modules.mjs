@@ -133,8 +133,9 @@ export const PUBLIC_FILES = {
     doctor/doctor doctor/doctor-finding doctor/doctor-lanes doctor/doctor-memory doctor/doctor-registry
     history/event-log history/history history/timeline report/check report/check-read report/status report/wait
     stream/chunks stream/matrix stream/matrix-diff stream/strays stream/stream-findings stream/verify survey/fleet
-    survey/fleet-report survey/hanging survey/overview survey/reader survey/scope survey/scoped-report survey/survey
-    survey/whole trace/trace view/check-answer view/cluster-view view/findings/cordon view/findings/facts
+    survey/fleet-report survey/hanging survey/other-lanes survey/overview survey/reader survey/scope
+    survey/scoped-report survey/survey survey/whole trace/trace view/check-answer view/cluster-view
+    view/findings/cordon view/findings/facts
     view/findings/quorum view/findings/registry view/findings/remedies view/findings/topic view/fleet-facts
     view/freeze view/inspect view/model view/nodes/epochs view/nodes/forks view/nodes/in-flight view/nodes/leader-view
     view/nodes/no-answer view/nodes/pending-text view/nodes/reach-command view/nodes/restart-safety
@@ -153,7 +154,8 @@ export const PUBLIC_FILES = {
     start/preflight start/remembered-cluster start/start-reporter start/stored-chain`,
   'core/change': `
     cordon/cordon every-lane freeze/freeze-lanes freeze/frozen-lanes init/bootstrap lanes/add-lanes lanes/default-lane
-    lanes/lane-nodes lanes/remove-lanes leadership/epoch leadership/free-locks leadership/hold leadership/stepdown
+    lanes-digest lanes/lane-nodes lanes/remove-lanes
+    leadership/epoch leadership/free-locks leadership/hold leadership/stepdown
     leadership/stepdown-plan membership/admitted-lanes membership/await-admission membership/change-members
     membership/cluster-change membership/lane-changes membership/readmit-damaged membership/replace-node
     membership/unfit-nodes placement/drain-process placement/fleet-state placement/place-lanes

@@ -57,6 +57,7 @@ const ORDER = [
   'startup',
   'lanes',
   'fleet',
+  'repair-fleet',
   'many-lanes',
   'churn',
   'state',

@@ -24,6 +24,7 @@ import { Command, Config, type Interfaces } from '@oclif/core';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { printable } from '../../core/text/printable.js';
 import type { Aim } from '../../core/errors/step-lines.js';
+import type { NextStep } from '../../core/errors/steps.js';
 import { EXIT, SeqError } from '../../core/errors/errors.js';
 import { sleep } from '../../core/base/pause.js';
 import { systemClock } from '../../core/base/system-clock.js';
@@ -39,7 +40,7 @@ import { declarationOf, type SettingName, type SettingValue } from '../support/f
 import { unknownVariables } from '../config/variables.js';
 import type { Meta } from '../output/envelope.js';
 import type { Kind } from '../output/outputs.js';
-import { KindedResult, type Display, type ResultOf } from '../present/result.js';
+import { KindedResult, type ResultOf } from '../present/result.js';
 import { prose, whole } from '../present/text.js';
 import { StreamProgress } from '../stream/progress.js';
 import { resolveInChildProcesses } from '../support/process/child-lookup.js';
@@ -52,7 +53,8 @@ import { terminalWrap } from '../support/terminal/terminal-wrap.js';
 import { askedFormat, type MachineFormat } from './asked-format.js';
 import { CommandNodes, type OpenRequest } from './command-nodes.js';
 import { Deadline, DEFAULT_TIMEOUT_MS, GRACE_MS } from './deadline.js';
-import { showFailure, showResult, type Showing, type Wraps } from './rendering.js';
+import type { EachLane, LaneResult } from './each-lane.js';
+import { showFailure, showResult, writeAdvice, type Showing, type Wraps } from './rendering.js';
 import { watchLoop } from './watch-loop.js';
 import type { StartCommands } from '../../core/inspect/view/cluster-view.js';
 
@@ -65,7 +67,7 @@ type CommandResult<K extends Kind> = ResultOf<K> | KindedResult;
 export abstract class SeqCommand<K extends Kind> extends Command {
   static override baseFlags = GLOBAL_FLAGS;
   /** false: no --timeout unless one is given (run, submit, tail --follow, watch, lab, chaos, bench). */
-  static deadline = true;
+  static deadline: boolean | 'without --lanes' = true;
   /** Where --timeout is part of what the command does (wait, stepdown): its default. The command applies it itself. */
   static ownTimeoutMs: number | undefined;
   /** false: a config file that cannot be read does not stop the command (explain, context, config validate). */
@@ -101,6 +103,8 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   private readonly progress: Progress = { step: '', changed: 'nothing', changedNodes: [], command: '' };
   private readonly closers: (() => Promise<void> | void)[] = [];
   private readonly warnings = new Set<string>();
+  /** Follows the steps of the answer. */
+  private advice: NextStep[] = [];
   private given: AnyFlags = {};
   /** Set before `perform` runs. */
   private sources: Sources | undefined;
@@ -173,8 +177,14 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   }
 
   /** The cluster's nodes, connected lazily. `cluster.nodes` are all members, `cluster.asked` those of --on. */
-  protected cluster(request: OpenRequest = {}): Promise<Cluster> {
-    return this.nodes.open(request);
+  protected async cluster(request: OpenRequest = {}): Promise<Cluster> {
+    const cluster = await this.nodes.open(request);
+    // A command that follows may never end, so it gives its advice first.
+    if (this.given['follow']) {
+      const advice = await this.nodes.defaultLaneAdvice(this.typedArgv);
+      writeAdvice({ ...this.showing(this.kind, false, await this.aim()), advice });
+    }
+    return cluster;
   }
 
   /** How next steps name the cluster. A command needs it only to write a step into a text of its own. */
@@ -231,14 +241,20 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   /** Runs what the command does for one lane for each lane of `--lanes`. The result is of kind `lanes`. */
   protected async eachLane(
     pattern: string,
-    work: (lane: Cluster) => Promise<Display>,
+    work: (lane: Cluster) => Promise<LaneResult>,
     listing: Listing = 'open',
   ): Promise<ResultOf<'lanes'>> {
+    const lanes = await this.openLanes(pattern);
+    return lanes.result(await lanes.read(listing, work));
+  }
+
+  /** `mergingFormats`: those in which routine lanes share a row. A released `plain` keeps a row for each lane. */
+  protected async openLanes(pattern: string, mergingFormats: readonly OutputFormat[] = ['table']): Promise<EachLane> {
     const fleet = await this.fleet(pattern, { withUnlisted: true });
-    const progress = this.longReading('read', 'lanes');
-    const shown = { progress: progress.at, brief: await this.isBrief() };
-    const { runEach } = await import('./each-lane.js');
-    return runEach(fleet, listing, work, shown).finally(() => progress.end());
+    const mergesRoutine = mergingFormats.includes(await this.format()) && !this.given['quiet'] && !this.given['fields'];
+    const style = { brief: await this.isBrief(), mergesRoutine };
+    const { EachLane } = await import('./each-lane.js');
+    return new EachLane(fleet, style, (what) => this.longReading(what, 'lanes'));
   }
 
   /** A person reads the answer, and did not ask for its rows alone: a long list may be cut. */
@@ -362,10 +378,19 @@ export abstract class SeqCommand<K extends Kind> extends Command {
       if (timeoutMs !== null || this.own.ownTimeoutMs !== undefined) resolveInChildProcesses();
       if (this.given['follow'] || this.watches) this.deadline.endWithReader();
       if (this.watches) await this.watch();
-      else await this.answer(await this.deadline.bound(this.performAndSync()));
+      else await this.answer(await this.withAdvice(this.performAndSync()));
     } finally {
       this.deadline.stop();
       await this.close();
+    }
+  }
+
+  /** The advice is sought after the work, so that it can neither delay a change nor use up its --timeout. */
+  private async withAdvice(work: Promise<CommandResult<K> | null>): Promise<CommandResult<K> | null> {
+    try {
+      return await this.deadline.bound(work);
+    } finally {
+      if (!this.given['follow']) this.advice = await this.nodes.defaultLaneAdvice(this.typedArgv);
     }
   }
 
@@ -436,6 +461,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
       meta: this.meta(),
       aim,
       warnings: [...this.warnings],
+      advice: this.advice,
       fields: (this.given['fields'] as string[] | undefined) ?? [],
       mayChange: 'dry-run' in (this.ctor.flags ?? {}),
       watched: this.watches,
@@ -461,6 +487,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
     if (this.own.ownTimeoutMs !== undefined) return null;
     const flag = this.given['timeout'] as number | undefined;
     if (flag !== undefined) return flag;
+    if (this.own.deadline === 'without --lanes' && this.given['lanes'] !== undefined) return null;
     if (!this.own.deadline || this.watches || this.given['follow'] || this.given['search']) return null;
     return (await this.setting('timeout')).value;
   }
@@ -468,6 +495,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   private async answer(result: CommandResult<K> | null): Promise<void> {
     if (result) return this.present(result);
     for (const warning of this.warnings) this.note(`warning: ${printable(warning)}`);
+    if (this.advice.length > 0) writeAdvice(this.showing(this.kind, false, await this.aim()));
     process.exitCode ??= EXIT.ok;
   }
 
@@ -483,7 +511,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
       intervalMs: (await this.setting('interval')).value,
       count: (this.given['count'] as number | undefined) ?? Infinity,
       signal: this.signal,
-      ask: () => this.deadline.bound(this.perform()),
+      ask: () => this.withAdvice(this.perform()),
       close: () => this.close(),
       clear: async () => (screen ? writeOut('\u001b[H\u001b[2J') : undefined),
       show: (result) => this.answer(result),

@@ -7,6 +7,8 @@ import { confirmChange, givenCommand, type Asking, type Change } from '../suppor
 import { expectationOf } from '../support/flags/expectation.js';
 import { operatorOf } from '../support/process/operator.js';
 import { SeqCommand } from './base-command.js';
+import type { ChangeRequest } from './change-each-lane.js';
+import { unconfirmed } from '../../core/errors/given-step.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import type { GivenStep } from '../../core/errors/steps.js';
 import type { Kind } from '../output/outputs.js';
@@ -64,6 +66,18 @@ export abstract class ChangeCommand<K extends Kind> extends SeqCommand<K> {
       leavesLanes: Boolean(flags['leave-lanes']),
       command: this.asGiven,
       confirm: (change: Change) => this.confirmed(change, flags),
+    };
+  }
+
+  /** What a change takes that runs for each lane of `--lanes`. */
+  protected eachLaneRequest(flags: ChangeFlags): ChangeRequest {
+    return {
+      dryRun: Boolean(flags['dry-run']),
+      hasDigest: flags.confirm !== undefined,
+      command: unconfirmed(this.asGiven),
+      confirm: (change) => this.confirmed(change, flags),
+      changing: (state) => this.changing(state),
+      step: (doing) => this.step(doing),
     };
   }
 

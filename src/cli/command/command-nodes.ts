@@ -1,7 +1,7 @@
 // Which nodes does a command talk to? Those of the settings, those recorded in a bundle, or those of the other dialect.
 // Nothing is loaded or opened before the command asks for it.
 import type { Interfaces } from '@oclif/core';
-import { advice } from '../../core/errors/steps.js';
+import { advice, type NextStep } from '../../core/errors/steps.js';
 import type { Aim } from '../../core/errors/step-lines.js';
 import { aimAsGiven, aimAt } from '../cluster/aim.js';
 import type { FuelCluster } from '../compose/fuel-nodes.js';
@@ -139,6 +139,14 @@ export class CommandNodes {
     command.step("waiting until the sequencers' stores have recorded the membership change");
     for (const text of await (await import('../../core/change/roster/auto-recover.js')).syncStores(cluster))
       command.warning(text);
+  }
+
+  /** What the command must say if it has covered only the default lane of a fleet. */
+  async defaultLaneAdvice(argv: readonly string[]): Promise<NextStep[]> {
+    const { id, knownFlags, signal } = this.command;
+    if (this.cluster === undefined || signal.aborted) return [];
+    const { defaultLaneAdvice } = await import('./default-lane-advice.js');
+    return defaultLaneAdvice({ id, argv, flags: this.command.given(), knownFlags }, this.cluster, signal);
   }
 
   private async live({ lane, ...options }: OpenRequest): Promise<Cluster> {

@@ -2,9 +2,9 @@
 // tables are loaded only when they are needed.
 import { channel } from 'node:diagnostics_channel';
 import { printable, printableDocument, printableLines } from '../../core/text/printable.js';
-import { advice, type NextStep } from '../../core/errors/steps.js';
-import { stepLine, type Aim } from '../../core/errors/step-lines.js';
-import type { SeqError } from '../../core/errors/errors.js';
+import { advice as adviceStep, type NextStep } from '../../core/errors/steps.js';
+import { stepLine, stepTexts, type Aim } from '../../core/errors/step-lines.js';
+import { amended, EXIT, type SeqError } from '../../core/errors/errors.js';
 import { newFieldName } from '../../core/format/versions/old-names.js';
 import type { Envelope, Meta } from '../output/envelope.js';
 import type { Kind } from '../output/outputs.js';
@@ -13,7 +13,7 @@ import { renderError } from '../present/error-text.js';
 import { pickFields } from '../present/fields.js';
 import type { AnyResult } from '../present/result.js';
 import { whole } from '../present/text.js';
-import { wireLine } from '../present/wire.js';
+import { declaresAdvice, wireLine } from '../present/wire.js';
 import { usageError } from '../support/terminal/failure.js';
 import type { OutputFormat } from '../support/flags/flags.js';
 import { ReaderGone, writeErr, writeOut } from '../support/terminal/output.js';
@@ -47,6 +47,8 @@ export interface Showing {
   aim: Aim;
   /** Warnings of the command. Those of the result follow them. */
   warnings: readonly string[];
+  /** Advice of the command. It follows the steps of the result or the error. */
+  advice: readonly NextStep[];
   fields: string[];
   /** The command may have changed something: it is too late to refuse an unknown field. */
   mayChange: boolean;
@@ -60,19 +62,39 @@ export interface Showing {
 export async function showResult(result: AnyResult, format: OutputFormat, showing: Showing): Promise<void> {
   publish(result.next ?? [], showing, { result });
   const own = result.texts?.[format];
+  const isAdviceInline = own === undefined && hasRoomForAdvice(result, format, showing);
+  const inline = isAdviceInline ? showing : { ...showing, advice: [] };
   if (own !== undefined) await writeOut(printableLines(own));
-  else if (format === 'json' || format === 'yaml' || format === 'ndjson') await showData(result, format, showing);
-  else await showText(result, format as 'table' | 'wide' | 'plain' | 'csv', showing);
+  else if (format === 'json' || format === 'yaml' || format === 'ndjson') await showData(result, format, inline);
+  else await showText(result, format as 'table' | 'wide' | 'plain' | 'csv', inline);
+  if (!isAdviceInline) writeAdvice(showing);
+}
+
+/** Where scripts expect nothing but rows on stdout, advice goes to stderr. */
+function hasRoomForAdvice(
+  { next, items }: AnyResult,
+  format: OutputFormat,
+  { kind, advice, fields }: Showing,
+): boolean {
+  if (advice.length === 0 || fields.length > 0 || format === 'csv') return false;
+  if (format === 'table' || format === 'wide') return true;
+  if (format === 'plain') return next !== undefined;
+  return declaresAdvice(kind) && !(format === 'ndjson' && items);
+}
+
+export function writeAdvice({ advice, aim, quiet, wraps }: Showing): void {
+  for (const text of quiet ? [] : stepTexts(advice, aim)) writeErr(`${wraps.stderr('advice: ', text).join('\n')}\n`);
 }
 
 /** `format` null: as text on stderr. `result`: what is known in spite of the failure. */
 export async function showFailure(
-  error: SeqError,
+  thrown: SeqError,
   format: MachineFormat | null,
   showing: Showing,
   result: AnyResult | null = null,
 ): Promise<void> {
-  publish(error.steps, showing, { error });
+  publish(thrown.steps, showing, { error: thrown });
+  const error = thrown.exit === EXIT.usage ? thrown : amended(thrown, { next: [...thrown.steps, ...showing.advice] });
   if (format === null) {
     writeWarnings(showing.warnings, showing.wraps);
     writeErr(renderError(error, showing.colour, showing.wraps.stderr, showing.aim));
@@ -92,7 +114,7 @@ function failureDocument(error: SeqError, { kind, meta, warnings, aim }: Showing
 async function showText(
   result: AnyResult,
   format: 'table' | 'wide' | 'plain' | 'csv',
-  { kind, fields: asked, mayChange, warnings, wraps, colour, quiet, aim }: Showing,
+  { kind, fields: asked, mayChange, warnings, advice, wraps, colour, quiet, aim }: Showing,
 ): Promise<void> {
   const { renderParts, textFields } = await import('../present/text.js');
   const known = textFields(result);
@@ -114,7 +136,10 @@ async function showText(
     aim,
     ...(withTables ? { drawTable: (await import('../present/draw-table.js')).drawTable } : {}),
   };
-  const parts = renderParts(result, style, [...warnings, ...(result.warnings ?? [])]);
+  const parts = renderParts({ ...result, next: [...(result.next ?? []), ...advice] }, style, [
+    ...warnings,
+    ...(result.warnings ?? []),
+  ]);
   await writeOut(parts.head);
   writeWarnings(parts.warnings, wraps);
   await writeOut(parts.body);
@@ -127,6 +152,10 @@ function writeWarnings(warnings: readonly string[], wraps: Wraps): void {
 async function showData(result: AnyResult, format: MachineFormat, showing: Showing): Promise<void> {
   const { kind, meta, warnings, fields, mayChange, watched, aim } = showing;
   const document = envelope(kind, meta, { result, aim, warnings: [...warnings] });
+  if (showing.advice.length > 0) {
+    const data = document.data as { advice?: string[] };
+    data.advice = [...(data.advice ?? []), ...stepTexts(showing.advice, aim)];
+  }
   if (fields.length > 0) {
     const { data, unknown } = pickFields(document.data, fields);
     const isObject = document.data !== null && typeof document.data === 'object';
@@ -175,5 +204,5 @@ function refuseFields(unknown: string[], known: string[], mayChange: boolean): v
   if (unknown.length === 0) return;
   const message = `--fields: there is no field ${unknown.join(', ')}`;
   if (mayChange) writeErr(`warning: ${message}\n`);
-  else throw usageError(message, [advice(`choose from: ${known.join(', ')}`)]);
+  else throw usageError(message, [adviceStep(`choose from: ${known.join(', ')}`)]);
 }

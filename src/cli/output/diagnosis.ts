@@ -1,6 +1,7 @@
 // The outputs of the commands that check a cluster or show its past.
 import { z } from 'zod';
 import {
+  adviceField,
   boolean,
   code,
   count,
@@ -240,7 +241,7 @@ export const DIAGNOSIS_OUTPUTS = {
   events: {
     draft: 7,
     title: 'data of `seq events`; a line of -o ndjson is one element of its list',
-    data: fields({ events: list(clusterEvent) }),
+    data: fields({ events: list(clusterEvent) }, adviceField),
     line: clusterEvent,
   },
   trace: {

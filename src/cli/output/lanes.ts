@@ -10,6 +10,7 @@ import {
   list,
   number,
   oneOf,
+  sha256,
   steps,
   text,
   texts,
@@ -60,12 +61,15 @@ const frozenLane = fields({
   before: confirmedFreeze.nullable().describe('the freeze that the command found'),
 }).describe('The freeze of one lane, after and before the command.');
 
-const laneAnswer = fields({
-  ...verdictFields,
-  name: text,
-  next: steps,
-  exit: count.describe("The command's exit code for this lane alone."),
-}).describe("The command's verdict for one lane.");
+const laneAnswer = fields(
+  {
+    ...verdictFields,
+    name: text,
+    next: steps,
+    exit: count.describe("The command's exit code for this lane alone."),
+  },
+  { changed: oneOf('some', 'unknown').describe('What the command changed in this lane. Absent: nothing.') },
+).describe("The command's verdict for one lane.");
 
 export const LANES_OUTPUTS = {
   'lane.add': {
@@ -132,10 +136,14 @@ export const LANES_OUTPUTS = {
   },
   lanes: {
     draft: 7,
-    title: 'data of `stream verify`, `stream export`, `repair plan` and `repair verify` with --lanes',
+    title: 'data of `repair`, `epoch heal`, and `stream inspect`, `verify` and `export` with --lanes',
     data: fields(
       { ...resultVerdict, counts: verdictCounts, troubles: list(laneTrouble), lanes: list(laneAnswer) },
-      { folder: text, next: derived(steps) },
+      {
+        folder: text,
+        digest: sha256.describe('Of the plans of all lanes, for `--confirm`. Absent if no lane has a step to take.'),
+        next: derived(steps),
+      },
     ),
     line: laneAnswer,
   },

@@ -1,5 +1,6 @@
 // The outputs of the commands that decide who may lead.
 import {
+  adviceField,
   boolean,
   deprecated,
   derived,
@@ -54,53 +55,65 @@ export const LEADERSHIP_OUTPUTS = {
   stepdown: {
     draft: 7,
     title: 'data of `seq stepdown`',
-    data: fields({
-      from: text,
-      to: text.nullable(),
-      epochFrom: uint64,
-      epochTo: uint64.nullable(),
-      height: uint64.nullable(),
-      gapMs: number.nullable(),
-      gapBlocks: integer.nullable(),
-      blockTimeMs: integer.nullable(),
-      dryRun: boolean,
-      candidates: list(candidate),
-      gapBy: oneOf('arrival', 'timestamps', 'request').nullable(),
-    }),
+    data: fields(
+      {
+        from: text,
+        to: text.nullable(),
+        epochFrom: uint64,
+        epochTo: uint64.nullable(),
+        height: uint64.nullable(),
+        gapMs: number.nullable(),
+        gapBlocks: integer.nullable(),
+        blockTimeMs: integer.nullable(),
+        dryRun: boolean,
+        candidates: list(candidate),
+        gapBy: oneOf('arrival', 'timestamps', 'request').nullable(),
+      },
+      adviceField,
+    ),
   },
   'stepdown.revoke': {
     draft: 7,
     title: 'data of `seq stepdown --revoke` where locks were stuck',
-    data: fields({
-      locks: list(fields({ node: text, owner: text, holder: text, why: text })),
-      epoch: uint64.describe('The highest epoch of an admitted node.'),
-      candidates: texts.describe('Living sequencers that could lead once the locks are gone.'),
-      nodes: list(nodeChange.partial()),
-      dryRun: boolean,
-    }),
+    data: fields(
+      {
+        locks: list(fields({ node: text, owner: text, holder: text, why: text })),
+        epoch: uint64.describe('The highest epoch of an admitted node.'),
+        candidates: texts.describe('Living sequencers that could lead once the locks are gone.'),
+        nodes: list(nodeChange.partial()),
+        dryRun: boolean,
+      },
+      adviceField,
+    ),
   },
   hold: {
     draft: 7,
     title: 'data of `seq hold`',
-    data: fields({
-      hold: hold.nullable(),
-      replaced: hold.nullable(),
-      leader: text.nullable(),
-      forMs: integer,
-      nodes: list(nodeChange),
-      dryRun: boolean,
-    }),
+    data: fields(
+      {
+        hold: hold.nullable(),
+        replaced: hold.nullable(),
+        leader: text.nullable(),
+        forMs: integer,
+        nodes: list(nodeChange),
+        dryRun: boolean,
+      },
+      adviceField,
+    ),
   },
   resume: {
     draft: 7,
     title: 'data of `seq resume`',
-    data: fields({
-      released: hold.nullable(),
-      hold: hold.nullable(),
-      leader: text.nullable(),
-      nodes: list(nodeChange),
-      dryRun: boolean,
-    }),
+    data: fields(
+      {
+        released: hold.nullable(),
+        hold: hold.nullable(),
+        leader: text.nullable(),
+        nodes: list(nodeChange),
+        dryRun: boolean,
+      },
+      adviceField,
+    ),
   },
   cordon: {
     draft: 7,

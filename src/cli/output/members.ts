@@ -1,6 +1,7 @@
 // The outputs of the commands that change the members, the settings or the stores of a cluster.
 import { z } from 'zod';
 import {
+  adviceField,
   boolean,
   clusterId,
   derived,
@@ -60,7 +61,7 @@ const membersChange = fields(
     retired: oneOf('none', 'retired', 'gone', 'unknown').nullable(),
     dryRun: boolean,
   },
-  { lanes: otherLanes },
+  { lanes: otherLanes, ...adviceField },
 ).describe('A change of the members, or of the agreed settings.');
 
 const chainSide = fields({
@@ -164,7 +165,7 @@ export const MEMBERS_OUTPUTS = {
         margin: integer,
         nodes: list(fields({ id: text, before: text, waitedMs: integer, head: digits })),
       },
-      { lanes: otherLanes },
+      { lanes: otherLanes, ...adviceField },
     ),
   },
   'node.replace': {

@@ -1,5 +1,6 @@
 // The outputs of `seq repair`.
 import {
+  adviceField,
   boolean,
   deprecated,
   derived,
@@ -139,15 +140,18 @@ export const REPAIR_OUTPUTS = {
   'repair.undo': {
     draft: 7,
     title: 'data of `seq repair undo`',
-    data: fields({
-      result: oneOf('nothing-to-undo', 'planned', 'undone'),
-      dryRun: boolean,
-      digest: text,
-      why: text,
-      done: fields({ by: text, epoch: uint64 }).nullable(),
-      repair: fields({ by: text, at: text, digest: text, before: text, outcome: text, head: uint64, hash: sha256 }),
-      steps: list(repairStep),
-      warnings: texts,
-    }),
+    data: fields(
+      {
+        result: oneOf('nothing-to-undo', 'planned', 'undone'),
+        dryRun: boolean,
+        digest: text,
+        why: text,
+        done: fields({ by: text, epoch: uint64 }).nullable(),
+        repair: fields({ by: text, at: text, digest: text, before: text, outcome: text, head: uint64, hash: sha256 }),
+        steps: list(repairStep),
+        warnings: texts,
+      },
+      adviceField,
+    ),
   },
 } satisfies Outputs;

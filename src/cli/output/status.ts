@@ -1,5 +1,6 @@
 // The outputs of `seq status`, `seq lane ls` and `seq node list`.
 import {
+  adviceField,
   boolean,
   count,
   decimal,
@@ -263,7 +264,7 @@ export const STATUS_OUTPUTS = {
   'node.list': {
     draft: 7,
     title: 'data of `seq node list`',
-    data: fields({ cluster: text, quorum: integer, margin: integer, nodes: list(nodeRow) }),
+    data: fields({ cluster: text, quorum: integer, margin: integer, nodes: list(nodeRow) }, adviceField),
     line: nodeRow,
   },
 } satisfies Outputs;

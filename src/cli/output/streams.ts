@@ -1,6 +1,7 @@
 // The outputs of `seq stream`.
 import { z } from 'zod';
 import {
+  adviceField,
   base64,
   boolean,
   code,
@@ -221,24 +222,27 @@ export const STREAMS_OUTPUTS = {
   'stream.orphans': {
     draft: 7,
     title: 'data of `seq stream orphans`; a line of -o ndjson is one of its orphans',
-    data: fields({
-      nodes: list(
-        fields({
-          id: text,
-          answered: boolean,
-          superseded: integer.nullable(),
-          setAside: fields({
-            nonce: text,
-            entries: integer,
-            heightFrom: uint64.nullable(),
-            heightTo: uint64.nullable(),
-            expiresMs: integer.nullable(),
-          }).nullable(),
-          note: text,
-        }),
-      ),
-      orphans: list(orphan),
-    }),
+    data: fields(
+      {
+        nodes: list(
+          fields({
+            id: text,
+            answered: boolean,
+            superseded: integer.nullable(),
+            setAside: fields({
+              nonce: text,
+              entries: integer,
+              heightFrom: uint64.nullable(),
+              heightTo: uint64.nullable(),
+              expiresMs: integer.nullable(),
+            }).nullable(),
+            note: text,
+          }),
+        ),
+        orphans: list(orphan),
+      },
+      adviceField,
+    ),
     line: orphan,
   },
   'stream.export': {

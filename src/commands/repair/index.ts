@@ -1,8 +1,9 @@
 import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
-import type { ResultOf } from '../../cli/present/result.js';
-import { REPAIR_FLAGS, RepairCommand } from '../../cli/command/repair-command.js';
+import type { KindedResult, ResultOf } from '../../cli/present/result.js';
+import { REPAIR_FLAGS } from '../../cli/command/repair-command.js';
+import { REPAIR_EACH_LANE_FLAG, RepairLanesCommand } from '../../cli/command/repair-lanes-command.js';
 
-export default class Repair extends RepairCommand<'repair'> {
+export default class Repair extends RepairLanesCommand<'repair'> {
   static override summary = 'Repair nodes that lack blocks or hold wrong ones: plan, confirm, apply and verify';
   static override description = [
     'Runs `repair plan`, `repair apply` and `repair verify` in one step. If the plan only copies ' +
@@ -10,19 +11,22 @@ export default class Repair extends RepairCommand<'repair'> {
       'digits of the plan digest, typed on a terminal or given with --confirm.',
     'If there is a leader, the leader does the repair. Otherwise this command takes the lease, writes the blocks and ' +
       'releases the lease.',
+    'With --lanes, one confirmation covers every matching lane, and --timeout applies to each. A lane that cannot ' +
+      'be repaired does not stop the others.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> repair -c lab',
     '<%= config.bin %> repair --dry-run',
     '<%= config.bin %> repair --yes',
+    "<%= config.bin %> repair --lanes 'tile-*'",
     '<%= config.bin %> repair --confirm 1a2b3c4d --reason "r2 was cut off"',
   ];
   static override ownTimeoutMs = 60_000;
-  static override flags = { ...ACT_FLAGS, ...REPAIR_FLAGS };
+  static override flags = { ...ACT_FLAGS, ...REPAIR_EACH_LANE_FLAG, ...REPAIR_FLAGS };
   protected readonly kind = 'repair';
 
-  protected async perform(): Promise<ResultOf<'repair'>> {
+  protected async perform(): Promise<ResultOf<'repair'> | KindedResult> {
     const { flags } = await this.parse(Repair);
-    return this.repair(flags);
+    return flags.lanes === undefined ? this.repair(flags) : this.repairLanes(flags.lanes, flags);
   }
 }

@@ -1,19 +1,19 @@
 import { READ_FLAGS } from '../../cli/support/flags/flags.js';
 import { planResult } from '../../cli/present/stream/repair.js';
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
-import { REPAIR_FLAGS, REPAIR_LANES_FLAG, RepairCommand, type RepairFlags } from '../../cli/command/repair-command.js';
-import type { Cluster } from '../../cli/compose/open-cluster.js';
+import { REPAIR_FLAGS, REPAIR_LANES_FLAG } from '../../cli/command/repair-command.js';
+import { RepairLanesCommand } from '../../cli/command/repair-lanes-command.js';
 import { plannedRepair } from '../../core/change/repair/repair.js';
 
-export default class RepairPlan extends RepairCommand<'repair.plan'> {
+export default class RepairPlan extends RepairLanesCommand<'repair.plan'> {
   static override summary =
     'Show which blocks need a repair, what each step would write, and which heights cannot be ' +
     'repaired automatically';
   static override description =
     'Reads and verifies the stream of every node, and changes nothing. The plan digest is a hash of ' +
     'the steps and the state of the nodes, so `repair apply --confirm DIGEST` refuses if either has ' +
-    'changed. --lanes finds the lanes that need a repair; each lane is repaired with its own plan ' +
-    'digest.';
+    'changed. --lanes finds the lanes that need a repair; its digest confirms the repair of all of them, ' +
+    'and each lane also has a digest of its own.';
   static override examples = [
     '<%= config.bin %> repair plan -c lab',
     '<%= config.bin %> repair plan --choose-block 9f3c21aa',
@@ -24,12 +24,8 @@ export default class RepairPlan extends RepairCommand<'repair.plan'> {
 
   protected async perform(): Promise<ResultOf<'repair.plan'> | KindedResult> {
     const { flags } = await this.parse(RepairPlan);
-    if (flags.lanes === undefined) return this.plan(await this.cluster(), flags);
-    const asLanes = this.switchKind('lanes');
-    return asLanes(await this.eachLane(flags.lanes, (lane) => this.plan(lane, flags)));
-  }
-
-  private async plan(cluster: Cluster, flags: RepairFlags): Promise<ResultOf<'repair.plan'>> {
+    if (flags.lanes !== undefined) return this.planLanes(flags.lanes, flags);
+    const cluster = await this.cluster();
     this.step('reading the blocks of every node');
     const options = this.evidenceOptions(cluster, flags);
     const { plan, evidence } = await plannedRepair(options);

@@ -2,15 +2,29 @@ import { Flags } from '@oclif/core';
 import { advice } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { usageError } from '../../cli/support/terminal/failure.js';
-import { FUEL_FLAGS, heightFlag, READ_FLAGS, positiveFlag, RANGE_FLAGS } from '../../cli/support/flags/flags.js';
+import {
+  FUEL_FLAGS,
+  heightFlag,
+  lanesFlagExcluding,
+  READ_FLAGS,
+  positiveFlag,
+  RANGE_FLAGS,
+} from '../../cli/support/flags/flags.js';
 import type { FuelRow } from '../../core/fuel/matrix.js';
 import type { FuelCluster } from '../../cli/compose/fuel-nodes.js';
 import { MatrixWriter } from '../../cli/stream/matrix-writer.js';
-import { matrixCells, matrixColumns, matrixResult, rowData, rowLine } from '../../cli/present/stream/stream-matrix.js';
+import {
+  laneMatrixResult,
+  matrixCells,
+  matrixColumns,
+  matrixResult,
+  rowData,
+  rowLine,
+} from '../../cli/present/stream/stream-matrix.js';
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
 import { strayText } from '../../core/inspect/stream/strays.js';
-import { MatrixSummary, openMatrix, type MatrixRow } from '../../core/inspect/stream/matrix.js';
+import { MatrixSummary, openMatrix, type MatrixRange, type MatrixRow } from '../../core/inspect/stream/matrix.js';
 
 export default class StreamInspect extends SeqCommand<'stream.inspect'> {
   static override summary = 'Show which block each node holds at each height, and where the nodes diverge';
@@ -21,17 +35,21 @@ export default class StreamInspect extends SeqCommand<'stream.inspect'> {
     'Only the heights that are shown are checked for corrupt blocks. `seq stream verify` checks all of them.',
     '--on shows only some nodes, but each height is still classified over all nodes. A table or a JSON document ' +
       'holds up to 100,000 heights; plain, csv and ndjson are streamed and have no limit.',
+    'With --lanes, each lane whose nodes differ has a row with its verdict, and the lanes that agree share one row.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> stream inspect -c lab',
     '<%= config.bin %> stream inspect --height 1042 --data',
+    "<%= config.bin %> stream inspect --lanes 'tile-*'",
     '<%= config.bin %> stream inspect --from 1 --limit 1000000 --differing -o ndjson',
   ];
+  static override deadline = 'without --lanes' as const;
   static override readsFuel = true;
   static override flags = {
     ...READ_FLAGS,
     ...FUEL_FLAGS,
     ...RANGE_FLAGS,
+    ...lanesFlagExcluding('data', 'differing'),
     height: heightFlag({ exclusive: ['from', 'to'], description: 'only this height' }),
     limit: positiveFlag({
       description: 'maximum number of heights, newest first (default: 20, or the whole range with --from)',
@@ -46,8 +64,16 @@ export default class StreamInspect extends SeqCommand<'stream.inspect'> {
     const [from, to] = flags.height === undefined ? [flags.from, flags.to] : [flags.height, flags.height];
     if (from !== undefined && to !== undefined && to < from)
       throw usageError(`--to ${to} is below --from ${from}`, [advice('give the lower height as --from')]);
-    const fuel = await this.fuel();
     const limit = flags.limit ?? (from === undefined ? 20 : Number.MAX_SAFE_INTEGER);
+    const range = {
+      from,
+      to,
+      limit,
+      keepData: Boolean(flags.data),
+      withDivergence: from === undefined && to === undefined,
+    };
+    if (flags.lanes !== undefined) return this.performLanes(flags.lanes, range);
+    const fuel = await this.fuel();
     if (fuel !== null) {
       if (flags.data) throw usageError('--data is not supported with --dialect fuel', [advice('remove --data')]);
       return this.performFuel(fuel, { from, to, limit }, Boolean(flags.differing));
@@ -62,7 +88,7 @@ export default class StreamInspect extends SeqCommand<'stream.inspect'> {
         signal: this.signal,
         ...(cluster.settings.on === null ? {} : { only }),
       },
-      { from, to, limit, keepData: Boolean(flags.data), withDivergence: from === undefined && to === undefined },
+      range,
     );
     const summary = new MatrixSummary();
     const now = cluster.clock.wall();
@@ -111,6 +137,20 @@ export default class StreamInspect extends SeqCommand<'stream.inspect'> {
           // Programs that read rows expect only the heights of the range.
           listsDivergence: format !== 'csv' && !flags.quiet && flags.fields === undefined && flags.limit === undefined,
         });
+  }
+
+  private async performLanes(pattern: string, range: MatrixRange): Promise<KindedResult> {
+    const asLanes = this.switchKind('lanes');
+    const lanes = await this.openLanes(pattern, ['table', 'plain']);
+    const answers = await lanes.read('open', async (lane) => {
+      const matrix = await openMatrix({ ...askOptions(lane), signal: this.signal }, range);
+      const summary = new MatrixSummary();
+      for await (const piece of matrix.pieces) for (const row of piece) summary.add(row);
+      for (const row of matrix.divergentRows) summary.addFault(row);
+      this.signal.throwIfAborted();
+      return laneMatrixResult(matrix, summary);
+    });
+    return asLanes(lanes.result(answers, 'the nodes agree at every height inspected'));
   }
 
   private async performFuel(

@@ -41,7 +41,12 @@ export default class StreamVerify extends SeqCommand<'stream.verify'> {
     const { flags } = await this.parse(StreamVerify);
     if (flags.lanes !== undefined) {
       const asLanes = this.switchKind('lanes');
-      return asLanes(await this.eachLane(flags.lanes, (lane) => this.verify(lane, flags, () => undefined)));
+      const lanes = await this.openLanes(flags.lanes);
+      const answers = await lanes.read('open', async (lane) => {
+        const result = await this.verify(lane, flags, () => undefined);
+        return { ...result, isRoutine: result.data.total === 0 };
+      });
+      return asLanes(lanes.result(answers, 'no violation'));
     }
     const fuel = await this.fuel();
     if (fuel !== null) return this.performFuel(fuel);

@@ -1,6 +1,8 @@
 // The answers of one command for many lanes → one Result. Pure. The names in `data` are a contract
 // (schemas/lanes.json).
 import { EXIT, type ExitCode, type SeqError } from '../../../core/errors/errors.js';
+import { groupBy } from '../../../core/base/group-by.js';
+import { isSeq, seq } from '../../../core/errors/steps.js';
 import {
   judgeWhole,
   whichLanes,
@@ -10,7 +12,31 @@ import {
 } from '../../../core/inspect/survey/whole.js';
 import type { Result, ResultOf, Table } from '../result.js';
 
-export interface LaneAnswer extends LaneVerdict {
+/** The steps that a change would take in one lane. */
+export interface LanePlanSummary {
+  /** In words that lanes with the same steps share. */
+  text: string;
+  /** Absent: the leader takes these steps by itself, so they come and go under load. */
+  digest: string | undefined;
+  /** --yes does not confirm it. */
+  needsDigest: boolean;
+}
+
+export interface LaneDetails extends Pick<LaneVerdict, 'isRoutine'> {
+  /** Absent: the lane has no step that could be taken now. */
+  plan?: LanePlanSummary | undefined;
+  /** Absent: the command has not changed the lane. */
+  changed?: 'some' | 'unknown' | undefined;
+}
+
+export interface LaneListStyle {
+  /** A person reads the table, so it may be cut. */
+  brief: boolean;
+  /** Routine lanes with the same verdict share one row. */
+  mergesRoutine: boolean;
+}
+
+export interface LaneAnswer extends LaneVerdict, LaneDetails {
   /** What the command exits with for this lane alone. */
   exit: ExitCode;
 }
@@ -22,18 +48,35 @@ const MIN_ROWS = 2;
 export function eachLaneResult(
   answers: readonly LaneAnswer[],
   doubt: SeqError | null,
-  brief: boolean,
+  { brief, mergesRoutine, routineReason }: LaneListStyle & { routineReason: string },
 ): ResultOf<'lanes'> {
-  const lanes = [...answers].sort(worstFirst);
+  const lanes = [...answers].sort(worstFirst).map((lane) => ({ ...lane, changed: lane.changed }));
   const whole = judgeWhole(lanes, doubt);
+  const special = lanes.filter(({ isRoutine }) => !(isRoutine && mergesRoutine));
+  const routine = lanes.filter(({ isRoutine }) => isRoutine && mergesRoutine);
+  const table = verdictTable(special, brief);
+  table.rows.push(...verdictTable(mergeLanes(routine, routineReason), false).rows);
+  // The steps are those of the worst lane, so they would leave the other damaged lanes out.
+  const damaged = lanes.filter(({ next }) => next.some((step) => isSeq(step, 'repair')));
+  if (damaged.some(({ name }) => name !== whole.troubles[0]?.name)) whole.next = [seq('repair plan'), ...whole.next];
   const exits = [...lanes.map(({ exit }) => exit), doubt?.exit ?? EXIT.ok];
   return {
-    ...wholeResult(whole, { folder: undefined, lanes }),
+    ...wholeResult(whole, { folder: undefined, digest: undefined, lanes }),
     items: lanes,
-    tables: [verdictTable(lanes, brief)],
+    tables: [table],
     // A "no" is certain, whatever could not be read besides.
     exit: exits.includes(EXIT.no) ? EXIT.no : (exits.find((exit) => exit !== EXIT.ok) ?? EXIT.ok),
   };
+}
+
+/** One entry for each verdict and code. */
+function mergeLanes(lanes: readonly LaneVerdict[], okReason: string): LaneVerdict[] {
+  return [...groupBy(lanes, ({ verdict, reasonCode }) => `${verdict} ${reasonCode}`).values()].map((alike) => {
+    const first = alike[0]!;
+    if (alike.length === 1) return first;
+    const reason = first.verdict === 'OK' ? okReason : `in ${first.name}, ${first.reason}`;
+    return { ...first, name: whichLanes({ name: first.name, lanes: alike.length }), reason };
+  });
 }
 
 export function wholeResult<Details>(

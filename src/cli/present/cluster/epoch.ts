@@ -7,6 +7,7 @@ import { assessmentOf, ok, type Assessment } from '../../../core/errors/verdicts
 import type { HealDone, HealPlan } from '../../../core/change/leadership/epoch.js';
 import { MAX_EPOCH_LEAP } from '../../../core/protocol/types.js';
 import { deleteEpoch, type EpochView } from '../../../core/inspect/view/nodes/epochs.js';
+import type { LanePlanSummary } from './each-lane.js';
 import type { ResultOf, Table } from '../result.js';
 import { saidByAll } from '../../../core/inspect/view/standstill.js';
 
@@ -79,6 +80,12 @@ export function healEffect(plan: HealPlan): string[] {
       : `${plan.leader ? `${plan.leader.id} remains the leader; ` : ''}an epoch cannot be lowered afterwards`,
     `digest ${plan.digest.slice(0, 16)}`,
   ];
+}
+
+/** The plan of one lane of `--lanes`. Undefined if it has no steps. */
+export function summarizeHeal({ steps, digest }: HealPlan): LanePlanSummary | undefined {
+  if (steps.length === 0) return undefined;
+  return { text: `raise the epoch of ${steps.map(({ node }) => node).join(', ')}`, digest, needsDigest: true };
 }
 
 /** The verdict of `seq epoch show`, except that a node which could not be healed is never OK. */

@@ -7,7 +7,8 @@ import { formatHeightRange, verb } from '../../../core/inspect/view/text/words.j
 import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
 import type { Line } from '../../output/outputs.js';
 import { wireLine } from '../wire.js';
-import type { Column, ResultOf, Table } from '../result.js';
+import type { LaneDetails } from '../cluster/each-lane.js';
+import type { Column, Display, ResultOf, Table } from '../result.js';
 import { rangeData } from '../range.js';
 import { itemData, itemsOf, itemText } from './tail-lines.js';
 import { seconds } from '../cluster/cluster-view.js';
@@ -236,6 +237,15 @@ export function matrixResult(
     ...(listed.length === 0 ? {} : { text: [...notes.slice(0, MAX_NOTES), ...legendOf(listed)].join('\n') }),
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
+}
+
+/** One lane of `--lanes`. An unreachable node is missing from every lane alike, so it does not set a lane apart. */
+export function laneMatrixResult(matrix: Matrix, summary: MatrixSummary): Display & LaneDetails {
+  const { view, strays } = matrix;
+  const own = withTrimmed(summary.verdict(view, strays.found), matrix);
+  const { next, ...verdict } = withStandstill(own, saidByAll(view));
+  const isRoutine = own.verdict === 'OK' || own.reasonCode === 'NODE_DOWN';
+  return { verdict, next: isRoutine ? next : [...next, seq('stream inspect')], warnings: strays.untold, isRoutine };
 }
 
 /** Trimmed heights are no fault, but without a word about them the blocks would seem to be lost. */

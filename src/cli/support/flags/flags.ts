@@ -97,6 +97,11 @@ export const LANES_FLAG = {
   }),
 };
 
+/** `--lanes` for a command with these flags that make sense for one lane only. */
+export function lanesFlagExcluding(...names: string[]): typeof LANES_FLAG {
+  return { lanes: { ...LANES_FLAG.lanes, exclusive: [...LANES_FLAG.lanes.exclusive!, ...names] } };
+}
+
 /** Commands that only read: `static override flags = { ...READ_FLAGS, … }`. */
 export const WATCH_FLAGS = {
   watch: Flags.boolean({ helpGroup: 'WATCH', description: 'repeat the command until interrupted' }),

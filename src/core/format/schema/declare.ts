@@ -97,6 +97,9 @@ export function derived(field: z.ZodType): z.ZodType<unknown, never> {
   return suppliedAs<never>(field);
 }
 
+/** The optional `advice` of an output that has no `next`. */
+export const adviceField = { advice: derived(advice) };
+
 /** A field that is kept for released programs. Its description says what to use instead. */
 export function deprecated<Field extends z.ZodType>(field: Field, description: string): Field {
   return field.meta({ deprecated: true, description });

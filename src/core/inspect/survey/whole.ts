@@ -9,6 +9,8 @@ import type { FleetMember } from '../../fleet/processes.js';
 export interface LaneVerdict extends Assessment {
   name: string;
   load?: Pick<LoadSummary, 'childPercent'> | null;
+  /** The command has found nothing that is special to this lane, so other lanes with its verdict come first. */
+  isRoutine?: boolean | undefined;
 }
 
 /** The lanes with one verdict and code. Name, reason and next steps are those of one of them. */
@@ -28,7 +30,8 @@ export function laneVerdict(name: string, { verdict, reasonCode, reason, next }:
 }
 
 export function worstFirst(a: LaneVerdict, b: LaneVerdict): number {
-  return VERDICT_RANK[b.verdict] - VERDICT_RANK[a.verdict] || (a.name < b.name ? -1 : 1);
+  const byRoutine = Number(a.isRoutine === true) - Number(b.isRoutine === true);
+  return VERDICT_RANK[b.verdict] - VERDICT_RANK[a.verdict] || byRoutine || (a.name < b.name ? -1 : 1);
 }
 
 /** `doubt`: why lanes may be missing from the list. Then the whole is UNKNOWN at best. */

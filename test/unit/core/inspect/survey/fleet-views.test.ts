@@ -38,7 +38,7 @@ describe('the whole', () => {
     [[0, 0], DOUBT, 69],
   ] as const)('exit codes %j, doubt %s → %i', (exits, doubt, exit) => {
     const answers = fleet(2).lanes.map((lane, at) => ({ ...lane, exit: exits[at]! }));
-    expect(eachLaneResult(answers, doubt, false).exit).toBe(exit);
+    expect(eachLaneResult(answers, doubt, { brief: false, mergesRoutine: false, routineReason: '' }).exit).toBe(exit);
   });
 });
 

@@ -1,0 +1,190 @@
+// @module-tag slow
+// `--lanes` of `repair`, `stream inspect` and `epoch heal` on a real fleet, and the advice of commands without it.
+import { join } from 'node:path';
+import { Redis } from 'ioredis';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { eventually } from '../../../support/patience.js';
+import { startSequencer, type SequencerProcess } from '../../../support/sequencer-process.js';
+import { startRedis, type RedisServer } from '../../../support/servers/redis-server.js';
+import { newHome, runSeq } from '../../../support/spawn-seq.js';
+import { corruptBlock } from '../../../support/states/corrupt-block.js';
+
+const LANES = ['t-1', 't-2', 't-3', 't-4', 't-5', 't-6'];
+const ADVICE = 'this command covers only the default lane; for the other lanes: ';
+
+describe.each([
+  { name: 'a fleet', groups: [[], []] },
+  { name: 'a fleet with groups', groups: [['--group', 'g1'], ['--group', 'g2']] }, // prettier-ignore
+])('$name', ({ groups }) => {
+  const home = newHome();
+  let servers: RedisServer[];
+  let clients: Redis[];
+  let sequencers: SequencerProcess[] = [];
+  let env: Record<string, string>;
+
+  const seq = (line: string) => runSeq(home, line.replace(/^seq /, '').replaceAll("'", '').split(' '), { env });
+  const json = async (line: string) => {
+    const { stdout, code } = await seq(line.includes('--json') ? line : `${line} --json`);
+    const { data, error } = JSON.parse(stdout);
+    return { ...data, error, code };
+  };
+  const changed = ({ lanes }: { lanes: { name: string; changed?: string }[] }) =>
+    lanes.flatMap(({ name, changed }) => (changed === 'some' ? name : [])).sort();
+  const submit = async (lane: string) => {
+    const reply = await fetch(`${await sequencers[0]!.url()}/v1/lanes/${lane}/submit`, {
+      method: 'POST',
+      body: 'item',
+    });
+    expect(reply.status, await reply.text()).toBe(200);
+  };
+
+  beforeAll(async () => {
+    servers = await Promise.all([1, 2, 3].map(() => startRedis()));
+    clients = servers.map(({ url }) => new Redis(url));
+    env = {
+      SEQ_NODE: servers.map(({ url }, at) => `r${at + 1}=${url}`).join(' '),
+      SEQ_NODE_TIMEOUT: '1s',
+      SEQ_TTL: '6s',
+    };
+    await seq('cluster init');
+    expect((await json('stream verify')).advice ?? []).not.toContainEqual(expect.stringContaining(ADVICE));
+    sequencers = groups.map((group, at) => {
+      const own = ['--id', `s${at}`, '--store', join(home, `s${at}`), '--http', '127.0.0.1:0'];
+      return startSequencer(home, [...own, '--eager', '--lanes', 't-*', ...group], { env });
+    });
+    await Promise.all(sequencers.map((one) => one.url()));
+    await eventually(async () => expect((await json('status')).sequencers).toHaveLength(2));
+    await seq(`lane add ${LANES.join(' ')}`);
+    await seq('wait --for leader --lanes t-* --timeout 1m');
+    await seq('lane balance --yes');
+    for (const lane of LANES) for (let item = 0; item < 8; item++) await eventually(() => submit(lane));
+  });
+  afterAll(async () => {
+    await Promise.all(sequencers.map((one) => one.stop()));
+    for (const client of clients) client.disconnect();
+    await Promise.all(servers.map((server) => server.stop()));
+  });
+
+  test('corrupt lanes have a row each, and the lanes that agree share one', async () => {
+    await corruptBlock(clients[0]!, 't-1', 4);
+    await corruptBlock(clients[1]!, 't-2', 4);
+    await corruptBlock(clients[2]!, 't-2', 6);
+    for (const command of ['stream inspect', 'repair --dry-run']) {
+      const rows = (await seq(`${command} --lanes t-*`)).stdout.split('\n').filter((line) => line.startsWith('t-'));
+      expect(rows.map((row) => row.split('\t').slice(0, 2))).toEqual([
+        ['t-1', 'WARN'],
+        ['t-2', 'WARN'],
+        ['t-3 and 3 more', 'OK'],
+      ]);
+      expect(await json(`${command} --lanes t-*`)).toMatchObject({ code: 0, counts: { WARN: 2, OK: 4 } });
+    }
+    expect((await seq('repair plan --lanes t-*')).stdout.match(/^t-\d\t/gm)).toHaveLength(6);
+  });
+
+  test.each([
+    ['stream verify', "stream verify --json --lanes '*'"],
+    ['stream inspect', "stream inspect --json --lanes '*'"],
+    ['repair --yes', "repair --json --lanes '*'"],
+    ['epoch show', "check epoch --lanes '*'"],
+    ['stream orphans', 'stream orphans --json --lane NAME'],
+    ['resume', 'resume --json --lane NAME'],
+    ['node list', "check nodes --lanes '*'"],
+    ['events', "events --json --lanes '*'"],
+  ])('%s → it exits with 0, and advises %s', async (command, advised) => {
+    const { code, next = [], advice } = await json(command);
+    expect([code, advice?.at(-1)]).toEqual([0, `${ADVICE}seq ${advised}`]);
+    expect(next.join()).not.toContain(advised);
+    expect((await json(`${command} --lane t-3`)).advice ?? []).not.toContainEqual(expect.stringContaining(ADVICE));
+  });
+
+  test('where stdout has only rows, the advice goes to stderr', async () => {
+    for (const command of ['stream inspect -o csv', 'stream inspect -o ndjson', 'stream tail']) {
+      const { stdout, stderr } = await seq(command);
+      expect([stdout.includes(ADVICE), stderr.includes(ADVICE)], command).toEqual([false, true]);
+    }
+  });
+
+  test('--yes is not enough, and a digest is stale once another lane is damaged', async () => {
+    const { digest } = await json('repair plan --lanes t-*');
+    expect((await json('repair --lanes t-* --yes')).error).toMatchObject({ code: 'CONFIRMATION_NEEDED' });
+    await corruptBlock(clients[0]!, 't-3', 4);
+    expect((await json(`repair --lanes t-* --confirm ${digest}`)).error).toMatchObject({
+      code: 'PLAN_STALE',
+      changed: 'nothing',
+    });
+  });
+
+  test('under load, the printed command repairs the matching lanes and no others', async () => {
+    let isBusy = true;
+    const load = LANES.map(async (lane) => {
+      while (isBusy) await submit(lane);
+    });
+    try {
+      const plan = await json('repair plan --lanes t-1,t-2,t-4,t-5');
+      const own = await json('repair plan --lane t-1');
+      expect(plan.lanes.find(({ name }: { name: string }) => name === 't-1').next[0]).toContain(own.digest.slice(0, 8));
+      const done = await json(plan.next[0]);
+      expect(done).toMatchObject({ code: 0, verdict: 'OK', digest: plan.digest });
+      expect(changed(done)).toEqual(expect.arrayContaining(['t-1', 't-2']));
+    } finally {
+      isBusy = false;
+      await Promise.all(load);
+    }
+    const { lanes } = await json('stream verify --lanes t-*');
+    expect(lanes.filter(({ exit }: { exit: number }) => exit !== 0)).toMatchObject([{ name: 't-3' }]);
+  });
+
+  test('without leaders, a lane whose block is lost does not stop the others', async () => {
+    await Promise.all(sequencers.splice(0).map((one) => one.stop()));
+    for (const client of clients) await corruptBlock(client, 't-4', 4);
+    await corruptBlock(clients[1]!, 't-5', 4);
+    const done = await json(`repair --lanes t-* --confirm ${(await json('repair plan --lanes t-*')).digest}`);
+    expect(changed(done)).toEqual(expect.arrayContaining(['t-3', 't-5']));
+    expect(done.code).toBe(1);
+    expect(done.lanes.filter(({ exit }: { exit: number }) => exit !== 0)).toMatchObject([{ name: 't-4' }]);
+  });
+
+  test("--store gives the lost block, although a group's store lacks some of the lanes", async () => {
+    for (const client of clients) for (const lane of LANES.slice(4)) await corruptBlock(client, lane, 5);
+    for (const id of ['s0', 's1']) {
+      const command = `repair --lanes t-* --store ${join(home, id)}`;
+      const { digest = '00000000', lanes } = await json(`${command} --dry-run`);
+      expect(lanes).not.toContainEqual(expect.objectContaining({ reasonCode: 'STORE_NOT_FOUND' }));
+      await seq(`${command} --confirm ${digest}`);
+    }
+    expect(await json('stream verify --lanes t-*')).toMatchObject({ code: 0 });
+  });
+
+  test('epoch heal raises the lanes that are behind, with one digest', async () => {
+    for (const lane of ['t-1', 't-6']) await clients[0]!.incrby(`seq:${lane}:epoch:token`, 3);
+    const plan = await json('epoch heal --lanes t-* --dry-run');
+    expect(changed(await json(plan.next[0]))).toEqual(expect.arrayContaining(['t-1', 't-6']));
+    for (const lane of ['t-1', 't-6'])
+      expect(new Set(await Promise.all(clients.map((one) => one.get(`seq:${lane}:epoch:token`)))).size).toBe(1);
+    expect((await json('epoch heal --lanes t-* --dry-run')).digest).toBeUndefined();
+  });
+});
+
+test.each([
+  'repair --choose-block 12345678',
+  'repair apply --expect-epoch 3',
+  'epoch heal --to 9',
+  'epoch heal --depose-leader',
+  'stream inspect --data',
+])('%s excludes --lanes', async (command) => {
+  expect((await runSeq(newHome(), [...command.split(' '), '--lanes', '*'])).code).toBe(64);
+});
+
+test('a lane of `cluster init --lane` → the default lane advises --lanes, which covers it', async () => {
+  const home = newHome();
+  const server = await startRedis();
+  const seq = (line: string) => runSeq(home, [...line.split(' '), '--node', server.url, '--node-timeout', '2s']);
+  try {
+    await seq('cluster init');
+    await seq('cluster init --lane orders');
+    expect((await seq('repair')).stdout).toContain(`advice\t${ADVICE}`);
+    expect(JSON.parse((await seq('repair --lanes * --json')).stdout).data.lanes).toMatchObject([{ name: 'orders' }]);
+  } finally {
+    await server.stop();
+  }
+});
