@@ -1,7 +1,8 @@
 // `--lanes` of `seq repair`, `repair plan` and `repair apply`. Each lane is planned and repaired as `--lane` would.
-import type { RepairPlan } from '../../core/change/repair/plan.js';
+import type { EvidenceOptions } from '../../core/change/repair/evidence.js';
+import type { RepairPlan, RepairWish } from '../../core/change/repair/plan.js';
 import { applyRepair, isDamageLeft, plannedRepair, type RepairOptions } from '../../core/change/repair/repair.js';
-import { EXIT } from '../../core/errors/errors.js';
+import { EXIT, SeqError } from '../../core/errors/errors.js';
 import { unconfirmed } from '../../core/errors/given-step.js';
 import { seq, type GivenStep } from '../../core/errors/steps.js';
 import type { Cluster } from '../compose/open-cluster.js';
@@ -61,8 +62,20 @@ export abstract class RepairLanesCommand<K extends Kind> extends RepairCommand<K
     return asLanes(await changeEachLane(lanes, change, request));
   }
 
+  /** The store of a group holds only that group's lanes, so the other lanes go on without it. */
+  private laneEvidenceOptions(lane: Cluster, flags: RepairFlags): EvidenceOptions & RepairWish {
+    const options = this.evidenceOptions(lane, flags);
+    const archives: EvidenceOptions['archives'] = (view) =>
+      options.archives!(view).catch((error: unknown) => {
+        if (!(error instanceof SeqError && error.code === 'STORE_NOT_FOUND')) throw error;
+        this.warning(`--store ${flags.store} was not used for the lanes that it does not hold`);
+        return this.evidenceOptions(lane, { ...flags, store: undefined }).archives!(view);
+      });
+    return { ...options, archives };
+  }
+
   private async planLane(lane: Cluster, flags: RepairFlags, command: GivenStep): Promise<LaneResult> {
-    const { plan } = await plannedRepair(this.evidenceOptions(lane, flags));
+    const { plan } = await plannedRepair(this.laneEvidenceOptions(lane, flags));
     return {
       ...planResult(plan, forOneLane(command, lane.identity.lane)),
       plan: summarizeRepair(plan),
@@ -79,7 +92,7 @@ export abstract class RepairLanesCommand<K extends Kind> extends RepairCommand<K
   ): Promise<LaneResult> {
     const repaired = await applyRepair({
       ...shared,
-      ...this.evidenceOptions(lane, flags),
+      ...this.laneEvidenceOptions(lane, flags),
       ...hooks,
       // Other lanes may have been changed.
       unchanged: () => undefined,
