@@ -161,7 +161,8 @@ export const PUBLIC_FILES = {
     membership/unfit-nodes placement/drain-process placement/fleet-state placement/place-lanes
     recovery/automatic-recovery recovery/known-stores recovery/lane-gaps recovery/next-steps recovery/plan
     recovery/read-store recovery/recovery recovery/two-chains recovery/unused-cluster repair/evidence repair/plan
-    repair/repair repair/undo roster/auto-recover roster/edit-roster roster/only-copies take-snapshots upgrade`,
+    repair/repair repair/steady-digest repair/undo roster/auto-recover roster/edit-roster roster/only-copies
+    take-snapshots upgrade`,
   'core/bench': 'bench leftovers',
   'core/child': 'apply batch child-feed child-host child-messages exec timeouts',
   'core/replay': 'replay-lanes',

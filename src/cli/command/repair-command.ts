@@ -12,19 +12,18 @@ import { applyRepair, type Repaired, type RepairOptions } from '../../core/chang
 import { vouchForLocks } from '../../core/nodes/records/keep-locks.js';
 import { systemClock, systemRandom } from '../../core/base/system-clock.js';
 import { openArchives } from '../compose/archives.js';
-import { SeqCommand } from './base-command.js';
 import { completes } from '../support/flags/completes.js';
-import { confirmChange, givenCommand, type Change } from '../support/terminal/confirm.js';
+import { confirmChange, type Change } from '../support/terminal/confirm.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import { expectationOf } from '../support/flags/expectation.js';
-import { LANES_FLAG } from '../support/flags/flags.js';
+import { lanesFlagExcluding } from '../support/flags/flags.js';
 import { operatorOf } from '../support/process/operator.js';
 import { planLines, repairedResult } from '../present/stream/repair.js';
 import type { Kind } from '../output/outputs.js';
 import type { ResultOf } from '../present/result.js';
 import { askOptions } from '../compose/target.js';
 import { CALLER_FLAGS } from '../compose/caller.js';
-import type { ChangeFlags } from './change-command.js';
+import { ChangeCommand, type ChangeFlags } from './change-command.js';
 
 const HASH = /^[0-9a-fA-F]{8,64}$/;
 const hashFlag = Flags.custom<string>({
@@ -71,9 +70,9 @@ export const REPAIR_FLAGS = {
 };
 
 /** A chosen block belongs to one lane. */
-export const REPAIR_LANES_FLAG = {
-  lanes: { ...LANES_FLAG.lanes, exclusive: [...LANES_FLAG.lanes.exclusive!, 'choose-block'] },
-};
+export const REPAIR_LANES_FLAG = lanesFlagExcluding('choose-block');
+
+export const WHY_DIGEST = 'this plan does more than copy committed blocks';
 
 export interface RepairFlags {
   'choose-block'?: string[] | undefined;
@@ -91,7 +90,7 @@ export type ApplyFlags = RepairFlags & ChangeFlags;
 
 type Against = NonNullable<Change['against']>;
 
-export abstract class RepairCommand<K extends Kind> extends SeqCommand<K> {
+export abstract class RepairCommand<K extends Kind> extends ChangeCommand<K> {
   static override deadline = false;
 
   protected evidenceOptions(
@@ -107,7 +106,7 @@ export abstract class RepairCommand<K extends Kind> extends SeqCommand<K> {
       signal: this.signal,
       choose: flags['choose-block'] ?? [],
       without: flags['without-store'] ?? [],
-      command: withFlags(this.commandFor(cluster, this.id ?? ''), { 'dry-run': flags['dry-run'] === true }),
+      command: withFlags(this.asGiven, { 'dry-run': flags['dry-run'] === true }),
       progress: progress.at,
       endProgress: () => progress.end(),
       archives: (view) =>
@@ -119,6 +118,10 @@ export abstract class RepairCommand<K extends Kind> extends SeqCommand<K> {
           machine: this.machine,
           announced: flags['from-bundle'] === undefined ? 'all' : false,
           peers: flags.peer ?? [],
+          onLaneAbsent:
+            flags.lanes === undefined
+              ? undefined
+              : (source) => this.warning(`${source} was not used for the lanes that it does not hold`),
           access: () => this.callerAccess(),
           view,
           onClose: (close) => this.onClose(close),
@@ -126,24 +129,9 @@ export abstract class RepairCommand<K extends Kind> extends SeqCommand<K> {
     };
   }
 
-  /** This command line as command `id`, with the one lane in place of `--lanes`: a repair is confirmed lane by lane. */
-  protected commandFor({ identity }: Cluster, id: string): GivenStep {
-    const at = this.argv.findIndex((arg) => /^--lanes(=|$)/.test(arg));
-    const words = this.argv[at] === '--lanes' ? 2 : 1;
-    return givenCommand(id, at < 0 ? this.argv : this.argv.toSpliced(at, words, '--lane', identity.lane));
-  }
-
-  /** The options for carrying out a repair or undoing it. */
-  protected async applyOptions(
-    flags: ApplyFlags,
-    against: Against | null,
-  ): Promise<{ options: RepairOptions; command: GivenStep; endProgress: () => void; cluster: Cluster }> {
-    const timeoutMs = (await this.ownTimeout()).value;
-    const cluster = await this.cluster();
-    const command = givenCommand(this.id ?? '', this.argv);
-    const { endProgress, ...evidence } = this.evidenceOptions(cluster, flags);
-    const options: RepairOptions = {
-      ...evidence,
+  /** What a repair needs in order to write, in whichever lane. */
+  protected async writeOptions(flags: ApplyFlags) {
+    return {
       random: systemRandom,
       operator: operatorOf(this.id ?? '', this.argv),
       reason: flags.reason ?? '',
@@ -152,7 +140,22 @@ export abstract class RepairCommand<K extends Kind> extends SeqCommand<K> {
         .slice(0, 48),
       expect: expectationOf(flags),
       dryRun: Boolean(flags['dry-run']),
-      timeoutMs,
+      timeoutMs: (await this.ownTimeout()).value,
+    };
+  }
+
+  /** The options for carrying out a repair or undoing it. */
+  protected async applyOptions(
+    flags: ApplyFlags,
+    against: Against | null,
+  ): Promise<{ options: RepairOptions; command: GivenStep; endProgress: () => void; cluster: Cluster }> {
+    const writing = await this.writeOptions(flags);
+    const cluster = await this.cluster();
+    const command = this.asGiven;
+    const { endProgress, ...evidence } = this.evidenceOptions(cluster, flags);
+    const options: RepairOptions = {
+      ...evidence,
+      ...writing,
       changing: (state, nodes) => this.changing(state, nodes),
       unchanged: () => this.unchanged(),
       step: (doing) => {
@@ -179,17 +182,10 @@ export abstract class RepairCommand<K extends Kind> extends SeqCommand<K> {
             what: `repair ${[...new Set(plan.steps.map((step) => step.node))].join(', ')}`,
             effect: [],
             digest: plan.digest,
-            whyDigest: 'this plan does more than copy committed blocks',
+            whyDigest: WHY_DIGEST,
             ...(rule === null ? {} : { against: rule }),
           },
-          {
-            yes: flags.yes === true,
-            confirm: flags.confirm,
-            mayAsk: this.mayAsk,
-            command,
-            signal: this.signal,
-            say: (text) => this.note(text),
-          },
+          this.asking(flags),
         );
       },
     };

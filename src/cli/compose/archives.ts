@@ -1,6 +1,7 @@
 // Where can blocks below the nodes' floor come from? From a named store or backup, else from named peers, else from the
 // announced feeds.
 import { backupForeign } from '../../core/backup/errors.js';
+import { EXIT, SeqError } from '../../core/errors/errors.js';
 import type { CommittedBlock } from '../../core/ports/ports.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { laneAddresses } from '../../core/sequencer-api/sequencer-client.js';
@@ -26,6 +27,8 @@ export interface ArchiveOptions {
   onClose: (close: () => Promise<void> | void) => void;
   signal?: AbortSignal;
   machine?: Machine | undefined;
+  /** If given, a store or backup without the lane is skipped instead of being an error. A group holds only its lanes. */
+  onLaneAbsent?: ((source: string) => void) | undefined;
 }
 
 type Local = Pick<ArchiveOptions, 'lane' | 'store' | 'backup' | 'onClose' | 'signal' | 'machine'>;
@@ -72,7 +75,14 @@ export async function* readOffline(options: Local & OfflineRange): AsyncGenerato
 }
 
 export async function openArchives(options: ArchiveOptions): Promise<Archive[]> {
-  const archives: Archive[] = await localArchives(options);
+  const { store, backup, onLaneAbsent } = options;
+  const open = (source: Pick<Local, 'store' | 'backup'>): Promise<Archive[]> =>
+    localArchives({ ...options, ...source }).catch((error: unknown) => {
+      if (onLaneAbsent === undefined || !(error instanceof SeqError) || error.exit !== EXIT.notFound) throw error;
+      onLaneAbsent(source.store ?? source.backup ?? '');
+      return [];
+    });
+  const archives = [...(await open({ store, backup: undefined })), ...(await open({ store: undefined, backup }))];
   const access = { limitMs: PEER_LIMIT_MS, followsMoves: options.followsMoves ?? false, ...(await options.access()) };
   const peers = await laneAddresses(options.peers, { ...access, lane: options.lane }, PEER_LIMIT_MS);
   return [...archives, ...peerArchives(peers, options.view.sequencers, options.announced, access)];

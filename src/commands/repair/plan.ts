@@ -1,4 +1,5 @@
 import { READ_FLAGS } from '../../cli/support/flags/flags.js';
+import { givenCommand } from '../../cli/support/terminal/confirm.js';
 import { planResult } from '../../cli/present/stream/repair.js';
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { REPAIR_FLAGS, REPAIR_LANES_FLAG } from '../../cli/command/repair-command.js';
@@ -30,7 +31,7 @@ export default class RepairPlan extends RepairLanesCommand<'repair.plan'> {
     const options = this.evidenceOptions(cluster, flags);
     const { plan, evidence } = await plannedRepair(options);
     options.endProgress();
-    const result = planResult(plan, this.commandFor(cluster, 'repair:apply'));
+    const result = planResult(plan, givenCommand('repair:apply', this.argv));
     return { ...result, meta: { nodesAnswered: evidence.view.answered } };
   }
 }

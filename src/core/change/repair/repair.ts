@@ -19,7 +19,7 @@ const LEADER_VIEW_AGE_MS = 1500;
 export interface RepairOptions extends EvidenceOptions, RepairWish, Omit<LeaderRepairOptions, 'expectedCluster'> {
   host: string;
   expect: { leader?: string; epoch?: number };
-  confirm: (plan: RepairPlan) => Promise<void>;
+  confirm: (plan: RepairPlan, evidence: RepairEvidence) => Promise<void>;
 }
 
 export interface Repaired {
@@ -153,7 +153,7 @@ async function confirm(
   options: RepairOptions,
 ): Promise<{ plan: RepairPlan; evidence: RepairEvidence }> {
   const askedAt = options.clock.now();
-  await options.confirm(plan);
+  await options.confirm(plan, evidence);
   return options.clock.now() - askedAt > 1000 ? reread(plan, options) : { plan, evidence };
 }
 

@@ -70,7 +70,7 @@ export async function undoRepair(options: RepairOptions): Promise<Undone> {
   const warnings = await refuseInStore(last, evidence, options);
   const plan = planUndo(evidence, found);
   if (options.dryRun) return { ...none, plan, why: '', warnings };
-  await options.confirm(plan);
+  await options.confirm(plan, evidence);
   const result = await repairByTerm(plan, evidence, { ...options, block: found.block });
   options.changing(
     'some',
