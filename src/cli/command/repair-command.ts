@@ -91,8 +91,6 @@ export type ApplyFlags = RepairFlags & ChangeFlags;
 type Against = NonNullable<Change['against']>;
 
 export abstract class RepairCommand<K extends Kind> extends ChangeCommand<K> {
-  static override deadline = false;
-
   protected evidenceOptions(
     cluster: Cluster,
     flags: RepairFlags,

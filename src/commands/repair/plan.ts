@@ -20,6 +20,7 @@ export default class RepairPlan extends RepairLanesCommand<'repair.plan'> {
     '<%= config.bin %> repair plan --choose-block 9f3c21aa',
     '<%= config.bin %> repair plan -o json',
   ];
+  static override deadline = false;
   static override flags = { ...READ_FLAGS, ...REPAIR_LANES_FLAG, ...REPAIR_FLAGS };
   protected readonly kind = 'repair.plan';
 

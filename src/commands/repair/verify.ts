@@ -16,6 +16,7 @@ export default class RepairVerify extends RepairCommand<'repair.verify'> {
     '<%= config.bin %> repair verify -c lab',
     '<%= config.bin %> repair verify -q && echo repaired',
   ];
+  static override deadline = false;
   static override flags = {
     ...READ_FLAGS,
     ...REPAIR_LANES_FLAG,
