@@ -51,8 +51,12 @@ export const TERMS = {
   },
   BEHIND: {
     meaning: 'The sequencer cannot lead yet, because its store lacks committed blocks. It must catch up first.',
-    causes: ['the nodes trimmed the blocks that the sequencer needs while it was offline'],
+    causes: [
+      'the nodes trimmed the blocks that the sequencer needs while it was offline',
+      'the nodes hold two conflicting newest blocks, and the store has neither',
+    ],
     todo: [
+      'if the nodes conflict and no other sequencer leads, stop the sequencers and run `seq repair plan`',
       'if the sequencer does not catch up, restart it with --peer URL, giving the address of another ' +
         'sequencer that has the blocks',
     ],

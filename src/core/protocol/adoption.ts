@@ -27,7 +27,7 @@ export function adoptAfterClaims(context: StepContext): void {
   }
   if (state.nodes.some((progress) => progress.busy?.kind === 'read')) return;
   const local = chain.head();
-  const { height, candidates } = (state.adopt ??= candidatesOf(state));
+  const { height, candidates } = (state.adopt ??= candidatesOf(state, chain));
   const best = candidates[0]!;
   const { chosen } = state.settings;
   if (
@@ -51,6 +51,14 @@ export function adoptAfterClaims(context: StepContext): void {
     return startBlock(state, chosen.block, true, now, undefined);
   }
 
+  const rival = candidates[1];
+  if (rival?.epoch === best.epoch && height > local.height && height !== chosen?.block.height)
+    return end(
+      context,
+      'BEHIND',
+      `the nodes hold two blocks of one epoch at height ${height} (${best.hash.slice(0, 8)} and ` +
+        `${rival.hash.slice(0, 8)}), and this store has neither, so it cannot tell which one was acknowledged`,
+    );
   if (height < local.height) {
     // This store is ahead of the nodes. If they only lost data, the store's blocks are proposed again. If their chain
     // differs, this term never writes over it.
@@ -103,7 +111,8 @@ export function adoptAfterClaims(context: StepContext): void {
   askForCandidate(context, best, from, height);
 }
 
-function candidatesOf(state: TermState): { height: number; candidates: Candidate[] } {
+/** The best one comes first. Two blocks of one epoch break I2, and then the one in the store was acknowledged. */
+function candidatesOf(state: TermState, chain: LocalChain): { height: number; candidates: Candidate[] } {
   const claimed = state.nodes.map((progress, node) => ({ progress, node })).filter(({ progress }) => counts(progress));
   const height = Math.max(...claimed.map(({ progress }) => progress.head));
   const byHash = new Map<string, Candidate>();
@@ -117,7 +126,9 @@ function candidatesOf(state: TermState): { height: number; candidates: Candidate
       known.nodes.push(node);
     }
   }
-  return { height, candidates: [...byHash.values()].sort((a, b) => b.epoch - a.epoch) };
+  const isStored = ({ hash }: Candidate): number =>
+    Number(height <= chain.head().height && hash === chain.hashAt(height));
+  return { height, candidates: [...byHash.values()].sort((a, b) => b.epoch - a.epoch || isStored(b) - isStored(a)) };
 }
 
 function askForCandidate(context: StepContext, candidate: Candidate, from: number, to: number): void {

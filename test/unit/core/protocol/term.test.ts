@@ -217,6 +217,16 @@ const TABLE: [situation: string, run: () => Scene, outcome: string][] = [
     'read(1..1)@1',
   ],
   [
+    'two candidates of one epoch, the store has neither → nothing is proposed',
+    () => new Scene().claimed([facts(1, 'b1'), facts(1, 'a1'), facts(1, 'a1')]),
+    'ended(BEHIND)',
+  ],
+  [
+    'two candidates of one epoch, the store has the second → leads on it',
+    () => new Scene(chainTo(1)).claimed([facts(1, 'b1'), facts(1, 'a1'), facts(1, 'a1')]),
+    'leading(5) ready(2) backfill(1..1)@0',
+  ],
+  [
     'candidate read → re-proposed everywhere, mode repair',
     () => {
       const scene = new Scene().claimed([facts(1, 'a1', 1), facts(0, 'g', 0), facts(0, 'g', 0)]);
