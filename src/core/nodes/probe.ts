@@ -4,7 +4,7 @@
 import { clusterNamed, familyOf, generationOf, isOfRemovedLane, isRetired } from '../format/chain/generation.js';
 import type { Clock, NodePort } from '../ports/ports.js';
 import { factOf } from '../format/heartbeat/presence.js';
-import { memberOf, newest, quorumFor, type Configuration } from '../protocol/configuration.js';
+import { incarnationNamed, memberOf, newest, quorumFor, type Configuration } from '../protocol/configuration.js';
 import { hasSameMembers } from '../protocol/provenance.js';
 import { quorumOf } from '../protocol/quorum.js';
 import {
@@ -12,6 +12,7 @@ import {
   MAX_EPOCH_LEAP,
   sequencerOf,
   type CallResult,
+  type Epoch,
   type NodeCall,
   type NodeReply,
   type NodeView,
@@ -288,4 +289,37 @@ export function laneRemovedOn(
     reply?.outcome === 'accepted' && isOfRemovedLane(reply.value) ? [nodes[i]!.id] : [],
   );
   return members - retired.length < quorum ? retired : [];
+}
+
+/**
+ * A node that is not admitted still rejects lower epochs (I3). That is a node that
+ * lost its data, or an intact server whose data the configuration does not name. It has no vote, so it cannot
+ * lift the new term above its epoch. So one of the voters is raised to that epoch first. A failure loses nothing: the
+ * node stays out until the next renewal.
+ */
+export async function liftEpoch(
+  seen: ProbeResult,
+  nodes: readonly NodePort[],
+  votes: { node: number; epoch: Epoch }[],
+  { owner, configuration, timeoutMs }: { owner: string; configuration: Configuration | null; timeoutMs: number },
+): Promise<typeof votes> {
+  const forgetful = seen.replies.flatMap((reply, i) => {
+    if (reply?.outcome !== 'accepted') return [];
+    const { admission, incarnation, epoch } = reply.value;
+    const named = configuration === null ? incarnation : incarnationNamed(configuration, nodes[i]!.id);
+    const lost = ['wiped', 'restarted', 'damaged', 'admitting'].includes(admission);
+    return lost || (admission === 'admitted' && incarnation !== named) ? [epoch] : [];
+  });
+  const highestSeen = Math.max(...votes.map((vote) => vote.epoch));
+  // An epoch that nobody can have reached is not a promise: `begin_admission` ignores it.
+  const value = Math.max(0, ...forgetful.filter((epoch) => epoch <= highestSeen + MAX_EPOCH_LEAP));
+  const lifted = votes[0]!;
+  if (value <= highestSeen + 1) return votes;
+  const reply = await nodes[lifted.node]!.call(
+    { script: 'raise_epoch', value, ofOwner: owner, highestSeen, mayDepose: false },
+    timeoutMs,
+  );
+  return reply.outcome === 'accepted'
+    ? votes.map((vote) => (vote === lifted ? { ...vote, epoch: reply.value.epoch } : vote))
+    : votes;
 }

@@ -494,6 +494,8 @@ export function onInspected(context: StepContext, node: NodeIndex, reply: NodeRe
   if (reply.outcome === 'unknown') return notAnswered(context, node, reply);
   if (reply.outcome === 'refused') return setStanding(context, node, 'unclaimed', refusalText(reply));
   clearFailures(progress);
+  // Other terms are renewed between two blocks, but a quiet term makes none.
+  if (state.settings.quiet && renewIfWanted(context)) return;
   const view = reply.value;
   const { owner, previousOwner, ttlMs } = state.settings;
   if (view.admission !== 'admitted') {

@@ -3,9 +3,10 @@
 import { seq } from '../../errors/steps.js';
 import { SeqError } from '../../errors/errors.js';
 import { answerText, isRefusal, type LeaderAnswer } from '../../format/node-records/leader-answer.js';
+import { inspectCluster } from '../../inspect/view/inspect.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { poll } from '../../base/pause.js';
-import { answerTo } from '../../nodes/records/requests.js';
+import { answerTo, standsOn } from '../../nodes/records/requests.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import type { NodeView } from '../../protocol/types.js';
 import { writeOrder, type RepairOrder } from '../../lane/lead/repair-order.js';
@@ -15,6 +16,7 @@ import type { TermOutcome } from './by-own-term.js';
 import type { Hand, RepairPlan, RepairStep } from './plan.js';
 
 export interface LeaderRepairOptions extends AwaitedChange {
+  expect: { leader?: string; epoch?: number };
   /** Every node refused: nothing was changed after all. */
   unchanged: () => void;
 }
@@ -22,6 +24,9 @@ export interface LeaderRepairOptions extends AwaitedChange {
 const POLL_MS = 50;
 /** How long the record of a request is awaited after the request has vanished or its term has ended. */
 const GONE_MS = 2000;
+/** A leader renews its term to reach a node with a higher epoch. Each new term is asked again. */
+const MAX_RENEWALS = 3;
+const RENEWAL_MS = 500;
 
 /** The leader that is asked, its term, and what identifies this repair. */
 interface Asked {
@@ -39,19 +44,27 @@ export async function repairByLeader(plan: RepairPlan, options: LeaderRepairOpti
       changed: 'nothing',
       next: [],
     });
-  const { leader } = plan.hand;
+  let { leader } = plan.hand;
   await refuseSecond(leader, options);
   const endAt = options.clock.now() + options.timeoutMs;
   const repaired: string[] = [];
   let failure = '';
   options.changing('unknown', []);
   for (const [at, steps] of turnsOf(plan).entries()) {
-    const timeoutMs = at === 0 ? options.timeoutMs : Math.round(endAt - options.clock.now());
-    const answer =
-      timeoutMs > 0 ? await ask(leader, orderFor(plan, steps, timeoutMs), { ...options, timeoutMs }) : null;
+    const askWithin = (timeoutMs: number): Promise<LeaderAnswer | SeqError> | null =>
+      timeoutMs > 0 ? ask(leader, orderFor(plan, steps, timeoutMs), { ...options, timeoutMs }) : null;
+    const leftMs = (): number => Math.round(endAt - options.clock.now());
+    let answer = await askWithin(at === 0 ? options.timeoutMs : leftMs());
     if (answer instanceof SeqError && at === 0) {
       options.unchanged();
       throw answer;
+    }
+    // The order names incarnations, so repeating it rebuilds no node twice.
+    for (let renewals = 0; renewals < MAX_RENEWALS && answer !== null && !isDone(answer); renewals++) {
+      const renewed = await awaitRenewal(leader, options);
+      if (renewed === undefined) break;
+      leader = renewed;
+      answer = await askWithin(leftMs());
     }
     if (answer === null) failure = `${leader.id} could not finish within ${options.timeoutMs} ms`;
     else if (answer instanceof SeqError) failure = answer.message;
@@ -73,6 +86,23 @@ export async function repairByLeader(plan: RepairPlan, options: LeaderRepairOpti
       return { node, done: why === '', blocks, why };
     }),
   };
+}
+
+function isDone(answer: LeaderAnswer | SeqError): boolean {
+  return !(answer instanceof SeqError) && answer.is === 'done';
+}
+
+/** The same sequencer in a later term. Undefined if there is none, or if the operator expects a certain epoch. */
+async function awaitRenewal(
+  leader: Asked['leader'],
+  options: LeaderRepairOptions,
+): Promise<Asked['leader'] | undefined> {
+  const { nodes, limitMs, clock, expectedCluster, expect } = options;
+  if (expect.epoch !== undefined) return undefined;
+  return poll(options, { everyMs: POLL_MS, endAt: clock.now() + RENEWAL_MS }, async () => {
+    const { leader: current } = await inspectCluster({ nodes, limitMs, clock, expectedCluster });
+    return current?.id === leader.id && current.epoch > leader.epoch ? current : undefined;
+  });
 }
 
 /**
@@ -104,10 +134,15 @@ async function ask(
   return isRefusal(answer) ? refusedBy(asked, answer) : answer;
 }
 
-/** The leader carries out one repair at a time. */
+/** The leader carries out one repair at a time. It never begins one whose command was killed before a quorum had it. */
 async function refuseSecond(leader: Asked['leader'], options: LeaderRepairOptions): Promise<void> {
-  const requests = (await readViews(options)).flatMap((view) => view.request ?? []);
-  const other = requests.find((one) => one.kind === 'repair' && one.epoch === leader.epoch);
+  const views = await readViews(options);
+  const other = views
+    .flatMap((view) => view.request ?? [])
+    .find(
+      (one) =>
+        one.kind === 'repair' && one.epoch === leader.epoch && standsOn(views, one) >= quorumOf(options.nodes.length),
+    );
   if (other === undefined) return;
   throw new SeqError({
     code: 'REPAIR_UNDER_WAY',

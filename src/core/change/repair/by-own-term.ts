@@ -25,7 +25,7 @@ import {
   type Work,
 } from './own-term-work.js';
 import { RebuildTurns } from './rebuild-turns.js';
-import { probe, votesOf } from '../../nodes/probe.js';
+import { liftEpoch, probe, votesOf } from '../../nodes/probe.js';
 import { inOrder } from '../../lane/lead/repair-order.js';
 import { TermDriver, type TermHooks } from '../../lane/lead/term-driver.js';
 
@@ -212,7 +212,8 @@ async function nextCandidacy(last: Candidacy, options: RepairTermOptions): Promi
   const configuration = newest(last.configuration, ...texts);
   const { votes } = votesOf(seen, nodes, '', { own: owner, ...(configuration === null ? {} : { configuration }) });
   if (votes.length < quorum) return null;
-  return { owner: newOwner(options), previousOwner: owner, quorum, configuration, votes };
+  const lifted = await liftEpoch(seen, nodes, votes, { owner, configuration, timeoutMs: limitMs });
+  return { owner: newOwner(options), previousOwner: owner, quorum, configuration, votes: lifted };
 }
 
 // --- what became of it

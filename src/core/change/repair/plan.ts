@@ -132,6 +132,8 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
   else if (conflicts.length === 0) undecidable.push(outvoted(evidence, rivals, undecidable));
   const written = isHeadUndecided || needsRivals ? [] : possible.steps;
   const hand = handOf(evidence, voters, steps);
+  const isConfirmed = ({ height }: { height: Height }): boolean =>
+    evidence.contests.some((one) => one.kind === 'conflict' && one.height === height);
   const plan = {
     cluster: view.cluster,
     hand,
@@ -143,7 +145,7 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
     obstacles: hand.by === 'leader' ? findObstacles(view, written) : [],
     copiesOnly: evidence.contests.length === 0 && written.every(isCopy),
     // `seq status` reads no payloads, so it takes a corrupt hash or parent for a conflict.
-    findings: streamFindings(view).filter(({ code }) => code !== 'CONFLICT' || evidence.contests.some(isConflict)),
+    findings: streamFindings(view).filter(({ code }) => code !== 'CONFLICT' || view.conflicts.every(isConfirmed)),
     standstill: saidByAll(view),
   };
   return { digest: digestOf(evidence, plan), ...plan };
@@ -195,24 +197,40 @@ function possibleSteps(
   return { steps: steps.filter(isPossible), rebuilds, withheld };
 }
 
-const START_A_SEQUENCER = advice(
-  'start a sequencer (seq run), which can lead because its store has the newest block, and then repair again',
-);
+/** What restores a quorum if nobody leads, and admitted nodes cannot vote. */
+function stepsToLeader(evidence: RepairEvidence): readonly NextStep[] {
+  const { view, nodes } = evidence;
+  const first = standstill(view)?.next ?? [];
+  if (!view.sequencers.some(({ alive }) => alive)) {
+    const start =
+      'start a sequencer (seq run), which can lead if its store has the newest block, and then repair again';
+    return [...first, advice(start)];
+  }
+  const damaged = nodes.filter(({ view, distrust }) => view?.admission === 'admitted' && distrust !== null);
+  if (damaged.length === 0 || nodes.some((node) => node.view === null)) return first;
+  const ifStuck = 'if no sequencer becomes leader, take the vote from the damaged nodes, and recover the cluster';
+  return [...first, advice(ifStuck), ...stepsToRecovery(evidence, damaged)];
+}
+
+/** A recovery needs no voters, but refuses to run while a quorum is admitted. Without its epoch key a node is not. */
+function stepsToRecovery({ lane }: RepairEvidence, nodes: readonly EvidenceNode[]): NextStep[] {
+  return [...nodes.map(({ url }) => deleteEpoch(url, lane)), seq('cluster recover')];
+}
 
 /** What gives a damaged node a quorum of other voters. Nodes that could not be used have their own steps. */
-function stepsToQuorum({ view }: RepairEvidence, node: string, open: readonly Undecidable[]): readonly NextStep[] {
+function stepsToQuorum(evidence: RepairEvidence, node: string, open: readonly Undecidable[]): readonly NextStep[] {
+  const { view } = evidence;
   if (open.length > 0) return open.flatMap(({ next }) => next);
   if (view.configured <= view.quorum)
     return [advice('add nodes, so that the others form a quorum (seq cluster resize)')];
   if (sequencerLeads(view)) return [seq('node admit', { on: node, damaged: true })];
-  return [...(standstill(view)?.next ?? []), START_A_SEQUENCER];
+  return stepsToLeader(evidence);
 }
 
-/** Without the rivals no term has a quorum, so none can rebuild them. A recovery can, once they are not admitted. */
+/** Without the rivals no term has a quorum, so none can rebuild them. */
 function outvoted(evidence: RepairEvidence, rivals: ReadonlySet<string>, open: readonly Undecidable[]): Undecidable {
   const nodes = evidence.nodes.filter(({ id }) => rivals.has(id));
   const names = [...rivals].join(', ');
-  const recovery = [...nodes.map(({ url }) => deleteEpoch(url, evidence.lane)), seq('cluster recover')];
   return {
     node: nodes[0]!.id,
     height: nodes[0]!.view!.head,
@@ -222,12 +240,8 @@ function outvoted(evidence: RepairEvidence, rivals: ReadonlySet<string>, open: r
       'delete the epoch key there, which removes the vote, and then recover the cluster',
     copies: [],
     stores: [],
-    next: open.length > 0 ? open.flatMap(({ next }) => next) : recovery,
+    next: open.length > 0 ? open.flatMap(({ next }) => next) : stepsToRecovery(evidence, nodes),
   };
-}
-
-function isConflict({ kind }: Contest): boolean {
-  return kind === 'conflict';
 }
 
 function isRebuild({ kind }: RepairStep): boolean {
@@ -430,7 +444,8 @@ function undecided(contest: Contest, evidence: RepairEvidence): Undecidable {
   };
 }
 
-function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[], steps: readonly RepairStep[]): Hand {
+function handOf(evidence: RepairEvidence, trusted: readonly EvidenceNode[], steps: readonly RepairStep[]): Hand {
+  const { view, nodes } = evidence;
   const status = [seq('status')];
   const admitted = nodes.filter((node) => node.view?.admission === 'admitted').length;
   const { leader } = view;
@@ -499,7 +514,7 @@ function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[
       by: 'nobody',
       code: 'NO_QUORUM',
       why: `only ${trusted.length} of the ${view.quorum} nodes needed for a quorum can vote (${causes.join('; ')})`,
-      next: [...(stands?.next ?? []), START_A_SEQUENCER],
+      next: stepsToLeader(evidence),
       retryable: false,
     };
   }

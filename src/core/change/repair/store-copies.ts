@@ -5,7 +5,7 @@
 import { anySignal } from '../../base/any-signal.js';
 import { shellWord } from '../../errors/step-lines.js';
 import { withFlags } from '../../errors/given-step.js';
-import { advice, type GivenStep } from '../../errors/steps.js';
+import { advice, manual, type GivenStep } from '../../errors/steps.js';
 import { SeqError } from '../../errors/errors.js';
 import type { AbsentSequencer, SequencerRow } from '../../inspect/view/sequencers/presence.js';
 import { inWords } from '../../inspect/view/sequencers/lease.js';
@@ -99,7 +99,10 @@ export function refuseSilentStores(
       'block was acknowledged, and discarding it would fork the chain',
     changed: 'nothing',
     next: [
-      advice('start these sequencers, or give their stores with --store or --peer, and try again'),
+      manual(
+        { type: 'read-stores', ids },
+        'start these sequencers, or give their stores with --store or --peer, and try again',
+      ),
       command === undefined
         ? advice(ids.map((id) => `--without-store ${shellWord(id)}`).join(' '))
         : advice('only if these stores are lost for good', withFlags(command, { 'without-store': ids })),

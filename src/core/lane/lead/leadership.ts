@@ -13,7 +13,7 @@ import type { Block, Epoch, HeadFacts, LeaderRequest } from '../../protocol/type
 import type { Schedule } from '../../ports/schedule.js';
 import { TIMES } from '../../timings/times.js';
 import type { DamageReports } from './damage-reports.js';
-import { probe, votesOf, type ProbeResult } from '../../nodes/probe.js';
+import { liftEpoch, probe, votesOf, type ProbeResult } from '../../nodes/probe.js';
 import type { Membership } from './membership.js';
 import type { BlockBuilder } from './block-builder.js';
 import type { Renewals } from './term-renewal.js';
@@ -196,7 +196,8 @@ export class Leadership {
         votes: null,
         end: { code: 'RENEWAL_FAILED', reason: `the term could not be renewed: ${again.why}` },
       };
-    return { votes: await parts.renewals.liftEpoch(seen, again.votes, owner, configuration) };
+    const timeoutMs = this.options.timing.nodeTimeoutMs;
+    return { votes: await liftEpoch(seen, nodes, again.votes, { owner, configuration, timeoutMs }) };
   }
 
   /** Learns the configuration. If another set of nodes counts now, it asks those. */
