@@ -46,6 +46,19 @@ const putBack = {
     }),
 };
 
+/**
+ * The fixtures find the project's files by their own location.
+ * @type {import('esbuild').Plugin}
+ */
+const keepLocations = {
+  name: 'locations',
+  setup: (bundler) =>
+    bundler.onLoad({ filter: /test.support.*\.ts$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replaceAll('import.meta.dirname', JSON.stringify(dirname(path))),
+      loader: 'ts',
+    })),
+};
+
 // Below the project, so that the bundle finds the packages.
 mkdirSync(join(root, '.cache'), { recursive: true });
 const dir = mkdtempSync(join(root, '.cache', 'rehearsal-'));
@@ -59,7 +72,7 @@ await build({
   format: 'esm',
   target: 'node20',
   logLevel: 'error',
-  plugins: [putBack],
+  plugins: [putBack, keepLocations],
 });
 // Nearly everything that a story makes is garbage at its end: a large young generation saves copying it.
 const flags = ['--min-semi-space-size=32', '--max-semi-space-size=32', '--single-threaded-gc'];

@@ -1,5 +1,5 @@
 // `npm run rehearse -- --damage`: random damage to the nodes, and an operator who runs `seq repair` (docs/PROOF.md).
-import { quorumOf } from '../../../src/core/timings/config.js';
+import { DEFAULT_LIMITS, quorumOf } from '../../../src/core/timings/config.js';
 import { Prng } from '../../sim/random.js';
 import type { Commands } from '../memory/commands.js';
 import { memoryStages, optionsOf, realStages, say } from '../run.js';
@@ -19,8 +19,8 @@ const USAGE = `npm run rehearse -- --damage [--from SEED] [--seeds N] [--only SE
   --whole           prints every story, and not only the first of each kind of failure
   --trace           prints each story as it happens, with the logs of the sequencers`;
 
-/** More than `--retain-blocks`, so that some blocks wait for the standby. */
-const BLOCKS_WITHOUT_STANDBY = 14;
+/** More than the nodes retain, so that some blocks wait for the standby. */
+const BLOCKS_WITHOUT_STANDBY = DEFAULT_LIMITS.retainBlocks + 20;
 
 const LAYOUTS: Record<string, Pick<Deployment, 'sequencers'> & Partial<Deployment>> = {
   'one lane': { sequencers: [{ lane: '' }, { lane: '' }] },
@@ -32,8 +32,17 @@ function drawStory(seed: number) {
   const random = new Prng(seed, 'damage');
   const layout = random.pick(['one lane', 'one lane', 'one lane', 'named lane', 'fleet']);
   const nodes = random.pick([3, 3, 5]);
-  const runFlags = ['--eager', ...(random.chance(0.25) ? ['--retain-blocks', '10'] : [])];
-  const deployment = { ...DEPLOYMENT, nodes, runFlags, autoRecover: random.chance(0.4), ...LAYOUTS[layout]! };
+  const isTrimmed = random.chance(0.25);
+  // With `--retain-blocks`, no blocks wait for a standby. Such a story is long, so it is rare.
+  const isStandbyAway = !isTrimmed && new Prng(seed, 'standby').chance(0.05);
+  const runFlags = ['--eager', ...(isTrimmed ? ['--retain-blocks', '10'] : [])];
+  const deployment = {
+    ...DEPLOYMENT,
+    nodes,
+    runFlags,
+    autoRecover: random.chance(0.4),
+    ...LAYOUTS[layout]!,
+  };
   const sequencers = random.pick(['stopped', 'stopped', 'running', 'running', 'restarted']);
   const names = random.shuffled(Array.from({ length: nodes }, (_, at) => `r${at + 1}`));
   const damaged = names.slice(0, random.chance(0.6) ? random.int(1, 2) : random.int(1, nodes));
@@ -50,9 +59,7 @@ function drawStory(seed: number) {
   ];
   const hasLoad = sequencers !== 'stopped' && random.chance(0.5);
   const title = `${layout}, ${nodes} nodes, ${sequencers}: ${faults.map(({ node, kind }) => `${node} ${kind}`).join(', ')}`;
-  const isKilled = random.chance(0.25);
-  const isStandbyAway = runFlags.includes('--retain-blocks') && new Prng(seed, 'standby').chance(0.5);
-  return { title, random, deployment, sequencers, faults, hasLoad, isKilled, isStandbyAway };
+  return { title, random, deployment, sequencers, faults, hasLoad, isKilled: random.chance(0.25), isStandbyAway };
 }
 
 async function play(site: DamageSite, story: ReturnType<typeof drawStory>): Promise<void> {
@@ -71,7 +78,8 @@ async function play(site: DamageSite, story: ReturnType<typeof drawStory>): Prom
   }
   if (isStandbyAway) {
     await site.stopStandby();
-    await grow(BLOCKS_WITHOUT_STANDBY);
+    await grow(1);
+    for (let block = 0; block < BLOCKS_WITHOUT_STANDBY; block++) await site.ledger.submit(lanes[0]!, 1000);
   }
   await stage.sleep(random.pick([50, 700]));
   if (sequencers !== 'running') await site.stopAll();

@@ -157,6 +157,28 @@ const short = (plan: Plan): string[] =>
   plan.steps.map((step) => `${step.node} ${step.kind} ${step.class} ${step.from}-${step.to}`);
 
 describe('repair while nobody leads', () => {
+  test('repair: a block is corrupt on every node → exit 1, and --backup supplies it', async () => {
+    await cluster(3, 5);
+    await release();
+    const dir = join(home, 'store-of-backup');
+    const backup = join(home, 'backup');
+    const store = await openStore({ dir, cluster: CLUSTER.split('.')[0]!, lane: '' });
+    for (const block of writer.blocks) await store.append(block);
+    await store.close();
+    expect((await runSeq(home, ['backup', 'create', backup, '--store', dir])).code).toBe(0);
+    for (const at of [1, 2, 3])
+      await raw(at, async (redis) => {
+        const [, second] = await redis.xrange('seq:block:stream', '-', '+');
+        await edit(redis, second!, (fields) => (fields[fields.indexOf('timestamp') + 1] = '1'));
+      });
+    expect(await seq(['repair'])).toMatchObject({
+      code: 1,
+      data: { undecidable: [{ class: 'missing', height: '2' }] },
+    });
+    await repaired('--backup', backup);
+    await identical(5);
+  });
+
   test(
     'repair: nothing to do, then a node 40 blocks behind → refused without its digest or with ' +
       'another one; carried out, proven, recorded',
@@ -520,10 +542,11 @@ describe('repair while nobody leads', () => {
  * do it.
  */
 async function edit(redis: Redis, [id]: [string, string[]], change: (fields: string[]) => void): Promise<void> {
-  const all = await redis.xrange('seq:block:stream', '-', '+');
+  const all = await redis.xrangeBuffer('seq:block:stream', '-', '+');
   await redis.del('seq:block:stream');
-  for (const [each, fields] of all) {
-    if (each === id) change(fields);
-    await redis.xadd('seq:block:stream', each, ...fields);
+  for (const [each, bytes] of all) {
+    const fields = bytes.map((field) => field.toString('latin1'));
+    if (String(each) === id) change(fields);
+    await redis.xadd('seq:block:stream', each, ...fields.map((field) => Buffer.from(field, 'latin1')));
   }
 }
