@@ -10,6 +10,7 @@
 -- the retained range in time. It also has the server's clock, so that a leader's block time follows the nodes' clocks.
 -- Streams that were set aside after a restart are deleted while the server uses more than 90 % of its limit, or more
 -- than half if `needs_room` is 1. The reply has the memory use after that, and the size of those that are left.
+-- The record gets the field `nodeHead`, this node's head, so that readers can compare heights of the same moment.
 -- A `ttl_ms` of 0 deletes the record and its entry. docs/PROTOCOL.md sections 2 and 6.
 local admission_key, sequencers_key, sequencer_key, history_key = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local cluster, node_id, ttl_ms, id, history, needs_room = ARGV[1], ARGV[2], ARGV[3], ARGV[4], ARGV[5], ARGV[6]
@@ -59,6 +60,8 @@ local used, limit, expendable = used_bytes(), bytes('maxmemory'), 0
 local first = redis.pcall('DEL', sequencer_key)
 if type(first) == 'table' then return first end
 must('HSET', sequencer_key, unpack(ARGV, 7))
+local head = redis.pcall('HGET', admission_key, 'head')
+if type(head) == 'string' and head ~= '0' then must('HSET', sequencer_key, 'nodeHead', head) end
 must('PEXPIRE', sequencer_key, ttl_ms)
 if history ~= '' then must('SET', history_key, history) end
 -- The score 0 makes the next command remove the id, because the ACL rule has no ZREM.

@@ -25,8 +25,8 @@ const CONDITIONS = ['leader', 'height=H', 'follower=ID', 'healthy', 'restart-saf
 export default class Wait extends SeqCommand<'wait'> {
   static override summary = 'Wait until the cluster meets a condition';
   static override description = [
-    'leader: there is a leader. height=H: block H is committed. follower=ID: that sequencer is a ready follower, at ' +
-      'most one block behind. healthy: the status of every lane is OK. restart-safe: it is safe to restart one node. ' +
+    'leader: there is a leader. height=H: block H is committed. follower=ID: that sequencer is a ready follower that ' +
+      'keeps up. healthy: the status of every lane is OK. restart-safe: it is safe to restart one node. ' +
       "epoch>E: the leader's epoch is above E.",
     'Succeeds at once if the condition is already met, and exits with 1 if it is not met within --timeout (10s). ' +
       'Unreachable nodes are not an error; the command keeps waiting.',

@@ -38,8 +38,12 @@ export const MARGIN_FLAGS = {
   'margin-crit': countFlag({ description: 'CRITICAL when fewer than N more nodes can fail (0)' }),
 };
 export const LAG_FLAGS = {
-  'lag-warn': positiveFlag({ description: 'WARNING when a node or sequencer is N blocks behind (10)' }),
-  'lag-crit': positiveFlag({ description: 'CRITICAL when a node or sequencer is N blocks behind (100)' }),
+  'lag-warn': positiveFlag({
+    description: 'WARNING when a node or sequencer is N blocks behind (node: 10; sequencer: 5s behind)',
+  }),
+  'lag-crit': positiveFlag({
+    description: 'CRITICAL when a node or sequencer is N blocks behind (node: 100; sequencer: 100s behind)',
+  }),
 };
 export const NODES_FLAGS = {
   'nodes-warn': positiveFlag({ description: 'WARNING when N nodes are unhealthy (1)' }),
@@ -141,6 +145,8 @@ export abstract class CheckCommand extends SeqCommand<'check'> {
   }
 }
 
+/** A standby that keeps up with a fast chain is many blocks behind, so the defaults are times. */
+const DEFAULT_LAG_MS = { warn: 5000, crit: 100_000 };
 const WARN_FIRST = 'choose thresholds at which WARNING is reached before CRITICAL';
 
 function thresholds(given: Given): Thresholds {
@@ -149,6 +155,7 @@ function thresholds(given: Given): Thresholds {
     marginCrit: given['margin-crit'] ?? 0,
     lagWarn: given['lag-warn'] ?? 10,
     lagCrit: given['lag-crit'] ?? Math.max(100, given['lag-warn'] ?? 0),
+    lagMs: (given['lag-warn'] ?? given['lag-crit']) === undefined ? DEFAULT_LAG_MS : undefined,
     nodesWarn: given['nodes-warn'] ?? 1,
     nodesCrit: given['nodes-crit'] ?? Number.MAX_SAFE_INTEGER,
   };

@@ -62,6 +62,9 @@ export const load = optionalFields({
   floodingCaller: optionalFields({ name: text, percent: number }).describe(
     'During a backlog or sustained BUSY, the caller that sent more than half of the unanswered items.',
   ),
+  failingForMs: number.describe(
+    'Present while submissions fail or hang through a fault of the service, and no items are committed.',
+  ),
 }).describe('recent load and latency (docs/LOAD.md)');
 
 export const caller = optionalFields({

@@ -39,6 +39,7 @@ const nodeLink = optionalFields({
   failures: number.describe('The number of failed probes. `error` is the error of the latest.'),
   error: text,
   rttMs: number.describe('The median round trip of the other probes.'),
+  slowProbes: number.describe('The probes that took 100 ms or more. Absent for a release before 0.9.0.'),
   resets: number.describe('How often connections were lost between two successful probes.'),
   restarts: number,
   cpuPercent: number.describe('The share of one core that the server has used.'),
@@ -123,7 +124,9 @@ export const sequencerRow = fields(
     id: text,
     role: oneOf('follower', 'promoting', 'leader', 'stopping'),
     height: uint64,
-    lag: integer.nullable().describe('Committed blocks that its store lacks. Null when the committed head is unknown.'),
+    lag: integer
+      .nullable()
+      .describe('Committed blocks that its store lacked at its latest heartbeat. Null when that is unknown.'),
     seenMs: number
       .nullable()
       .describe("The age of its latest heartbeat, by the node's clock. Null if that is unknown."),
@@ -138,6 +141,7 @@ export const sequencerRow = fields(
   },
   {
     alive: boolean.describe('False if it has missed several heartbeats.'),
+    lagMs: number.describe('For at least how long it has lacked one of those blocks. Absent when that is unknown.'),
     load: load.describe('recent load and latency (docs/LOAD.md); absent for a release before 0.5.0'),
     heightFrom: decimal.describe('the lowest block of its store; absent before 0.6.0'),
     backfillHeight: decimal.describe('Present while it copies the blocks from this height up to heightFrom.'),

@@ -1,6 +1,7 @@
 // Passes each committed block, whichever sequencer committed it, to the store and, once it is synced, to receipts,
 // readers and the producer (I10).
 import { itemCountOf } from '../format/chain/items.js';
+import { CommitTimes } from '../format/heartbeat/commit-times.js';
 import { pause } from '../base/pause.js';
 import type { CommittedBlock } from '../ports/ports.js';
 import type { Block, Epoch, Height } from '../protocol/types.js';
@@ -30,6 +31,7 @@ export class Commits {
   readonly pipeline: CommitPipeline;
   readonly feed: BlockFeed;
   readonly times: RecentBlockTimes;
+  readonly commitTimes = new CommitTimes();
   /** The store knows who leads under this epoch. */
   private notedEpoch: Epoch = 0;
 
@@ -59,6 +61,7 @@ export class Commits {
   take(block: Block, epoch: Epoch, by: 'leader' | 'follower', commitMs: number): void {
     const { height, hash, parent, timestamp, data } = block;
     this.times.committed(block);
+    this.commitTimes.record(height, this.options.clock.wall());
     this.pipeline.take({ height, hash, parent, timestamp, data, epoch });
     this.parts.clusterState.reached(height);
     if (epoch > this.notedEpoch) this.noteLeader(height, epoch, by);

@@ -135,6 +135,7 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       states: parts.child.states?.record(),
       child: parts.child.report(),
       load: parts.load.published(),
+      commitTimes: role === 'leader' ? parts.commits.commitTimes.entries : undefined,
       stranded: role === 'leader' ? undefined : parts.eligibility.stranded || undefined,
       catchUp: catchUpOf(parts) || undefined,
       backfillTo,
@@ -172,6 +173,7 @@ function processReports({ facts, hostFacts, identity }: SequencerOptions): Seque
     callers: own?.callers,
     consumers: own?.consumers,
     unreachedGroups: own?.unreachedGroups,
+    failingLanes: own?.failingLanes,
     // It shows that the late backups of several processes have one cause.
     backupFailure: (hostFacts?.backupBehind === undefined ? own : hostFacts)?.backupFailure,
     backupProgress: own?.backupProgress,

@@ -63,6 +63,8 @@ export interface LoadSummary {
   bottleneck: Bottleneck | null;
   /** During a backlog or sustained BUSY, the caller that sent more than half of the unanswered items. */
   floodingCaller?: { name: string; percent: number } | undefined;
+  /** Present while submissions fail or hang through a fault of the service, and no items are committed. */
+  failingForMs?: number | undefined;
 }
 
 export const IDLE_LOAD: LoadSummary = {
@@ -90,6 +92,8 @@ export interface LoadApi {
   /** Items wait long or fail, or a symptom is sustained. Far cheaper than a summary. */
   readonly hasProblem?: boolean;
   recordFailure(code: ErrorCode, items: number): void;
+  /** A submission has failed after its caller had disconnected. */
+  recordAbandoned?(code: ErrorCode, waitedMs: number): void;
   /** Returns the function that ends the submission. `caller` is '' when it is unknown. */
   beginSubmission(items: number, caller: string): () => void;
   recordWait(name: 'forward' | 'result', tookMs: number): void;

@@ -933,7 +933,8 @@ function clearRequest(s: MemoryNodeState, id: string): Reply<'clear_request'> {
 }
 
 function announce(s: MemoryNodeState, call: Call<'announce'>, now: number): Reply<'announce'> {
-  const mine = { presence: { ...call.presence, extra: { ...call.presence.extra } }, expiresAtMs: now + call.ttlMs };
+  const extra = { ...call.presence.extra, ...(s.record?.head ? { nodeHead: String(s.record.head) } : {}) };
+  const mine = { presence: { ...call.presence, extra }, expiresAtMs: now + call.ttlMs };
   s.sequencers = [...s.sequencers.filter((one) => one.presence.id !== call.presence.id), mine].sort((a, b) =>
     a.presence.id < b.presence.id ? -1 : 1,
   );

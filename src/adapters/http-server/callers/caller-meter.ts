@@ -11,13 +11,15 @@ import { CallerRates } from './caller-rates.js';
 import { ConsumerLags, type Consumer } from './consumer-lags.js';
 import { callerOf } from './identity.js';
 import { PERIOD_MS, Rejections } from './rejections.js';
+import { RelayFailures } from './relay-failures.js';
 
-export type CallerFacts = Pick<HostFacts, 'callers' | 'consumers' | 'httpErrors' | 'unreachedGroups'>;
+export type CallerFacts = Pick<HostFacts, 'callers' | 'consumers' | 'httpErrors' | 'unreachedGroups' | 'failingLanes'>;
 
 /** The start of an error envelope, which is a whole response or a line in the response to a batch. */
 const ERROR_LINE = /^\{"error":\{"code":"([A-Z_]{1,40})"/m;
 
 export class CallerMeter {
+  readonly relayFailures = new RelayFailures();
   readonly #rates = new CallerRates();
   readonly #consumers = new ConsumerLags();
   readonly #rejections: Rejections;
@@ -89,6 +91,7 @@ export class CallerMeter {
     this.#update('httpErrors', errors.length === 0 ? undefined : errors);
     this.#update('callers', this.#rates.endPeriod(periodMs));
     this.#update('consumers', this.#consumers.endPeriod(periodMs, Date.now()));
+    this.#update('failingLanes', this.relayFailures.endPeriod(performance.now()));
   }
 
   /** A fleet writes a heartbeat whenever a fact is a new object. */

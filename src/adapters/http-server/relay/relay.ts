@@ -12,7 +12,8 @@ import { laneAddress } from '../../../core/format/heartbeat/process-lane.js';
 import type { GroupDirectory, LaneDirectory } from '../../../core/host/directory.js';
 import { CLIENT_ROUTES, type RouteName } from '../../../core/sequencer-api/sequencer-routes.js';
 import { systemClock } from '../../../core/base/system-clock.js';
-import { HttpError, stopping, unavailable } from '../../../core/routing/envelope.js';
+import { isServiceFailure } from '../../../core/base/failure-streak.js';
+import { failureFrom, HttpError, stopping, unavailable } from '../../../core/routing/envelope.js';
 import { formatAge, formatTimeLeft, RELAY_HEADER, RESULT_TIMEOUT_HEADER } from '../../../core/routing/leader-port.js';
 import {
   relayRequest,
@@ -138,6 +139,7 @@ export class Relay {
     const { submissions, callers } = this.options;
     const { request, lane } = call;
     const firstSentAt = firstSentAtOf(request, systemClock);
+    const startedAt = performance.now();
     let hasBody = false;
     try {
       return await this.#bodies.hold(request.raw, { lane, limits: this.#limits }, async (body) => {
@@ -147,9 +149,13 @@ export class Relay {
         callers.countItems(request, lane, submission.items);
         const answer = await withinQuota(submissions, lane, () => this.#exchange(call, body, submission));
         submissions.answeredAt = performance.now();
+        if (call.reply.statusCode < 500) callers.relayFailures.recordSuccess(lane);
         return answer;
       });
     } catch (error) {
+      const abandonedAfterMs = request.raw.socket.destroyed ? performance.now() - startedAt : undefined;
+      if (isServiceFailure(failureFrom(error).code, abandonedAfterMs))
+        callers.relayFailures.recordFailure(lane, performance.now());
       if (hasBody || !hasStatus(error, 413)) throw error;
       throw this.#bodies.tooLarge((await this.#fetchLimits(call)).maxBodyBytes);
     }

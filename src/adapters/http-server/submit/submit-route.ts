@@ -135,8 +135,8 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       submissions.items.add(routing.lane, count);
       const name = callerName(request);
       const endSubmission = api.load?.beginSubmission(count, name === UNKNOWN_CALLER ? '' : name);
+      const startedAt = performance.now();
       try {
-        const startedAt = performance.now();
         const headers = passedHeaders(parameters);
         const routed = await routeSubmission(
           { items, body, keysInHeader, order, headers, resultsDueAt, firstSentAt, hopped, caller },
@@ -160,6 +160,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         return text;
       } catch (error) {
         recent.failed(record, error);
+        if (caller.isDisconnected) api.load?.recordAbandoned?.(failureFrom(error).code, performance.now() - startedAt);
         throw error;
       } finally {
         submissions.shares.add(routing.lane, -1);

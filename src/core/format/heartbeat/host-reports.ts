@@ -13,6 +13,8 @@ export interface NodeLink {
   error: string;
   /** The median round trip of the other probes. */
   rttMs: number;
+  /** The probes that took 100 ms or more, which the median hides. Absent before release 0.9.0. */
+  slowProbes?: number;
   /** How often connections were lost between two successful probes. */
   resets: number;
   restarts: number;
@@ -72,6 +74,12 @@ export interface UnreachedGroup {
   why: string;
 }
 
+/** A lane whose submissions a relay has failed to pass on for this long. */
+export interface FailingLane {
+  lane: string;
+  forMs: number;
+}
+
 /** The value of `CallerRow.lane` for items that went to these lanes. */
 export function onlyLane([first = '', ...others]: readonly string[]): string {
   return others.every((lane) => lane === first) ? first : '';
@@ -103,7 +111,7 @@ export const QUIET_LINK: NodeLink = {
 const MAX_ROWS = 16;
 
 export function readLinks(text: string): NodeLink[] | undefined {
-  return readRows(text, QUIET_LINK);
+  return readRows(text, { ...QUIET_LINK, slowProbes: 0 }, ['slowProbes']);
 }
 
 export function readHttpErrors(text: string): HttpErrorCount[] | undefined {
@@ -121,6 +129,10 @@ export function readConsumers(text: string): ConsumerRow[] | undefined {
 
 export function readUnreachedGroups(text: string): UnreachedGroup[] | undefined {
   return readRows(text, { group: '', id: '', url: '', why: '' });
+}
+
+export function readFailingLanes(text: string): FailingLane[] | undefined {
+  return readRows(text, { lane: '', forMs: 0 });
 }
 
 /** Keeps only rows with the fields and types of `shape`, because anyone with access to a node can write a heartbeat. */

@@ -39,7 +39,7 @@ export function readLoad(text: string): PublishedLoad | undefined {
   const fields = parseObject(text);
   const counts = fields && readNumbers(fields, COUNTS, 0);
   if (fields === undefined || counts === undefined) return undefined;
-  const { latency, sustained, slowNodes, eventLoopDelayMs, bottleneck, refusedWith, idleAtMs } = fields;
+  const { latency, sustained, slowNodes, eventLoopDelayMs, bottleneck, refusedWith, idleAtMs, failingForMs } = fields;
   return {
     summary: Object.assign(counts, {
       refusedWith: typeof refusedWith === 'string' && /^[A-Z_]{1,40}$/.test(refusedWith) ? refusedWith : null,
@@ -49,6 +49,7 @@ export function readLoad(text: string): PublishedLoad | undefined {
       slowNodes: Array.isArray(slowNodes) ? slowNodes.filter((id) => typeof id === 'string') : [],
       bottleneck: BOTTLENECKS.find((name) => name === bottleneck) ?? null,
       ...readFloodingCaller(fields['floodingCaller']),
+      ...(isAmount(failingForMs) && { failingForMs }),
     }),
     idleAtMs: isAmount(idleAtMs) ? idleAtMs : undefined,
   };

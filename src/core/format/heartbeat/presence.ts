@@ -7,8 +7,16 @@ import { FLAPPING } from '../../timings/flapping.js';
 import { readChildReport } from './child-report.js';
 import type { ChildReport } from '../../ports/child-report.js';
 import { readRange, UNCOPIED_LIMITS, writeRange, type HeightRange } from './copy-reports.js';
+import { readCommitTimes, writeCommitTimes, type CommitTime } from './commit-times.js';
 import { readCordon, writeCordon, type Cordon } from './cordon.js';
-import { readCallers, readConsumers, readHttpErrors, readLinks, readUnreachedGroups } from './host-reports.js';
+import {
+  readCallers,
+  readConsumers,
+  readFailingLanes,
+  readHttpErrors,
+  readLinks,
+  readUnreachedGroups,
+} from './host-reports.js';
 import { readLoad, writeLoad, type PublishedLoad } from './load-summary.js';
 import { readNodeProblems, writeNodeProblems, type NodeProblem } from './node-problems.js';
 import { readStateRecord, writeStateRecord, type StateRecord } from './state-record.js';
@@ -49,6 +57,7 @@ const level: Fact<number> = {
 const range: Fact<HeightRange> = { write: writeRange, read: readRange };
 const stateRecord: Fact<StateRecord> = { write: writeStateRecord, read: readStateRecord };
 const childReport: Fact<ChildReport> = { write: (value) => JSON.stringify(value), read: readChildReport };
+const commitTimes: Fact<readonly CommitTime[]> = { write: writeCommitTimes, read: readCommitTimes };
 const cordon: Fact<Cordon> = { write: writeCordon, read: readCordon };
 const load: Fact<PublishedLoad> = { write: writeLoad, read: readLoad };
 const nodeProblems: Fact<readonly NodeProblem[]> = { write: writeNodeProblems, read: readNodeProblems };
@@ -109,6 +118,7 @@ const HOST = {
   callers: rows(readCallers),
   consumers: rows(readConsumers),
   unreachedGroups: rows(readUnreachedGroups),
+  failingLanes: rows(readFailingLanes),
   /** Why the latest backup run failed. */
   backupFailure: text,
   /** How far the current backup run is, once it takes long. */
@@ -171,6 +181,8 @@ const SEQUENCER = {
   /** The time between two renewals of the lease while the lane rests. */
   restMs: positive,
   epoch: number,
+  /** The head of the node when the record arrived there. `announce` adds it since release 0.9.0, unless it is 0. */
+  nodeHead: positive,
   /** The times of the lane's recent unplanned failovers, by the nodes' clocks. Present only after repeated ones. */
   failovers: failoverTimes,
   /** How the term before the latest of them ended. The code is '' if its leader recorded no end. */
@@ -217,6 +229,8 @@ const LEADER = {
   /** The median and the greatest commit latency. */
   commitMs: latency,
   commitMaxMs: latency,
+  /** When its recent blocks were committed. Absent before release 0.9.0. */
+  commitTimes,
   blockBytes: number,
   blockEveryMs: number,
   /** The timestamp of the newest block whose keys it has evicted, or 0 without one. Absent before release 0.8.0. */

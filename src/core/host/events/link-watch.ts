@@ -10,6 +10,7 @@ import type { NodeView } from '../../protocol/types.js';
 const MIN = { probes: 5, failures: 3, failingMs: 8000, resets: 3, restarts: 2, rttMs: 50, commandPercent: 10 };
 /** The round trip and the server's load cover only the latest probes, so that they follow a change quickly. */
 const LATEST_PROBES = 9;
+const SLOW_PROBES = { minMs: 100, minCount: 3 };
 const MIN_MEASURED_MS = 4000;
 const CLEAR_AFTER_MS = 8000;
 const MAX_ERROR_LENGTH = 100;
@@ -65,17 +66,21 @@ function summarizeLink(node: string, all: readonly Sample[]): NodeLink | undefin
   );
   const answered = samples.filter(({ server }) => server).slice(-LATEST_PROBES);
   const roundTripsMs = answered.map(({ rttMs }) => Math.round(rttMs)).sort((a, b) => a - b);
+  const slow = samples.filter(({ server, rttMs }) => server && rttMs >= SLOW_PROBES.minMs);
+  const slowProbes = countIfOngoing(slow, SLOW_PROBES.minCount);
   const link: NodeLink = {
     node,
     probes: samples.length,
     failures,
     error: failures === 0 ? '' : failed.at(-1)!.error.slice(0, MAX_ERROR_LENGTH),
     rttMs: answered.length < MIN.probes ? 0 : roundTripsMs[Math.floor(answered.length / 2)]!,
+    slowProbes,
     resets: countIfOngoing(resets, MIN.resets),
     restarts: restarts.length < MIN.restarts ? 0 : restarts.length,
     ...measureServer(answered),
   };
-  return failures + link.resets + link.restarts + link.commandPercent > 0 || link.rttMs >= MIN.rttMs ? link : undefined;
+  const isUnusual = failures + slowProbes + link.resets + link.restarts + link.commandPercent > 0;
+  return isUnusual || link.rttMs >= MIN.rttMs ? link : undefined;
 }
 
 function measureServer(answered: readonly Sample[]): Pick<NodeLink, 'cpuPercent' | 'command' | 'commandPercent'> {

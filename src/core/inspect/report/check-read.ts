@@ -39,6 +39,7 @@ const AT_ONCE = 16;
 
 export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Checked> {
   const { checks } = request;
+  if (checks.length > 1) await set.readHosts?.();
   const { lanes, only, silent, doubt } = await set.survey(async (lane) => {
     const answers = await checkLane(set, lane, request);
     return {
@@ -53,7 +54,9 @@ export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Ch
   // Of one lane, only all checks together look at the other lanes. Processes are cheap to ask.
   const looksOutside = only === null ? checks.includes('leader') : checks.length > 1;
   const coverage = checks.length > 1 ? 'all' : 'availability';
-  const outside = looksOutside ? await set.outside(troubled[0]?.verdict ?? 'OK', coverage) : null;
+  const outside = looksOutside
+    ? await set.outside(troubled[0]?.verdict ?? 'OK', coverage, only?.view.sequencers)
+    : null;
   const whole = judgeWhole(verdicts, doubt);
   const report = only
     ? reportForLane(only.name, only.view, outside?.sources)

@@ -10,6 +10,7 @@ import {
   type Finding,
   type Impact,
   type Assessment,
+  type Verdict,
 } from '../../errors/verdicts.js';
 import { marginText, restartSafety } from '../view/nodes/restart-safety.js';
 import type { ClusterView } from '../view/cluster-view.js';
@@ -24,9 +25,11 @@ import {
   marginAnswer,
   metric,
   nodesAnswer,
-  worstLag,
+  atLeast,
+  type Metric,
   type Answer,
 } from '../view/check-answer.js';
+import { latencyText } from '../view/sequencers/lane-load.js';
 import { epochsOf } from '../view/nodes/epochs.js';
 import { LOCKS_ONLY } from '../view/findings/facts.js';
 import { noQuorumText } from '../view/findings/quorum.js';
@@ -171,22 +174,44 @@ function stream({ view, rows, strays }: Seen): Answer {
 }
 
 function lag({ view }: Seen, limits: Thresholds): Answer {
-  const { lagWarn: warn, lagCrit: crit } = limits;
   const lags = [
-    ...view.nodes.flatMap((n) => (n.lag === null ? [] : [{ id: n.id, lag: n.lag, what: 'node' }])),
-    ...view.sequencers.flatMap((s) => (s.lag === null ? [] : [{ id: s.id, lag: s.lag, what: 'sequencer' }])),
+    ...view.nodes.flatMap(({ id, lag }) => (lag === null ? [] : gradeLag('node', { id, lag }, limits))),
+    ...view.sequencers.flatMap(({ id, lag, lagMs }) =>
+      lag === null ? [] : gradeLag('sequencer', { id, lag, lagMs }, limits),
+    ),
   ];
-  const metrics = lags.map((one) => metric(`${one.what}_lag`, one.lag, { of: one.id, warn, crit }));
-  const worst = worstLag(lags, limits);
-  const closing = worst.verdict === 'CRIT' ? undefined : findingOf(view, 'RETENTION_LOST', 'RETENTION_CLOSING');
-  const behind = lags
-    .filter((one) => one.lag >= warn)
-    .map((one) => `${one.id} is ${formatCount(one.lag, 'block')} behind`);
-  const slight = `${worst.id} is ${formatCount(worst.lag, 'block')} behind (the warning threshold is ${warn})`;
-  const reason = behind.join(', ') || (worst.lag === 0 ? 'no node or sequencer is behind' : slight);
-  const next = streamFindings(view, [worst.id])[0]?.next ?? [seq('status', { o: 'wide' })];
-  const own = graded(worst.verdict, { reason, reasonCode: 'NODE_LAGGING', next });
-  return { ...(noQuorum(view) ?? closing ?? own), metrics };
+  const [worst] = lags.toSorted((a, b) => VERDICT_RANK[b.verdict] - VERDICT_RANK[a.verdict] || b.lag - a.lag);
+  const verdict = worst?.verdict ?? 'OK';
+  const closing = verdict === 'CRIT' ? undefined : findingOf(view, 'RETENTION_LOST', 'RETENTION_CLOSING');
+  const behind = lags.filter((one) => one.verdict !== 'OK').map(({ text }) => text);
+  const unknown = view.sequencers.flatMap(({ id, lag }) => (lag === null && view.committed !== null ? id : []));
+  const slight = worst?.lag
+    ? `${worst.text} (the warning threshold is ${worst.threshold})`
+    : `no node or sequencer is ${unknown.length > 0 ? 'known to be ' : ''}behind`;
+  const caveat = unknown.length > 0 ? `; the lag of ${unknown.join(', ')} is unknown (older release)` : '';
+  const reason = (behind.join(', ') || slight) + caveat;
+  const next = streamFindings(view, [worst?.id ?? ''])[0]?.next ?? [seq('status', { o: 'wide' })];
+  const own = graded(verdict, { reason, reasonCode: 'NODE_LAGGING', next });
+  return { ...(noQuorum(view) ?? closing ?? own), metrics: lags.flatMap(({ metrics }) => metrics) };
+}
+
+function gradeLag(
+  what: 'node' | 'sequencer',
+  { id, lag, lagMs }: { id: string; lag: number; lagMs?: number | undefined },
+  { lagWarn: warn, lagCrit: crit, lagMs: limitsMs }: Thresholds,
+): { id: string; lag: number; verdict: Verdict; text: string; threshold: string; metrics: Metric[] } {
+  const isByTime = lagMs !== undefined && limitsMs !== undefined;
+  return {
+    id,
+    lag,
+    verdict: isByTime ? atLeast(lagMs, limitsMs.warn, limitsMs.crit) : atLeast(lag, warn, crit),
+    text: `${id} is ${formatCount(lag, 'block')}${isByTime && lagMs > 0 ? ` (${latencyText(lagMs)})` : ''} behind`,
+    threshold: isByTime ? latencyText(limitsMs.warn) : String(warn),
+    metrics: [
+      metric(`${what}_lag`, lag, { of: id, ...(!isByTime && { warn, crit }) }),
+      ...(lagMs === undefined ? [] : [metric(`${what}_lag_time`, lagMs, { of: id, unit: 'ms', ...limitsMs })]),
+    ],
+  };
 }
 
 function nodes({ view }: Seen, limits: Thresholds): Answer {

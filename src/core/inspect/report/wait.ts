@@ -72,12 +72,13 @@ export function meets(view: ClusterView, condition: Condition): { met: boolean; 
       if (found === undefined) return { met: false, now: `no node has a heartbeat from ${condition.id}` };
       if (!found.alive) return { met: false, now: statementText(whyUnable(found)) };
       if (found.role !== 'follower') return { met: false, now: `${condition.id} is ${found.role}` };
-      const behind = found.lag ?? Infinity;
+      // On a fast chain, several blocks are always on their way to a follower that keeps up.
+      const keepsUp = found.lag === null ? committed !== null : found.lag <= 1 || found.lagMs === 0;
       return {
-        met: found.ready && behind <= 1,
+        met: found.ready && keepsUp,
         now: !found.ready
           ? `${condition.id} is not ready: ${found.why}`
-          : `${condition.id} follows${behind === Infinity ? '' : `, ${behind} blocks behind`}`,
+          : `${condition.id} follows${found.lag === null ? '' : `, ${found.lag} blocks behind`}`,
       };
     }
   }

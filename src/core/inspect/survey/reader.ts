@@ -9,7 +9,7 @@ import { pause } from '../../base/pause.js';
 import type { NodePort } from '../../ports/ports.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
 import type { StartCommands } from '../view/cluster-view.js';
-import type { SequencerRow } from '../view/sequencers/presence.js';
+import { mergePresence, type SequencerRow } from '../view/sequencers/presence.js';
 import { mayBeInFlight } from '../view/nodes/in-flight.js';
 import { isOn } from '../../protocol/roster.js';
 import { hasLostQuorum, inspectWithProbes } from '../view/inspect.js';
@@ -92,6 +92,7 @@ export class LaneReader {
   over(list: () => LaneList | Promise<LaneList>): LaneSet<ListedLane> {
     return {
       options: this.options,
+      readHosts: async () => void (this.hosts = mergePresence(await this.viewsIn(DEFAULT_LANE), null)),
       survey: async (judge, atOnce) => {
         const { entries, silent, doubt } = await list();
         const lanes = await this.each(entries, (lane) => judge(lane, entries.length), atOnce);

@@ -83,8 +83,8 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
   }
 
   ownLane(reading?: Reading): LaneSet {
-    return oneLane(this.options(reading), async (verdict, coverage) =>
-      isWorse({ verdict }, { verdict: 'WARN' }) ? null : this.readOthersInTime(verdict, coverage),
+    return oneLane(this.options(reading), async (verdict, coverage, hosts) =>
+      isWorse({ verdict }, { verdict: 'WARN' }) ? null : this.readOthersInTime(verdict, coverage, hosts),
     );
   }
 

@@ -11,6 +11,7 @@ import type { ClusterView } from '../view/cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectWithProbes, type InspectOptions } from '../view/inspect.js';
 import type { LaneFindings } from '../view/planner/cluster-report.js';
+import type { SequencerRow } from '../view/sequencers/presence.js';
 
 export interface InspectedLane {
   /** '' for the default lane. */
@@ -46,10 +47,12 @@ export type Coverage = 'availability' | 'all';
 export interface LaneSet<Lane extends InspectedLane = InspectedLane> {
   /** For a command that asks the nodes of a lane for more. */
   options: Pick<InspectOptions, 'limitMs' | 'clock' | 'expectedCluster'> & { signal?: AbortSignal };
+  /** Reads what a fleet's processes report in the default lane, on which some service findings of a survey depend. */
+  readHosts?(): Promise<void>;
   /** `judge` also gets the number of lanes. At most `atOnce` lanes are in memory. Throws when aborted. */
   survey<Seen>(judge: (lane: Lane, total: number) => Seen | Promise<Seen>, atOnce?: number): Promise<Survey<Seen>>;
-  /** `own`: the verdict on the lanes of the set. Null when there is nothing to report. */
-  outside(own: Verdict, coverage?: Coverage): Promise<OutsideFindings | null>;
+  /** `own`: the verdict on the lanes of the set. `hosts`: the default lane's sequencers. Null without a report. */
+  outside(own: Verdict, coverage?: Coverage, hosts?: readonly SequencerRow[]): Promise<OutsideFindings | null>;
 }
 
 export interface LaneOptions extends InspectOptions {

@@ -31,6 +31,8 @@ export interface Thresholds {
   /** The answer is WARN, or CRIT, when a node or sequencer is this many blocks behind, or more. */
   lagWarn: number;
   lagCrit: number;
+  /** If set, these replace the limits in blocks for each sequencer whose lag is known as a time. */
+  lagMs?: { warn: number; crit: number } | undefined;
   /** The answer is WARN, or CRIT, when this many nodes, or more, are not in order. */
   nodesWarn: number;
   nodesCrit: number;
@@ -93,6 +95,6 @@ export function graded(verdict: Verdict, otherwise: Omit<Assessment, 'verdict'>)
   return verdict === 'OK' ? ok(otherwise.reason) : { verdict, ...otherwise };
 }
 
-function atLeast(value: number, warn: number, crit: number): Verdict {
+export function atLeast(value: number, warn: number, crit: number): Verdict {
   return value >= crit ? 'CRIT' : value >= warn ? 'WARN' : 'OK';
 }

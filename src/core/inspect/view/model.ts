@@ -21,6 +21,7 @@ import { reportFreeze } from './freeze.js';
 import { reportSettings } from './lane-settings.js';
 import { offClocks } from './nodes/off-clocks.js';
 import { otherLeaderOf } from './sequencers/other-leader.js';
+import { withRealLag } from './sequencers/lag.js';
 import { leaseTiming, whyStuck } from './sequencers/lease.js';
 import { absentSequencers, mergePresence, withWaiting, type SequencerRow } from './sequencers/presence.js';
 import { connectionProblem } from './nodes/leader-view.js';
@@ -58,18 +59,22 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
   const ownSummaries = summariesIn(own.map((a) => a.view));
   const summaries =
     ownSummaries.length === 0 ? (options.summaries ?? []) : [...ownSummaries, ...(options.summaries ?? [])];
-  const sequencers = mergePresence(
+  const reported = mergePresence(
     own.map((a) => a.view),
     proof.committed?.height ?? null,
     summaries,
   );
   // Nobody renews a stuck lock, so its holder does not lead.
-  const running = admitted.filter((a) => whyStuck(a.view.lock, sequencers) === '');
-  const { leader, known: leaderKnown } = findLeader(running, sequencers, {
+  const running = admitted.filter((a) => whyStuck(a.view.lock, reported) === '');
+  const { leader, known: leaderKnown } = findLeader(running, reported, {
     configured,
     quorum,
     unanswered: configured - answers.length,
   });
+  const views = admitted.map((a) => a.view);
+  const sequencers = proof.committed
+    ? withRealLag(reported, { views, committed: proof.committed.height, quorum, leader: leader?.id })
+    : reported;
   const lagAgainst = options.earlier?.committed ?? proof.committed;
   const { expectedCluster, forks = [] } = options;
   const conflicts = withForks(proof.conflicts, forks);
@@ -81,7 +86,6 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
   ).length;
   const pending = proof.pending !== null && isSettledPending(proof.pending, options.earlier) ? proof.pending : null;
 
-  const views = admitted.map((a) => a.view);
   const start =
     options.start ??
     startFactsIn(

@@ -6,6 +6,7 @@ import type { ClusterView, Diagnosis, Finding, Notice, SummarizeOptions } from '
 import { clusterFindings, isClusterMissing } from './findings/cluster.js';
 import { LOCKS_ONLY, type Facts } from './findings/facts.js';
 import { forkFindings } from './findings/fork.js';
+import { withOutageCause } from './findings/outage.js';
 import { declarationOf, TOPICS } from './findings/registry.js';
 import { startFindings } from './findings/start-reports.js';
 import { isFault, type LaneContext, type Observation } from './findings/topic.js';
@@ -29,7 +30,7 @@ function runRules(facts: Facts, options: SummarizeOptions): Observation[] {
   const ofCluster = clusterFindings(facts, options);
   const context = { facts, options, blocker: ofCluster[0] };
   const others = isClusterMissing(ofCluster, facts) ? [] : TOPICS.flatMap(({ rule }) => rule?.(context) ?? []);
-  return [...forkFindings(facts, options), ...ofCluster, ...others, ...startFindings(facts)];
+  return [...forkFindings(facts, options), ...ofCluster, ...withOutageCause(others), ...startFindings(facts)];
 }
 
 function planByKind(observations: readonly Observation[], lane: LaneContext) {

@@ -7,6 +7,7 @@ import type { Clock } from '../../ports/ports.js';
 import type { PublishedLoad } from '../../format/heartbeat/load-summary.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import type { Inbox, ProposedItems } from '../lead/inbox.js';
+import { FailureStreak, isServiceFailure } from '../../base/failure-streak.js';
 import { COUNTER, LATENCY, LoadWindow } from './load-window.js';
 import { findFloodingCaller, OpenSubmissions } from './open-submissions.js';
 import { slowThresholdsMs, Symptoms, type Delay } from './symptoms.js';
@@ -72,6 +73,8 @@ export class LoadMeter implements LoadApi {
   private readonly forwarding = new OpenSubmissions();
   /** Those that arrived while this sequencer led. The inbox knows how long they have waited. */
   private readonly local = new OpenSubmissions();
+  /** The items of any caller end it, whichever sequencer has taken them. */
+  private readonly streak = new FailureStreak();
 
   constructor(private readonly options: LoadMeterOptions) {
     this.periodMs = Math.max(MIN_PERIOD_MS, options.eager ? 0 : 2 * options.timing.blockTimeMs);
@@ -95,6 +98,7 @@ export class LoadMeter implements LoadApi {
     by: 'leader' | 'follower',
   ): void {
     const now = this.options.clock.now();
+    if (items > 0) this.streak.recordSuccess(now);
     const measured = this.measure(now, items > 0);
     if (measured === undefined) return;
     const ageMs = by === 'leader' ? 0 : (this.options.chainTime(now) ?? timestamp) - timestamp;
@@ -176,12 +180,18 @@ export class LoadMeter implements LoadApi {
       window.add(COUNTER[symptom], items);
       symptoms.observe(symptom, now, 0, FAILURE_AFFECTS_MS);
     }
+    if (isServiceFailure(code)) this.streak.recordFailure(now);
+    this.options.changed();
+  }
+
+  recordAbandoned(code: ErrorCode, waitedMs: number): void {
+    if (!isServiceFailure(code, waitedMs)) return;
+    this.streak.recordFailure(this.options.clock.now());
     this.options.changed();
   }
 
   beginSubmission(items: number, caller: string): () => void {
-    if (this.options.isLeader()) return this.local.add(items, caller);
-    return this.forwarding.add(items, caller, this.options.clock.now());
+    return (this.options.isLeader() ? this.local : this.forwarding).add(items, caller, this.options.clock.now());
   }
 
   recordWait(name: 'forward' | 'result', tookMs: number): void {
@@ -224,13 +234,14 @@ export class LoadMeter implements LoadApi {
       slowNodes: Object.keys(measured.slowNodes.sustained(now)).sort(),
       bottleneck: isOverloaded ? this.findBottleneck(window, windowMs) : null,
       floodingCaller: isOverloaded ? findFloodingCaller([...local, ...forwarding], waiting.items) : undefined,
+      failingForMs: this.streak.durationMs(now),
     };
   }
 
   published(): PublishedLoad {
     const { clock, isInFleet } = this.options;
     const summary = this.summary();
-    const expires = isInFleet && summary.waitingItems === 0;
+    const expires = isInFleet && summary.waitingItems === 0 && summary.failingForMs === undefined;
     return { summary, idleAtMs: expires ? Math.round(clock.wall() + 2 * this.periodMs) : undefined };
   }
 
@@ -249,13 +260,14 @@ export class LoadMeter implements LoadApi {
     return (
       now - Math.min(oldestAt, forwardedAt ?? now) > measured.thresholdsMs.queue ||
       now - this.failedAt < this.periodMs ||
+      this.streak.durationMs(now) !== undefined ||
       Object.keys(measured.symptoms.sustained(now)).length > 0
     );
   }
 
   /** Undefined while a lane of a fleet is idle. `hasWork` ends that. */
   private measure(now: number, hasWork = false): Measurements | undefined {
-    if (hasWork) this.activeAt = now;
+    if (hasWork || this.streak.durationMs(now) !== undefined) this.activeAt = now;
     else if (now - this.activeAt > REFRESH_MS && this.options.isInFleet) {
       if (this.measurements !== undefined && this.options.pendingSyncMs() > REFRESH_MS) this.activeAt = now;
       if (now - this.activeAt > 2 * this.periodMs) return (this.measurements = undefined);
@@ -300,6 +312,11 @@ export class LoadMeter implements LoadApi {
     const loopDelayMs = this.options.eventLoop?.maxDelayMs(Math.min(now - this.examinedAt, this.periodMs)) ?? 0;
     if (loopDelayMs > thresholdsMs.cpu) symptoms.observe('cpu', now, loopDelayMs);
     this.examinedAt = now;
+    for (const open of [this.local, this.forwarding]) {
+      // An older submission may have been committed, and only wait for its result.
+      const overdueAt = (open.firstStartAfter(this.streak.succeededAt) ?? Infinity) + thresholdsMs.queue;
+      if (overdueAt < now) this.streak.recordFailure(now, overdueAt);
+    }
   }
 
   private findBottleneck(window: LoadWindow, windowMs: number): Bottleneck | null {

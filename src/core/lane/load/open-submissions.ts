@@ -19,6 +19,12 @@ export class OpenSubmissions {
     return this.oldest?.startedAt;
   }
 
+  firstStartAfter(time: number): number | undefined {
+    let one = this.oldest;
+    while (one && one.startedAt <= time) one = one.newer;
+    return one?.startedAt;
+  }
+
   /** Returns the function that removes the submission, which must be called once. */
   add(items: number, caller: string, startedAt = 0): () => void {
     const submission: Submission = { items, caller, startedAt, older: this.newest, newer: undefined };

@@ -29,6 +29,7 @@ test.each<[string, (second: number) => Second, Partial<NodeLink> | undefined]>([
   ['failures that have ended', (s) => ({ fails: s < 10 }), undefined],
   ['a command that was slow long ago', () => ({ info: { usec_keys: '90000000' } }), undefined],
   ['a slow link', (s) => ({ rttMs: s > 12 ? 300 : 1 }), { rttMs: 300 }],
+  ['a lossy link', (s) => ({ rttMs: s % 4 === 0 ? 210 : 1 }), { rttMs: 1, slowProbes: 5 }],
   ['resets', (s) => ({ generation: Math.floor(s / 2) }), { resets: 9 }],
   ['a flapping link', (s) => ({ fails: s % 4 === 0 }), { failures: 5, probes: 20 }],
   ['a crash loop', (s) => ({ runId: String(Math.floor(s / 6)) }), { restarts: 3 }],
@@ -85,7 +86,7 @@ test.each<[string, Row, string[]]>([
 test.each<[string, Row, number, boolean | undefined]>([
   ['only the leader', {}, 1, true],
   ['everyone', link({ rttMs: 400 }), 400, false],
-  ['the leader and this command', {}, 400, undefined],
+  ['the leader and this command', {}, 400, true],
   ['the leader, beside an older release', { load: undefined }, 1, undefined],
 ])("a node is slow for %s → whether the leader's network is blamed", (_, standby, rttMs, isNetwork) => {
   const facts = factsOf(link({ rttMs: 400 }), standby, rttMs);

@@ -1,7 +1,7 @@
 // Notices from each sequencer's own view of the nodes (format/heartbeat/host-reports.ts). They show what a single probe
 // of this command would miss. The harm that follows has findings of its own, so they change no verdict. Pure.
 import { advice, redisAdmin } from '../../../errors/steps.js';
-import { REPORT_WINDOW_MS, type NodeLink } from '../../../format/heartbeat/host-reports.js';
+import { QUIET_LINK, REPORT_WINDOW_MS, type NodeLink } from '../../../format/heartbeat/host-reports.js';
 import type { NodeRow } from '../cluster-view.js';
 import { latencyText } from '../sequencers/lane-load.js';
 import { connectionProblem } from '../nodes/leader-view.js';
@@ -46,6 +46,7 @@ const PERIOD = `in the last ${REPORT_WINDOW_MS / 1000}s`;
 /** A command that takes less of a server's time is mentioned, but is not given as the cause of its slowness. */
 const MIN_CAUSE_PERCENT = 30;
 const SATURATED_CPU_PERCENT = 80;
+const MIN_SLOW_RTT_MS = 50;
 
 /** Nodes of which the same sequencers report the same thing. */
 interface Group {
@@ -120,37 +121,51 @@ function isCutOff(facts: Facts, node: NodeRow): boolean {
   return node.state !== 'OK' && connectionProblem(facts, node) !== undefined;
 }
 
-/** Compares the views of slow nodes, to tell the leader's network from the servers. Undefined: they do not show it. */
+/**
+ * Compares the views of slow nodes, to tell the leader's network from the servers. Undefined: they do not show it.
+ * `quickFor` are the other sequencers that find all of those nodes quick.
+ */
 export function locateSlowness(
   { sequencers }: Facts,
   leader: SequencerRow,
   slow: readonly NodeRow[],
-): { isNetwork: boolean; evidence: string } | undefined {
+): { isNetwork: boolean; evidence: string; quickFor: SequencerRow[] } | undefined {
   const links = slow.flatMap((node) => linkOf(leader, node) ?? []);
-  if (links.length === 0 || links.length < slow.length || links.some(({ command }) => command !== '')) return undefined;
-  if (links.every(({ cpuPercent }) => cpuPercent >= SATURATED_CPU_PERCENT))
-    return { isNetwork: false, evidence: 'Redis uses a whole CPU core there' };
-  const rttMs = Math.min(...links.map((link) => link.rttMs));
+  const isMeasured = links.length > 0 && links.length === slow.length;
+  if (slow.length === 0 || slow.some(isSilent) || links.some(({ command }) => command !== '')) return undefined;
+  if (isMeasured && links.every(({ cpuPercent }) => cpuPercent >= SATURATED_CPU_PERCENT))
+    return { isNetwork: false, evidence: 'Redis uses a whole CPU core there', quickFor: [] };
   const others = sequencers.filter((one) => one.alive && one !== leader && one.load !== undefined);
-  const isFastFor = (one: SequencerRow, node: NodeRow): boolean => (linkOf(one, node)?.rttMs ?? 0) < rttMs / 4;
-  const isFastHere = (node: NodeRow): boolean => (node.rttMs ?? Infinity) < rttMs / 2;
-  if (others.length === 0) return undefined;
-  // Probes that time out measure no round trip.
-  if (rttMs === 0) {
-    const isLeaderFailing = links.every(({ failures }) => failures > 0) && !leader.load?.sustained.cpu;
-    const areOthersFine = slow.every((node) => !isSilent(node) && others.every((one) => !linkOf(one, node)));
-    const evidence = `only requests from ${leader.id} fail`;
-    return isLeaderFailing && areOthersFine ? { isNetwork: true, evidence } : undefined;
+  // Only the default lane of a fleet has the links, and a command may not have read it.
+  if (others.length === 0 || (leader.lanes !== undefined && leader.links === undefined)) return undefined;
+  const isQuickFor = (one: SequencerRow, node: NodeRow): boolean => isBetter(linkOf(one, node), linkOf(leader, node));
+  const quickFor = others.filter((one) => slow.every((node) => isQuickFor(one, node)));
+  const rttMs = isMeasured ? Math.min(...links.map((link) => link.rttMs)) : 0;
+  // A starved leader finds everything slow.
+  if (quickFor.length > 0 && !leader.load?.sustained.cpu) {
+    const evidence =
+      rttMs >= MIN_SLOW_RTT_MS
+        ? `only the network from ${leader.id} is slow (${latencyText(rttMs)} round trip)`
+        : `${verb(slow, 'it responds', 'they respond')} quickly to ${list(idsOf(quickFor))}, ` +
+          `so suspect the network of ${leader.id}`;
+    return { isNetwork: true, evidence, quickFor };
   }
-  if (slow.every((node) => isFastHere(node) && others.every((one) => isFastFor(one, node))))
-    return {
-      isNetwork: true,
-      evidence: `only the network from ${leader.id} is slow (${latencyText(rttMs)} round trip)`,
-    };
-  if (slow.some((node) => isFastHere(node) || others.some((one) => isFastFor(one, node)))) return undefined;
+  const isQuickHere = (node: NodeRow): boolean => (node.rttMs ?? Infinity) < rttMs / 2;
+  if (rttMs < MIN_SLOW_RTT_MS || slow.some((node) => isQuickHere(node) || others.some((one) => isQuickFor(one, node))))
+    return undefined;
   const suspects = slow.every(({ info }) => info['aof_enabled'] === '1') ? 'disk (appendonly is on), host' : 'host';
   return {
     isNetwork: false,
     evidence: `every client waits although Redis is not busy, so suspect its ${suspects} or network`,
+    quickFor: [],
   };
+}
+
+/** A sequencer reports no link that is quick and reliable. */
+function isBetter(link: NodeLink | undefined, leaders: NodeLink = QUIET_LINK): boolean {
+  if (link === undefined) return true;
+  const { failures, resets, restarts, commandPercent, rttMs, slowProbes = 0 } = link;
+  if (failures + resets + restarts + commandPercent > 0) return false;
+  if (rttMs >= MIN_SLOW_RTT_MS) return rttMs < leaders.rttMs / 4;
+  return 3 * slowProbes <= (leaders.slowProbes ?? 0) + leaders.failures;
 }

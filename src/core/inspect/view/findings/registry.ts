@@ -6,6 +6,7 @@ import { COPIES } from './copies.js';
 import { CORDON } from './cordon.js';
 import { CREDENTIALS } from './credentials.js';
 import { OPTIONAL_PARTS } from './optional-parts.js';
+import { OUTAGE } from './outage.js';
 import { DELETED_STORE } from './deleted-store.js';
 import { ERRORS } from './errors.js';
 import { FAILOVERS } from './flapping.js';
@@ -53,6 +54,7 @@ export const TOPICS = [
   COPIES,
   SHORT_WINDOW,
   DELETED_STORE,
+  OUTAGE,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 

@@ -4,6 +4,7 @@ import type { Bottleneck, LoadSummary } from '../../../ports/load.js';
 import { DEFAULT_LANE } from '../../../text/default-lane.js';
 import { advice, isSeq, seq, type NextStep } from '../../../errors/steps.js';
 import { formatSize } from '../../../text/units.js';
+import type { ReasonCode } from '../cluster-view.js';
 import { answerWaitMs, latencyText, rateText } from '../sequencers/lane-load.js';
 import { isRunning, type SequencerRow } from '../sequencers/presence.js';
 import { formatCount } from '../text/words.js';
@@ -152,6 +153,8 @@ export const SLOWNESS: Topic<typeof FINDINGS> = {
 
 const MIN_FORWARDING_OVERHEAD_MS = 500;
 
+const RESULTS_OF_SLOW_LINK: readonly ReasonCode[] = ['NODE_LAGGING', 'NODE_UNLEASED', 'LEASE_CLOSING', 'PENDING_BLOCK'];
+
 const BOTTLENECKS: Record<Bottleneck, { reason: string; remedy: string }> = {
   'block-size': {
     reason: 'the blocks are full',
@@ -173,7 +176,7 @@ function slownessFindings(facts: Facts): Observation[] {
   const hasCallers = leader.lanes === undefined || facts.lane !== DEFAULT_LANE;
   const ofLeader = [
     ...hostFindings(leader, hasCallers ? `the leader ${leader.id}` : leader.id, handOver),
-    ...slowNodes(leader, facts, handOver),
+    ...slowNodes(leader, facts),
     ...slowChild(leader, standbys, facts),
   ].map((one) => (hasCallers || one.code === 'OUT_OF_DESCRIPTORS' ? one : asMargin(one)));
   return [
@@ -244,13 +247,13 @@ function hostFindings(sequencer: SequencerRow, name: string, handOver: readonly 
   return found.map((one) => aboutSequencer(id, one));
 }
 
-function slowNodes(leader: SequencerRow, facts: Facts, handOver: readonly NextStep[]): Observation[] {
+function slowNodes(leader: SequencerRow, facts: Facts): Observation[] {
   const { id, load } = leader;
   const commitMs = load?.sustained.nodes?.delayMs;
   const slow = members(facts).filter((node) => load?.slowNodes.includes(node.id));
   if (commitMs === undefined && slow.length === 0) return [];
   const names = list(idsOf(slow)) || 'the nodes';
-  const located = locateSlowness(facts, leader, slow);
+  const located = locateSlowness(facts, leader, slow.length > 0 ? slow : members(facts));
   const reason = [
     `${names} ${slow.length === 1 ? 'responds' : 'respond'} slowly to the leader ${id}`,
     commitMs === undefined
@@ -259,9 +262,10 @@ function slowNodes(leader: SequencerRow, facts: Facts, handOver: readonly NextSt
     located && located.evidence,
   ];
   const steps = located?.isNetwork
-    ? [...handOver, advice(`check the network between ${id} and ${names}`)]
+    ? [...handOverSteps(leader, located.quickFor, facts), advice(`check the network between ${id} and ${names}`)]
     : [advice(`check the load and the disks of ${names}, and the network links from ${id}`)];
   const found = observed('NODES_SLOW', reason, idsOf(slow), [...steps, seq('doctor')]);
+  if (located?.isNetwork) found.explains = RESULTS_OF_SLOW_LINK;
   return [commitMs === undefined ? asMargin(found) : found];
 }
 

@@ -12,8 +12,10 @@ export function laneLoad({ leader, sequencers }: Pick<ClusterView, 'leader' | 's
   if (load === undefined) return null;
   const total = (counter: 'refused' | 'busy' | 'unknown' | 'forwardingItems'): number =>
     running.reduce((sum, one) => sum + (one.load?.[counter] ?? 0), 0);
+  const failing = running.flatMap((one) => one.load?.failingForMs ?? []);
   return {
     ...load,
+    ...(failing.length > 0 && { failingForMs: Math.max(...failing) }),
     refused: total('refused'),
     busy: total('busy'),
     unknown: total('unknown'),

@@ -18,8 +18,10 @@ export interface SequencerRow extends CopyFacts, Pick<SequencerFacts, (typeof OP
   id: string;
   role: Presence['role'];
   height: Height;
-  /** Committed blocks that its store lacks. null when the committed head is unknown. */
+  /** Committed blocks that its store lacked at its latest heartbeat (lag.ts). null when that is unknown. */
   lag: number | null;
+  /** For at least how long it has lacked one of them. Absent when that is unknown. */
+  lagMs?: number | undefined;
   /** Age of its newest record, ms, by the node's clock. null when the record does not say. */
   seenMs: number | null;
   url: string;
@@ -224,6 +226,7 @@ const OPTIONAL_FACTS = [
   'callers',
   'consumers',
   'unreachedGroups',
+  'failingLanes',
   'backupFailure',
   'backupProgress',
   'tokenDeniedBy',

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { IDLE_LOAD, type LoadSummary, type Symptom } from '../../../../../src/core/ports/load.js';
+import { QUIET_LINK, type NodeLink } from '../../../../../src/core/format/heartbeat/host-reports.js';
 import { stepLine } from '../../../../../src/core/errors/step-lines.js';
 import type { Facts } from '../../../../../src/core/inspect/view/findings/facts.js';
 import { SLOWNESS } from '../../../../../src/core/inspect/view/findings/slowness.js';
@@ -22,7 +23,7 @@ function factsOf(leader: Row, standby: Row): Facts {
     { id: 'a', role: 'leader', alive: true, ready: true, ...leader },
     { id: 'b', role: 'follower', alive: true, ready: true, ...standby },
   ];
-  return { lane: 'orders', leader: { id: 'a' }, nodes: [{ id: 'r1' }], sequencers } as unknown as Facts;
+  return { lane: 'orders', leader: { id: 'a' }, nodes: [{ id: 'r1', info: {} }], sequencers } as unknown as Facts;
 }
 
 const evaluate = (leader: Row, standby: Row) =>
@@ -134,4 +135,21 @@ test.each([
 ])('a lost leader is asked to step down only if it gets no items %#', (leader, stepsDown) => {
   const [step] = plannedSteps(evaluate(leader, { ...HEALTHY, lostLeaders: ['a'] })[0]!.next);
   expect(stepLine(step!).text === 'seq stepdown --to b').toBe(stepsDown);
+});
+
+const link = (fields: Partial<NodeLink>): Row => ({ links: [{ ...QUIET_LINK, node: 'r1', ...fields }] });
+
+test.each<[string, Row, Row, string | undefined]>([
+  ['loses packets', link({ slowProbes: 7 }), {}, 'seq stepdown --to b'],
+  ['has probes that show nothing', {}, {}, 'seq stepdown --to b'],
+  ['loses packets in a fleet', { lanes: 'many', ...link({ slowProbes: 7 }) }, {}, 'seq cordon a'],
+  ['is of a fleet whose links were not read', { lanes: 'many' }, {}, undefined],
+  ['waits as often as the standby', link({ slowProbes: 7 }), link({ slowProbes: 5 }), undefined],
+  ['waits as long as the standby', link({ rttMs: 400 }), link({ rttMs: 300 }), undefined],
+  ['has a standby that fails too', link({ failures: 4 }), link({ failures: 4 }), undefined],
+  ['has a standby that is not ready', link({ rttMs: 400 }), { ready: false }, undefined],
+  ['sees a busy server', link({ rttMs: 400, command: 'keys' }), {}, undefined],
+])('a node is slow for a leader that %s', (_, leader, standby, handOver) => {
+  const [found] = evaluate({ ...reports(['nodes'], { slowNodes: ['r1'] }), ...leader }, { ...HEALTHY, ...standby });
+  expect(/seq (stepdown|cordon).*/.exec(stepLine(plannedSteps(found!.next)[0]!).text)?.[0]).toBe(handOver);
 });

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { EventLoopMonitor } from '../../../../../src/cli/run/event-loop-monitor.js';
 import { isDiskLow } from '../../../../../src/cli/support/process/disk-room.js';
 import { DEFAULT_TIMING, MIB, type Timing } from '../../../../../src/core/timings/config.js';
+import type { ErrorCode } from '../../../../../src/core/errors/error-codes.js';
 import { IDLE_LOAD } from '../../../../../src/core/ports/load.js';
 import { currentLoad, readLoad, writeLoad } from '../../../../../src/core/format/heartbeat/load-summary.js';
 import { LoadMeter } from '../../../../../src/core/lane/load/load-meter.js';
@@ -252,4 +253,42 @@ test.each([
   [300, 100_000, false],
 ])('%i of %i MiB are free: the disk is low is %s', (free, total, isLow) => {
   expect(isDiskLow({ freeBytes: free * MIB, totalBytes: total * MIB })).toBe(isLow);
+});
+
+describe('for how long submissions have failed', () => {
+  const fail = (code: ErrorCode) => (lane: Lane) => lane.meter.recordFailure(code, 1);
+  const abandon = (waitedMs: number) => (lane: Lane) => lane.meter.recordAbandoned('OUTCOME_UNKNOWN', waitedMs);
+  const withBlock = (items: number) => (lane: Lane) => {
+    lane.block({ nodes: 0, disk: 0 }, items);
+    fail('BUSY')(lane);
+  };
+
+  test.each<[string, (lane: Lane, second: number) => unknown, number | undefined]>([
+    ['no leader is reached', fail('NO_LEADER'), 20_000],
+    ['empty blocks are committed', withBlock(0), 20_000],
+    ['items are committed', withBlock(1), 0],
+    ['callers give up', abandon(1000), 20_000],
+    ['callers disconnect at once', abandon(5), undefined],
+    ['one submission hangs', (lane, second) => second === 0 && lane.meter.beginSubmission(1, ''), 19_000],
+    [
+      'a committed submission waits for its result',
+      (lane, second) => (second === 0 ? lane.meter.beginSubmission(1, '') : second === 1 && lane.block({})),
+      undefined,
+    ],
+    ['two failures are far apart', (lane, second) => second % 20 === 0 && fail('BUSY')(lane), 0],
+    ['the failures have ended', (lane, second) => second < 5 && fail('BUSY')(lane), undefined],
+    ...(['MALFORMED', 'TOKEN_NEEDED', 'ITEM_REFUSED', 'ITEM_SET_ASIDE', 'KEY_CONFLICT', 'LANE_FROZEN'] as const).map(
+      (code): [string, (lane: Lane) => void, undefined] => [code, fail(code), undefined],
+    ),
+  ])('%s', (_, eachSecond, failingForMs) => {
+    for (const isInFleet of [false, true]) {
+      const lane = new Lane({ isInFleet });
+      lane.isLeader = false;
+      for (let second = 0; second <= 20; second++) {
+        eachSecond(lane, second);
+        lane.pass(1000);
+      }
+      expect(readLoad(writeLoad(lane.meter.published()))?.summary.failingForMs).toBe(failingForMs);
+    }
+  });
 });
