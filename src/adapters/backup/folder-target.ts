@@ -34,7 +34,10 @@ export function folderTarget(root: string): BackupTarget {
       // A writer must still be able to read its backup after root has begun it, pruned it, or added to it.
       const dir = process.getuid?.() === 0 ? (top ?? (await stat(root).catch(unlessMissing))) : undefined;
       const owner = dir?.uid === 0 ? undefined : dir;
-      if (!(await isForeign(name))) return writeWithFolders(path, bytes, owner);
+      if (!(await isForeign(name))) {
+        if (seen === undefined) await makeParents(resolve(root));
+        return writeWithFolders(path, bytes, owner);
+      }
       const writeIn = (folder: string): Promise<void> => writeWhole(join(folder, basename(path)), bytes, owner);
       await withPinnedPath(dirname(path), writeIn, (folder) => makeFolderFor(folder, owner));
     };
@@ -118,6 +121,12 @@ async function* namesIn(root: string, folder: string, isWanted: (name: string) =
     if (highest === undefined) return;
     given = names.at(-1)!;
   }
+}
+
+/** They get the usual mode, because a service must pass through them once it is given the backup. */
+async function makeParents(root: string): Promise<void> {
+  const made = await mkdir(dirname(root), { recursive: true });
+  if (made !== undefined) for (let at = dirname(root); at !== dirname(made); at = dirname(at)) await sync(dirname(at));
 }
 
 async function writeWithFolders(path: string, bytes: Buffer, owner: Owner | undefined): Promise<void> {

@@ -177,6 +177,13 @@ test.skipIf(process.getuid?.() !== 0)(
   },
 );
 
+test('directory: its parents are new → only the backup itself is closed to other users', async () => {
+  await folderTarget(join(dir, 'parent/backup')).write('seq-backup-1/file', Buffer.of(1));
+  mkdirSync(join(dir, 'usual'));
+  const modeOf = (name: string) => statSync(join(dir, name)).mode & 0o777;
+  expect([modeOf('parent'), modeOf('parent/backup')]).toEqual([modeOf('usual'), 0o700]);
+});
+
 test('directory: a file of somebody else is listed, and then removed → the backup is written all the same', async () => {
   writeFileSync(join(dir, 'seq-backup-old.tar'), '');
   const target = folderTarget(dir);
