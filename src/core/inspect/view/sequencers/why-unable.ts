@@ -178,15 +178,19 @@ export function beforeStart(absent: readonly AbsentSequencer[]): NextStep[] {
 }
 
 /** A fleet's store may be the only one with the chains of its other lanes, so it stays in use. */
-function withoutItsChain({ id, lanes, storeCluster }: AbsentSequencer): NextStep[] {
+function withoutItsChain({ id, lanes, launch, storeCluster }: AbsentSequencer): NextStep[] {
   // That chain may be the one to continue. The finding STORE_FOREIGN has the steps.
   if (storeCluster !== undefined) return [];
+  // A unit can write only below its own directory.
+  const renewStore =
+    launch?.by === 'systemd'
+      ? `on ${launch.host}, stop ${launch.unit}, rename the directory of its store, and start it again`
+      : `start ${id} with a new --store directory`;
   if (lanes === undefined)
     return [
       manual(
         { type: 'replace-store', id },
-        `keep the store of ${id} unchanged, because it may hold the only copy of acknowledged items; ` +
-          `start ${id} with a new --store directory`,
+        `keep the store of ${id} unchanged, because it may hold the only copy of acknowledged items; ${renewStore}`,
       ),
     ];
   return [
@@ -194,9 +198,6 @@ function withoutItsChain({ id, lanes, storeCluster }: AbsentSequencer): NextStep
       { type: 'add-process', like: id },
       `start another process with the flags of ${id}, an id of its own and an empty store`,
     ),
-    advice(
-      `once other processes run all lanes of ${id}, drain ${id}, keep its store unchanged, and give it ` +
-        'a new --store directory',
-    ),
+    advice(`once other processes run all lanes of ${id}, drain ${id}, keep its store unchanged, and ${renewStore}`),
   ];
 }
