@@ -1,8 +1,8 @@
 // @module-tag slow
 // The runbooks about backups, disks and forks, line by line. They start sequencers of their own, so they have no lab.
-import { type ChildProcess } from 'node:child_process';
+import { execFileSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePort } from '../../../src/lab/free-port.js';
@@ -30,7 +30,10 @@ async function running() {
   return { home, nodes, receipt, stop };
 }
 
-/** Runs the lines of a page. `seq run` stays in the background, and `beforeRun` comes before it. Returns its address. */
+/**
+ * Runs the lines of a page, and returns the address of the sequencer that it starts. `beforeRun` comes before that start.
+ * The host seq-a has its store in stores/a, and a process in the background stands in for its unit.
+ */
 async function follow(
   title: string,
   home: string,
@@ -54,7 +57,19 @@ async function follow(
   for (const { line, exits, shows } of diskPages.find((page) => page.title === title)!.blocks.flat()) {
     const filled = (written: string) =>
       Object.entries<string>({ ...places, DIGEST: digest }).reduce((text, [a, b]) => text.replaceAll(a, b), written);
-    const words = shellWords(filled(line)).slice(1);
+    const [, host = '', command = line] = /^ssh seq-(\S+) (.*)/.exec(line) ?? [];
+    const store = join(home, 'stores', host);
+    const start = `seq run --id seq-${host} --store ${store} --http HOST:PORT`;
+    const located = command
+      .replace(/^systemctl (start|restart|enable --now) seq-prod$/, start)
+      .replaceAll('/var/lib/seq-prod/store', store);
+    const [program, ...words] = shellWords(filled(located));
+    // These clusters have no such process, and no roster. test/long/lifecycle.test.ts runs both lines.
+    if (/^(systemctl stop|seq store forget) /.test(located)) continue;
+    if (program !== 'seq') {
+      execFileSync(program!, words);
+      continue;
+    }
     if (words[0] === 'run') {
       await beforeRun();
       const { child } = startSequencer(home, words.slice(1));
@@ -77,6 +92,7 @@ const placeOf = (url: string) =>
 
 test('runbook: back up and restore', async () => {
   const { home, nodes, receipt } = await running();
+  mkdirSync(join(home, 'stores/b'));
   expect(await placeOf(await follow('Back up and restore', home, nodes))).toMatchObject({ height: receipt.height });
 });
 
@@ -84,6 +100,7 @@ test('runbook: the loss of everything', async () => {
   const { home, receipt, stop } = await running();
   await runSeq(home, ['backup', 'create', join(home, 'backup'), '--store', join(home, 'stores/a')]);
   await stop();
+  rmSync(join(home, 'stores'), { recursive: true });
   const url = await follow('The loss of everything', home, await threeServers());
   expect(await placeOf(url)).toMatchObject({ height: receipt.height });
 });

@@ -26,9 +26,11 @@ test('runbook: erase the remaining bytes → no file has the purged item, and th
   const running = new Map<string, SequencerProcess>();
   let digest = '';
   const run = async (line: string, id = 'seq-a'): Promise<string> => {
+    if (line === 'systemctl stop seq-prod') return running.get(id)!.stop().then(String);
     const located = line
+      .replace('systemctl start seq-prod', "seq run --id seq-a --lanes 'match-*' --store /var/lib/seq-prod/store --http HOST:PORT")
       .replaceAll('seq-a', id)
-      .replaceAll('/var/lib/seq', join(home, 'stores'))
+      .replaceAll('/var/lib/seq-prod', join(home, 'stores', id))
       .replaceAll('/mnt/backup/seq', join(home, 'backup'))
       .replace('HOST:PORT', '127.0.0.1:0')
       .replace('DIGEST', digest);
@@ -57,7 +59,7 @@ test('runbook: erase the remaining bytes → no file has the purged item, and th
   const untilStores = async (what: string, holds: (folder: ReturnType<typeof openStoreFolder>) => boolean) => {
     for (const id of IDS)
       await until(what, async () => {
-        const folder = openStoreFolder(join(home, 'stores', id));
+        const folder = openStoreFolder(join(home, 'stores', id, 'store'));
         const isSo = holds(folder);
         await folder.close();
         return isSo || undefined;
@@ -67,18 +69,16 @@ test('runbook: erase the remaining bytes → no file has the purged item, and th
   await run(`seq context set prod ${flagsOf({ r1: await redis(), r2: await redis(), r3: await redis() }).join(' ')}`);
   for (const line of ['context use prod', 'cluster init --auto-recover', 'lane add match-7 match-8'])
     await run(`seq ${line}`);
-  for (const id of IDS)
-    await run("seq run --id seq-a --lanes 'match-*' --store /var/lib/seq/seq-a --http HOST:PORT", id);
+  for (const id of IDS) await run('systemctl start seq-prod', id);
   const keptAt = await submit('match-8', 'kept-item');
   const secretAt = await submit('match-7', 'secret-item');
   await untilStores('the item', (folder) => (folder.chainOf('match-7')?.head().height ?? 0) >= secretAt);
-  await run('seq backup create /mnt/backup/seq --store /var/lib/seq/seq-a');
+  await run('seq backup create /mnt/backup/seq --store /var/lib/seq-prod/store');
   for (const place of ['stores', 'backup']) expect(filesContaining(join(home, place), 'secret-item')).not.toEqual([]);
 
   await follow(purge);
   await untilStores('the mark', ({ tombstones }) => tombstones?.get('match-7')?.purge !== undefined);
   for (const id of IDS) {
-    await running.get(id)!.stop();
     await follow(rewrite, id);
     await eventually(() => follow(forget!.slice(0, 1), id));
     await follow(forget!.slice(1), id);

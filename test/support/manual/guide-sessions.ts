@@ -43,6 +43,7 @@ const LAB = { '-c prod': '-c lab' };
 const TOKEN = { '/etc/seq/token': '$HOME/token' };
 const BACKUP = { '/mnt/backup/seq': 'backup', 's3://backups/seq': 'backup' };
 const ANY_PORT = '--http 127.0.0.1:0';
+const STORE = '/var/lib/seq-prod/store';
 const LAB_STORE = '$XDG_STATE_HOME/seq/lab/seq-a/data';
 const wait = (condition: string, more = '') => `seq wait --for ${condition} --timeout 1m ${more}`;
 const retry = (command: string) => `until ${command}; do sleep 0.2; done`;
@@ -78,9 +79,9 @@ export const SESSIONS: Session[] = [
       "grep -q 'alert: Seq' seq-alerts.yml && grep -q panels seq-dashboard.json && grep -q '^seq_' seq.prom",
       { page: 'docs/DEPLOYING.md', block: 'seq service print compose', replace: { ...LAB, ...TOKEN } },
       'grep -q ^services: compose.yaml',
-      { page: 'docs/BACKUP.md', block: '$ seq backup create', replace: { ...BACKUP, '/var/lib/seq': LAB_STORE } },
+      { page: 'docs/BACKUP.md', block: '$ seq backup create', replace: { ...BACKUP, [STORE]: LAB_STORE } },
       { page: 'docs/BACKUP.md', block: 'seq backup prune', replace: BACKUP },
-      { page: 'docs/RESTORE.md', block: '$ seq backup restore', replace: { ...BACKUP, '/var/lib/seq/b': 'restored' } },
+      { page: 'docs/RESTORE.md', block: '$ seq backup restore', replace: { ...BACKUP, [STORE]: 'restored' } },
       // test/released runs these four between real releases. A lab is already at the current format level.
       { page: 'docs/UPGRADING.md', block: 'seq cluster upgrade' },
       { page: 'docs/UPGRADING.md', block: 'seq cluster set --auto-recover' },
@@ -93,7 +94,7 @@ export const SESSIONS: Session[] = [
       {
         page: 'docs/LOCKS.md',
         block: '--fence-above',
-        replace: { ...LAB, '/var/lib/seq': LAB_STORE, FENCE: '1798000000000000' },
+        replace: { ...LAB, [STORE]: LAB_STORE, FENCE: '1798000000000000' },
         prints: /--fence-above 1798000000000000.*--confirm/s,
       },
     ],
@@ -207,7 +208,7 @@ export const SESSIONS: Session[] = [
         block: 'seq replay',
         replace: {
           ...BACKUP,
-          '/var/lib/seq/a': 'a',
+          [STORE]: 'a',
           'world.mjs': 'examples/world.mjs',
           'orderbook.py': 'examples/orderbook.py',
           '5120': '$height',

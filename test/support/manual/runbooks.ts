@@ -128,7 +128,7 @@ let spareServer: RedisServer | undefined;
 const addresses = new Map<string, string>([
   ['OTHER-ID', 'seq-b --without-store seq-z'],
   ['BYTES', '1gb'],
-  ['/var/lib/seq/a', join(environment(home)['XDG_STATE_HOME']!, 'seq/lab/seq-a/data')],
+  ['/var/lib/seq-prod/store', join(environment(home)['XDG_STATE_HOME']!, 'seq/lab/seq-a/data')],
 ]);
 const located = (line: string) => [...addresses].reduce((text, [name, url]) => text.replaceAll(name, url), line);
 const STOP = SEQUENCERS.map((name) => `lab kill ${name} --signal SIGTERM`);
@@ -361,7 +361,7 @@ const SYSTEMCTL: Record<string, string[]> = {
 function inLab(step: Step): Step[] {
   expect(step.line, 'a runbook must work in production').not.toMatch(/\blab\b/);
   const [, name, action = '', unit] = /^ssh (\S+) systemctl (.+) (\S+)$/.exec(step.line) ?? [];
-  if (name === undefined) return [step];
+  if (name === undefined) return [{ ...step, line: step.line.replace(/^ssh \S+ /, '') }];
   expect(unit, step.line).toBe(name.startsWith('seq-') ? 'seq-prod' : 'redis-server');
   expect(Object.keys(SYSTEMCTL), step.line).toContain(action);
   return SYSTEMCTL[action]!.map((words) => ({ ...step, line: `seq lab ${words.replace('NAME', name)}` }));
