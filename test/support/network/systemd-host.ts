@@ -30,8 +30,11 @@ export class SystemdHost {
   private readonly container: ChildProcess;
   private said = '';
 
-  /** With `neighbour`, which must have booted, both hosts share that host's private network. */
-  constructor(name: string = 'host', neighbour?: SystemdHost) {
+  /**
+   * With `neighbour`, which must have booted, both hosts share that host's private network. `mounts` are options of
+   * systemd-nspawn, such as `--bind=OUTSIDE:INSIDE`.
+   */
+  constructor(name: string = 'host', neighbour?: SystemdHost, mounts: readonly string[] = []) {
     this.groups = ownGroups(name);
     const network = neighbour ? `--network-namespace-path=/proc/${neighbour.firstPid()}/ns/net` : '--private-network';
     const folder = mkdtempSync(join(tmpdir(), 'seq-boot-'));
@@ -43,7 +46,7 @@ export class SystemdHost {
       `echo ${name} > root/etc/hostname`,
       `ln -sf ${PACKAGE}/bin/run.js root/usr/local/bin/seq`,
       `exec systemd-nspawn -D root --register=no --keep-unit ${network} --bind-ro=${root}:${PACKAGE} ` +
-        '--link-journal=no --boot -- systemd.unit=basic.target systemd.firstboot=off',
+        `${mounts.join(' ')} --link-journal=no --boot -- systemd.unit=basic.target systemd.firstboot=off`,
     ];
     this.container = spawn('unshare', ['--mount', 'bash', '-ec', script.join('\n')]);
     for (const stream of [this.container.stdout, this.container.stderr])
