@@ -343,6 +343,8 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
   test('seq-c replaces seq-a → the roster has the stores of the remaining hosts', async () => {
     await operator('cp -rT /etc/seq /mnt/etc-seq');
     await on('seq-c', `${install('current')}\n${prepareSequencer('/mnt/etc-seq')}\nln -sfn 2 /opt/app/current`);
+    // As after the loss of everything, the store exists before the unit and its user do.
+    await on('seq-c', blockWith('docs/RESTORE.md', '$ seq backup restore').commands[0]!.text);
     await on('seq-c', installUnit('seq-c'));
     await operator('seq wait --for follower=seq-c --timeout 1m');
     await on('seq-a', 'systemctl disable --now seq-prod');
