@@ -14,7 +14,9 @@ import { SEQ } from './support/program.js';
 
 const CALLERS = 8;
 /** Rounds are counted in requests, so that the JIT compiler has warmed up on a slow machine too. */
-const ROUND_REQUESTS = { keyed: 1500, keyless: 250 };
+const ROUND_REQUESTS = 1500;
+/** The cost of a forwarded request over that of a direct one. */
+const MAX_RATIO = { keyed: 2, keyless: 3 };
 const WARM_UP_ROUNDS = 3;
 
 async function compare(
@@ -28,7 +30,7 @@ async function compare(
     const beforeMs = cpuMs();
     let requests = 0;
     const call = async (): Promise<void> => {
-      while (requests < ROUND_REQUESTS[kind]) {
+      while (requests < ROUND_REQUESTS) {
         requests += 1;
         const headers = kind === 'keyed' ? { 'idempotency-key': nextKey() } : undefined;
         const answer = await sendToRoute('submit', { url, agents, headers, body: DATA, timeoutMs: 30_000 });
@@ -54,7 +56,7 @@ async function compare(
   const what = `CPU time per ${kind} request over TLS`;
   for (const way of ['direct', 'forwarded'] as const)
     on.figure({ what: `${what}, ${way}`, value: median(way), unit: 'ms' });
-  const goal = kind === 'keyed' ? atMost(2) : undefined;
+  const goal = atMost(MAX_RATIO[kind]);
   on.figure({ what: `${what}, forwarded over direct`, value: median('ratio'), unit: '×', goal });
 }
 

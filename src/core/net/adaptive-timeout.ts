@@ -1,6 +1,6 @@
 // A time limit that doubles when it was missed, so that a slow line locks nobody out. It is back at its least value as
 // soon as the line is quick again.
-import { endpointOf } from './http-request.js';
+import { originOf } from './http-request.js';
 
 const MOST_STRETCH = 4;
 
@@ -29,8 +29,7 @@ export class AdaptiveTimeout {
 export function timeoutsByOrigin(leastMs: number): (url: string) => AdaptiveTimeout {
   const limits = new Map<string, AdaptiveTimeout>();
   return (url) => {
-    const endpoint = endpointOf(url);
-    const origin = typeof endpoint === 'string' ? url : endpoint.origin;
+    const origin = originOf(url);
     if (!limits.has(origin)) limits.set(origin, new AdaptiveTimeout(leastMs));
     return limits.get(origin)!;
   };

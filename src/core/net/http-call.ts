@@ -1,7 +1,7 @@
 // Sends one HTTP request once, with a limit on every part of it. Callers need to know whether anything may have been
 // sent. A request that was "not sent" is safe to repeat. After anything was sent, the outcome is unknown. Without
 // `agents` each call opens its own connection: when a kept connection dies under a request, the two cases look the
-// same.
+// same, unless the body was withheld.
 import type { HttpAnswer } from './http-answer.js';
 import { Connection, type CallStep, type ClientTls, type RequestListener } from './http-connection.js';
 import type { ResponseHead } from './http-parser.js';
@@ -25,6 +25,11 @@ export interface HttpCall extends HttpRequest {
   sliding?: boolean;
   /** On a kept connection, the timeout for the first response, which may be `100 Continue`. A firewall may drop one. */
   reusedMs?: number;
+  /**
+   * For a request with `Expect: 100-continue` and a body that is not empty. The body waits for the confirmation, and a
+   * call that fails before it is `not-sent`. `reusedMs` then also applies to a new connection.
+   */
+  withholdsBody?: boolean;
   onStep?: (step: CallStep) => void;
   maxReplyBytes: number;
   /** Keeps connections between calls. Without it, every call opens a new connection. */
@@ -87,13 +92,14 @@ export class HttpExchange implements Borrower, RequestListener {
   #endpoint!: Endpoint;
   #requestHead = '';
   #connection: Connection | undefined;
-  /** Runs until a new connection is established, or a kept one has responded. */
+  /** Runs until a new connection is established, and while `reusedMs` applies. */
   #connectTimer: NodeJS.Timeout | undefined;
   #answerTimer: NodeJS.Timeout | undefined;
   #steps = 0;
   #isConnected = false;
   #isReused = false;
   #hasResponded = false;
+  #isConfirmed = false;
   #responseHead: ResponseHead | undefined;
   readonly #chunks: Buffer[] = [];
   #receivedBytes = 0;
@@ -109,6 +115,11 @@ export class HttpExchange implements Borrower, RequestListener {
     return this.call.tls ?? this.call.agents?.tls;
   }
 
+  /** False while the server cannot have acted on the request. */
+  get mayBeSent(): boolean {
+    return this.call.withholdsBody ? this.#isConfirmed : this.#isConnected;
+  }
+
   /** A `reason` that is a string becomes the `why` of the answer. */
   cancel(reason?: unknown): void {
     this.#fail(whyCancelled(reason));
@@ -116,20 +127,16 @@ export class HttpExchange implements Borrower, RequestListener {
 
   /** The timeouts begin here, because the wait behind this process's other calls is not the host's fault. */
   onConnection(connection: Connection): void {
-    const { limitMs, connectMs, reusedMs, body } = this.call;
+    const { limitMs, connectMs, body, withholdsBody } = this.call;
     const { host } = this.#endpoint;
     this.#connection = connection;
-    connection.send(this.#requestHead, body, this);
+    connection.send(this.#requestHead, body, this, withholdsBody);
     if (this.isSettled) return;
     this.#answerTimer = setTimeout(
       () => this.#onTimeout(`${host} did not answer within ${limitMs} ms`, () => false),
       limitMs,
     );
-    if (this.#isReused && reusedMs !== undefined)
-      this.#connectTimer = setTimeout(
-        () => this.#onTimeout(`no data arrived from ${host} for ${reusedMs} ms`, () => this.#hasResponded),
-        reusedMs,
-      );
+    if (this.#isReused) this.#awaitFirstResponse();
     if (this.#isConnected) return;
     this.#connectTimer = setTimeout(
       () => this.#onTimeout(`connecting to ${host} took longer than ${connectMs} ms`, () => this.#isConnected),
@@ -146,6 +153,8 @@ export class HttpExchange implements Borrower, RequestListener {
     this.#isReused ||= step === 'reused';
     this.#isConnected ||= step !== 'connecting';
     this.#hasResponded ||= step === 'continued' || step === 'received';
+    this.#isConfirmed ||= step === 'continued';
+    if (step === 'connected' && this.call.withholdsBody) this.#awaitFirstResponse();
     this.call.onStep?.(step);
     if (!this.call.sliding) return;
     this.#steps += 1;
@@ -199,6 +208,16 @@ export class HttpExchange implements Borrower, RequestListener {
     agents.lend(endpoint, this);
   }
 
+  #awaitFirstResponse(): void {
+    const { reusedMs } = this.call;
+    if (reusedMs === undefined) return;
+    clearTimeout(this.#connectTimer);
+    this.#connectTimer = setTimeout(
+      () => this.#onTimeout(`no data arrived from ${this.#endpoint.host} for ${reusedMs} ms`, () => this.#hasResponded),
+      reusedMs,
+    );
+  }
+
   /** Timers run before sockets are read. After this process was busy, what has arrived meanwhile is read first. */
   #onTimeout(why: string, isObsolete: () => boolean): void {
     const stepsBefore = this.#steps;
@@ -206,7 +225,7 @@ export class HttpExchange implements Borrower, RequestListener {
       if (this.isSettled || isObsolete() || this.#steps > stepsBefore) return;
       if (this.#isReused) this.call.agents?.dropIdle();
       else if (this.#connection?.isAccepted) this.call.onHang?.();
-      this.#settle({ outcome: this.#isConnected ? 'unknown' : 'not-sent', why, timedOut: true });
+      this.#settle({ outcome: this.mayBeSent ? 'unknown' : 'not-sent', why, timedOut: true });
     });
   }
 
@@ -216,7 +235,7 @@ export class HttpExchange implements Borrower, RequestListener {
   }
 
   #fail(why: string): void {
-    this.#settle({ outcome: this.#isConnected ? 'unknown' : 'not-sent', why });
+    this.#settle({ outcome: this.mayBeSent ? 'unknown' : 'not-sent', why });
   }
 
   #settle(answer: HttpAnswer): void {

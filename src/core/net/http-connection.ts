@@ -29,6 +29,8 @@ interface ActiveRequest {
   body: Buffer;
   listener: RequestListener;
   parser: ResponseParser;
+  /** The body waits for `100 Continue`, and no byte of it has been written. */
+  isWithheld: boolean;
   /** The socket has been given all of the request. */
   isWritten: boolean;
 }
@@ -72,8 +74,10 @@ export class Connection {
     socket.on('close', () => this.close());
   }
 
-  send(head: string, body: Buffer | undefined, listener: RequestListener): void {
-    this.#active = { head, body: body ?? NO_BODY, listener, parser: new ResponseParser(listener), isWritten: false };
+  /** A withheld body is written only after the listener's `onContinue`. */
+  send(head: string, body: Buffer | undefined, listener: RequestListener, isWithheld = false): void {
+    const parser = new ResponseParser(listener);
+    this.#active = { head, body: body ?? NO_BODY, listener, parser, isWithheld, isWritten: false };
     if (!this.#isConnected) return listener.onStep('connecting');
     this.socket.ref();
     this.#write('reused');
@@ -96,6 +100,7 @@ export class Connection {
     const active = this.#active;
     if (active === undefined) return;
     const { head, body } = active;
+    if (active.isWithheld) return void this.socket.write(head, 'latin1');
     const bodyBytes = Math.min(body.length, CHUNK_BYTES);
     const first = Buffer.allocUnsafe(head.length + bodyBytes);
     first.write(head, 'latin1');
@@ -123,7 +128,15 @@ export class Connection {
       if (!(error instanceof MalformedResponse)) throw error;
       return this.close(error);
     }
+    this.#releaseIfWanted();
     this.#finishIfComplete();
+  }
+
+  #releaseIfWanted(): void {
+    const active = this.#active;
+    if (!active?.isWithheld || !active.parser.wantsBody) return;
+    active.isWithheld = false;
+    this.#writeChunk(active, active.body.subarray(0, CHUNK_BYTES), CHUNK_BYTES);
   }
 
   #onEnd(): void {

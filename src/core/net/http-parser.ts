@@ -36,6 +36,8 @@ export class ResponseParser {
   isComplete = false;
   /** Whether the connection can carry another request once this response is complete. */
   keepAlive = false;
+  /** `100 Continue` has arrived, and no final response behind it. */
+  wantsBody = false;
   readonly #parser = new HTTPParser(HTTPParser.RESPONSE) as Parser;
   #hasHead = false;
   #metadataBytes = 0;
@@ -62,8 +64,12 @@ export class ResponseParser {
 
   #onHead({ statusCode: status, headers: list, shouldKeepAlive }: Parameters<OnHeadersCompleteParser>[0]): number {
     if (this.isComplete) return SKIP_BODY;
-    if (status === 100) this.listener.onContinue();
+    if (status === 100) {
+      this.wantsBody = true;
+      this.listener.onContinue();
+    }
     if (status < 200) return SKIP_BODY;
+    this.wantsBody = false;
     const headers = indexHeaders(list);
     if (!/^\d{1,15}$/.test(headers['content-length'] ?? '0')) throw new MalformedResponse('invalid Content-Length');
     const hasBody = status !== 204 && status !== 304;

@@ -61,6 +61,12 @@ export function endpointOf(url: string): Endpoint | string {
   return endpoint;
 }
 
+/** Text that is not a URL stands for itself. */
+export function originOf(url: string): string {
+  const endpoint = endpointOf(url);
+  return typeof endpoint === 'string' ? url : endpoint.origin;
+}
+
 /** The request line and the headers, in Latin-1. Throws for a value that a header cannot carry. */
 export function formatHead({ host, basePath, userInfo }: Endpoint, request: HttpRequest, keepAlive: boolean): string {
   const { method = 'GET', path, body, headers, token } = request;

@@ -29,15 +29,21 @@ interface LeaderRequest {
   timeoutMs: number;
 }
 
+/**
+ * - `repeatable`: on a keep-alive connection, where any failure is `unknown`. The request must be safe to repeat.
+ * - `withheld`: on a keep-alive connection, and the body waits for `100 Continue`. A failure before that is `not-sent`.
+ * - `separate`: on a connection of its own. A failure to connect is `not-sent`.
+ */
+export type Delivery = 'repeatable' | 'withheld' | 'separate';
+
 export interface ForwardRequest extends LeaderRequest {
   body: Buffer;
   headers: Record<string, string>;
-  /** The request is safe to repeat, so it may use a keep-alive connection, on which "not sent" cannot be proved. */
-  isPooled: boolean;
+  delivery: Delivery;
   /** Its reason becomes the `why` of the answer. */
   cancellation: Cancellation;
-  /** Called once the leader may have received a part of the request. */
-  onConnected(): void;
+  /** Called once the leader may be able to act on the request. */
+  onSent(): void;
 }
 
 export interface HeadRequest extends LeaderRequest {

@@ -169,8 +169,8 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
       continue;
     }
     if (taker?.leader && !skips(passed, taker, clock.now())) {
-      const isPooled = keyed && mayBeIn === '';
-      const answer = await passOn(submission, taker.leader, options, { timeoutMs: endAt - clock.now(), isPooled });
+      const delivery = !keyed ? 'withheld' : mayBeIn === '' ? 'repeatable' : 'separate';
+      const answer = await passOn(submission, taker.leader, options, { timeoutMs: endAt - clock.now(), delivery });
       if (answer.outcome === 'answered') {
         const read = readForwarded(answer, taker.leader, items.length);
         const why = read.outcome === 'unknown' ? read.why : keyed ? untold(answer, taker.leader.id) : '';
@@ -192,7 +192,7 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
         mayBeIn = answer.why;
         submission.firstSentAt ??= offeredAt;
         // A keep-alive connection may have died while the leader is well, so a new one is tried at once.
-        if (isPooled && clock.now() < endAt) continue;
+        if (delivery === 'repeatable' && clock.now() < endAt) continue;
       } else {
         refusal = unavailable('NO_LEADER', `the leader ${taker.leader.id} could not be reached`, answer.why, 500);
       }
@@ -299,7 +299,7 @@ async function passOn(
   submission: Submission,
   leader: { id: string; url: string },
   options: RoutingOptions,
-  { timeoutMs, isPooled }: Pick<ForwardRequest, 'timeoutMs' | 'isPooled'>,
+  { timeoutMs, delivery }: Pick<ForwardRequest, 'timeoutMs' | 'delivery'>,
 ): Promise<HttpAnswer> {
   const { api, clock, leaders } = options;
   const { body, items, caller, resultsDueAt, firstSentAt } = submission;
@@ -309,16 +309,18 @@ async function passOn(
   if (firstSentAt !== undefined) headers = { ...headers, [RETRY_AGE_HEADER]: formatAge(firstSentAt, clock.now()) };
   const cancellation = new Cancellation();
   let cancelAbort: (() => void) | undefined;
-  let isConnected = false;
+  let isSent = false;
   const stop = api.onLeadership((status) => {
     // Compare ids, not epochs: a leader that renewed its term still answers for what it accepted.
     const leads = status.role !== 'promoting' && status.leader?.id === leader.id;
-    if (leads) cancelAbort?.();
-    // A leader that was sent nothing has nothing to answer for.
-    const lastMs = (): number => (!isConnected ? 0 : items.every(hasKey) ? LAST_ANSWER_MS : LAST_KEYLESS_ANSWER_MS);
-    cancelAbort = leads
-      ? undefined
-      : (cancelAbort ?? clock.after(lastMs(), () => cancellation.abort(`${leader.id} no longer leads`)));
+    const abort = (): void => cancellation.abort(`${leader.id} no longer leads`);
+    if (leads) {
+      cancelAbort?.();
+      cancelAbort = undefined;
+    } else if (isSent)
+      cancelAbort ??= clock.after(items.every(hasKey) ? LAST_ANSWER_MS : LAST_KEYLESS_ANSWER_MS, abort);
+    // A leader that was sent nothing has nothing to answer for, and must not get the items in the meantime.
+    else abort();
   });
   const left = (): void => cancellation.abort('the client disconnected');
   const unwatchCaller = caller.onDisconnect(left);
@@ -331,9 +333,9 @@ async function passOn(
       body,
       headers,
       timeoutMs,
-      isPooled,
+      delivery,
       cancellation,
-      onConnected: () => void (isConnected = true),
+      onSent: () => void (isSent = true),
     });
   } finally {
     stop();

@@ -26,7 +26,7 @@ export function deferContinue(app: FastifyInstance): void {
     confirmUpTo(performance.now() - MAX_DELAY_MS / 2);
     if (deferred.size > 0) timer.refresh();
   }, MAX_DELAY_MS / 2).unref();
-  // Other clients do wait with their body.
+  // Other clients do wait with their body, as does a follower that forwards an item without a key.
   const confirmIncomplete = (): void => {
     for (const response of fresh) if (!response.req.complete) confirm(response);
     fresh = [];

@@ -14,7 +14,13 @@ import { CLIENT_ROUTES, type RouteName } from '../../../core/sequencer-api/seque
 import { systemClock } from '../../../core/base/system-clock.js';
 import { isServiceFailure } from '../../../core/base/failure-streak.js';
 import { failureFrom, HttpError, stopping, unavailable } from '../../../core/routing/envelope.js';
-import { formatAge, formatTimeLeft, RELAY_HEADER, RESULT_TIMEOUT_HEADER } from '../../../core/routing/leader-port.js';
+import {
+  formatAge,
+  formatTimeLeft,
+  RELAY_HEADER,
+  RESULT_TIMEOUT_HEADER,
+  type Delivery,
+} from '../../../core/routing/leader-port.js';
 import {
   relayRequest,
   type RelayedAnswer,
@@ -213,11 +219,13 @@ export class Relay {
       if (resultsDueAt !== undefined) headers[RESULT_TIMEOUT_HEADER] = formatTimeLeft(resultsDueAt, performance.now());
       const attempt = new Cancellation();
       const onClose = (): void => attempt.abort('the client disconnected');
+      const isKeyless = submission?.isKeyed === false;
+      const delivery: Delivery = isKeyless ? 'withheld' : isPooled ? 'repeatable' : 'separate';
       let isRepeatable = true;
-      const onConnected = (): void => void (isRepeatable = submission?.isKeyed ?? true);
+      const onSent = (): void => void (isRepeatable = !isKeyless);
       const unwatch = this.#targets.watch(target, attempt, () => (isRepeatable ? this.#targetsOf(call) : []));
       reply.raw.once('close', onClose);
-      const sending = { url: target.url, body, timeoutMs, isPooled, cancellation: attempt, onConnected };
+      const sending = { url: target.url, body, timeoutMs, delivery, cancellation: attempt, onSent };
       const answer = await leaders.send(sending, { method, path, headers, maxReplyBytes });
       reply.raw.off('close', onClose);
       unwatch(answer.outcome === 'answered');

@@ -61,10 +61,11 @@ async function start() {
   return { api, leader, link, outgoing, url, connections: watchConnections(leader.port) };
 }
 
-test('keyed requests share a connection, and each other one resumes the session on its own', async () => {
+test('requests share a connection, and an empty item without a key resumes the session on its own', async () => {
   const { url, connections } = await start();
   for (const key of ['a', 'b', undefined, undefined, 'c']) expect(await post(url, key)).toBe(200);
-  expect(connections).toEqual(['full', 'kept', 'resumed', 'resumed', 'kept']);
+  expect((await fetch(`${url}/v1/submit`, { method: 'POST' })).status).toBe(200);
+  expect(connections).toEqual(['full', 'kept', 'kept', 'kept', 'kept', 'resumed']);
 });
 
 test('batches whose only key is in the header share a connection', async () => {
@@ -90,10 +91,10 @@ test("the leader drops the follower's CA during a request → that one is answer
   expect([await post(url, 'a'), await post(url, 'b'), await post(url), api.items.length]).toEqual([200, 503, 503, 1]);
 });
 
-test('a firewall has dropped the kept connection → the request is resent on a new one', async () => {
+test.each(['b', undefined])('a firewall has dropped the kept connection → key %s is sent on a new one', async (key) => {
   const { api, url, link } = await start();
   await post(url, 'a');
-  expect([link.halfOpen(), await post(url, 'b'), api.items.length]).toEqual([1, 200, 2]);
+  expect([link.halfOpen(), await post(url, key), api.items.length]).toEqual([1, 200, 2]);
 });
 
 test.each([
