@@ -25,8 +25,14 @@ async function startFirewall(port: number, targetPort: number) {
   const server = createServer({ noDelay: true }, (outer) => {
     const inner = connect({ port: targetPort, host: '127.0.0.1', noDelay: true });
     links.set(outer, inner);
-    for (const [from, to] of [[outer, inner], [inner, outer]] as const)
-      from.on('error', () => undefined).on('close', () => links.has(outer) && to.destroy()).pipe(to);
+    for (const [from, to] of [
+      [outer, inner],
+      [inner, outer],
+    ] as const)
+      from
+        .on('error', () => undefined)
+        .on('close', () => links.has(outer) && to.destroy())
+        .pipe(to);
   });
   afterTest(() => void server.close());
   await once(server.listen(port, '127.0.0.1'), 'listening');
