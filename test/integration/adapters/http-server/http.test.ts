@@ -456,7 +456,11 @@ describe('forwarding', () => {
     'http: the leader is cut off under a submission %s → sent again only where it is recognised',
     async (_name, body, status, taken) => {
       const { follower, following } = await pair({ bounds: { holdMs: 20_000 } });
-      const dying = createServer((socket) => socket.once('data', () => socket.destroy()));
+      const dying = createServer((socket) =>
+        socket.on('data', (bytes) =>
+          bytes.includes(body) ? socket.destroy() : socket.write('HTTP/1.1 100 Continue\r\n\r\n'),
+        ),
+      );
       sockets.push(dying);
       dying.listen(0, '127.0.0.1');
       await once(dying, 'listening');
@@ -530,7 +534,7 @@ describe('forwarding', () => {
     const { follower, following } = await pair();
     const mute = createServer((socket) => {
       socket.on('error', () => {});
-      mode(socket);
+      socket.once('data', () => mode(socket));
     });
     let mode: (socket: import('node:net').Socket) => void = () =>
       follower.become({ ...follower.state, leader: { id: 'seq-c', epoch: 9, url: '' } });
@@ -546,7 +550,10 @@ describe('forwarding', () => {
       true,
     ]);
     follower.state = { ...follower.state, leader: { id: 'seq-a', epoch: 7, url } };
-    mode = (socket) => socket.end('HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{"hei');
+    mode = (socket) => {
+      socket.write('HTTP/1.1 100 Continue\r\n\r\n');
+      socket.once('data', () => socket.end('HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{"hei'));
+    };
     expect((await post(following, 'x')).lines[0].error).toMatchObject({ code: 'OUTCOME_UNKNOWN', retryable: false });
   });
 
