@@ -201,6 +201,11 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
     rmSync(shared, { recursive: true });
   });
 
+  test('a unit without nodes → its error ends with the restart of that unit', async () => {
+    const output = await on('seq-c', 'systemd-run --wait --pipe --unit trial seq run || :');
+    expect(output).toContain('run on seq-c: systemctl restart trial.service');
+  });
+
   test('set-up with 0.8.0 → a leader and a standby, with TLS and a child', async () => {
     await on('r1', bodiesOf('DEBIAN.md', 'From a bare Debian host to a member of a TLS cluster')[0]!);
     for (const name of NODES) {

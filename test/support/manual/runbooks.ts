@@ -361,7 +361,7 @@ const SYSTEMCTL: Record<string, string[]> = {
 function inLab(step: Step): Step[] {
   expect(step.line, 'a runbook must work in production').not.toMatch(/\blab\b/);
   const [, name, action = '', unit] = /^ssh (\S+) systemctl (.+) (\S+)$/.exec(step.line) ?? [];
-  if (name === undefined) return [{ ...step, line: step.line.replace(/^ssh \S+ /, '') }];
+  if (name === undefined) return [step];
   expect(unit, step.line).toBe(name.startsWith('seq-') ? 'seq-prod' : 'redis-server');
   expect(Object.keys(SYSTEMCTL), step.line).toContain(action);
   return SYSTEMCTL[action]!.map((words) => ({ ...step, line: `seq lab ${words.replace('NAME', name)}` }));
