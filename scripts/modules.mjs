@@ -183,7 +183,7 @@ export const PUBLIC_FILES = {
     chain-file files/disk-kind journal/errors lane-stores lmdb-reader migration/migrate migration/take-over-chain
     records/run-record-file restore store-errors`,
   'adapters/child': 'child-process shown-command',
-  'adapters/snapshot': 'disk folder peer scratch',
+  'adapters/snapshot': 'disk files folder peer scratch',
   'adapters/isolation': 'optional-parts',
   'adapters/http-server': `
     auth/http-files auth/tokens auth/watch-tokens limits/bounds listener/advertised-url listener/listen
