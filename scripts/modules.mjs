@@ -87,7 +87,7 @@ export const DEPENDENCIES = {
     adapters/bundle cli/output core/backup core/bench core/change core/fleet core/fuel core/inspect
     core/inspect/stream core/inspect/view core/read core/submit lab`,
   'cli/stream': 'cli/output cli/present cli/support client',
-  'cli/submit': 'cli/output cli/present cli/support core/nodes core/submit',
+  'cli/submit': 'cli/output cli/present cli/support core/nodes core/sequencer-api core/submit',
   'cli/cluster': 'cli/config cli/support core/nodes',
   'cli/run': `
     adapters/http-server adapters/log cli/cluster cli/config cli/support core/backup core/fleet core/host lab`,

@@ -4,6 +4,7 @@ import { CALLER_FLAGS, HTTP_FLAG } from '../cli/compose/caller.js';
 import { requireLane } from '../cli/compose/require-lane.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';
+import { throwNamingRedisPorts } from '../cli/submit/redis-port.js';
 import { usageError } from '../cli/support/terminal/failure.js';
 import { durationFlag } from '../cli/support/flags/flags.js';
 import { advice } from '../core/errors/steps.js';
@@ -55,6 +56,7 @@ export default class Query extends SeqCommand<'query'> {
     const querier = new Querier(sequencers, flags['give-up'] ?? 10_000);
     const { height, answer, body } = await querier
       .query({ json: args.query, after: flags.after, signal: this.signal })
+      .catch((error: unknown) => throwNamingRedisPorts(error, flags.http))
       // To the querier, --timeout looks like Ctrl-C.
       .finally(() => this.signal.throwIfAborted());
     const text = `${fieldOf(body, 'answer')}\n`;

@@ -9,6 +9,7 @@ import { sequencedNow, submitResult } from '../cli/present/submit.js';
 import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';
 import { continueSteps } from '../cli/submit/continue-steps.js';
 import { submitJob } from '../cli/submit/plan.js';
+import { throwNamingRedisPorts } from '../cli/submit/redis-port.js';
 import { SubmitMeter } from '../cli/submit/progress.js';
 import { ItemOutcomes } from '../cli/submit/results.js';
 import { addCallerFlagsToTraceSteps, readChainStep } from '../cli/submit/http-steps.js';
@@ -84,6 +85,7 @@ export default class Submit extends SeqCommand<'submit'> {
       resume: flags.resume,
       env: process.env,
       signal: this.signal,
+      progress: this.longReading('searched', 'blocks').at,
       warning: (text) => warnings.push(text),
       caution: (text) => {
         if (asDocument) warnings.push(text);
@@ -128,12 +130,14 @@ export default class Submit extends SeqCommand<'submit'> {
         onCaughtUp: () => job.dropAssumedAttempt(),
         ...access,
         readProofs: access.renew,
-      }).catch(async (error: unknown) => {
-        if (!(error instanceof SeqError)) throw error;
-        const trace = addCallerFlagsToTraceSteps(error.steps, flags).find((step) => isSeq(step, 'trace'));
-        if (trace === undefined) throw job.withKeyAdvice(error);
-        throw amended(error, { next: [trace, ...continueSteps(job, flags, await this.aim())] });
-      });
+      })
+        .catch((error: unknown) => throwNamingRedisPorts(error, flags.http))
+        .catch(async (error: unknown) => {
+          if (!(error instanceof SeqError)) throw error;
+          const trace = addCallerFlagsToTraceSteps(error.steps, flags).find((step) => isSeq(step, 'trace'));
+          if (trace === undefined) throw job.withKeyAdvice(error);
+          throw amended(error, { next: [trace, ...continueSteps(job, flags, await this.aim())] });
+        });
       const http = cluster || summary.url === undefined ? [] : [summary.url];
       warnings.push(...outcomes.warnings());
       const told = submitResult(summary, job.keyPrefix, warnings, (from, to) =>

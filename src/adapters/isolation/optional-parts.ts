@@ -60,7 +60,7 @@ export class OptionalParts {
     return () => clearInterval(timer);
   }
 
-  readonly readSecretText = async (path: string): Promise<string> => (await this.readSecret(path)).bytes!.toString();
+  readonly readSecretBytes = async (path: string): Promise<Buffer> => (await this.readSecret(path)).bytes!;
 
   readonly lookUp: LookUp = (host) =>
     this.remote<SystemCalls>({

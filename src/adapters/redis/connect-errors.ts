@@ -1,6 +1,7 @@
 // Turns the error of a failed or lost connection into a reply that names the step and the cause.
 import { resolver } from '../../core/net/resolver.js';
 import { tlsCause } from '../../core/net/tls-causes.js';
+import { wrongServerCause } from '../../core/errors/wrong-server.js';
 import type { Refused, Step, Unknown } from '../../core/protocol/types.js';
 import type { Endpoint } from './client-options.js';
 import { isClientLimit, parseErrorReply } from './error-replies.js';
@@ -35,7 +36,10 @@ export function lossCause(error: unknown): string {
   const code = (error as NodeJS.ErrnoException).code;
   if (typeof code === 'string' && code !== '') return tlsCause(code) ?? code;
   if (error.name === 'ParserError' || /Protocol error/.test(error.message))
-    return 'the server does not speak the Redis protocol';
+    return wrongServerCause('SERVER_IS_NOT_REDIS');
+  // ioredis quotes the reply of the last Sentinel that it has asked.
+  if (/Last error: ERR unknown command/.test(error.message)) return wrongServerCause('SERVER_IS_NOT_SENTINEL');
+  if (/Last error: ERR No such master/.test(error.message)) return wrongServerCause('SENTINEL_LACKS_MASTER');
   if (/closed|writeable|aborted/i.test(error.message)) return 'the connection was lost';
   return error.message.split('\n', 1)[0]?.slice(0, 120) ?? 'the connection was lost';
 }

@@ -21,7 +21,8 @@ import { isErrorReply, type Part, type Wire } from './wire/wire.js';
 import { readOrUnknown } from './replies.js';
 import { noAnswer } from '../../core/protocol/no-answer.js';
 import { TaggedWire } from './wire/tagged-wire.js';
-import { parseErrorReply } from './error-replies.js';
+import { lacksCommand, parseErrorReply } from './error-replies.js';
+import { refuseIfSentinel } from './sentinel.js';
 
 export type { SentinelSettings } from './sentinel.js';
 
@@ -217,11 +218,12 @@ export class Connection {
           cancel();
           resolve({ answered: true, value });
         },
-        (error: unknown) => {
+        async (error: unknown) => {
+          const sentinel = lacksCommand(error, 'sent') ? await refuseIfSentinel(client) : undefined;
           if (settled) return;
           cancel();
           if (isErrorReply(error)) {
-            const reply = parseErrorReply(error.message);
+            const reply = sentinel ?? parseErrorReply(error.message);
             // A proxy may let a login expire. The next connection logs in with the password that is in force then.
             if (reply.outcome === 'refused' && reply.reason === 'NOAUTH') this.drop(client);
             resolve({ answered: false, reply });
@@ -377,6 +379,9 @@ export class Connection {
         opening.step = 'handshake';
         handshake(wire, settings)
           .then(() => settings.expected && route.verify(wire, settings.expected))
+          .catch(
+            async (error) => (lacksCommand(error, 'sent') && (await refuseIfSentinel(wire))) || Promise.reject(error),
+          )
           .then((failed) => settle(failed ? { failed } : { client }), fail);
       });
       redis.connect().catch((error: unknown) => fail(lastError ?? error));

@@ -4,6 +4,8 @@
 // the scripts it is a node that has lost its data (docs/PROTOCOL.md section 8).
 import type { ConnectionOptions } from 'node:tls';
 import type { RedisOptions } from 'ioredis';
+import { wrongServerCause } from '../../core/errors/wrong-server.js';
+import type { Refused } from '../../core/protocol/types.js';
 import { text } from './replies.js';
 import type { Wire } from './wire/wire.js';
 
@@ -65,4 +67,12 @@ export function parseSentinelUrl(
 export async function assertMaster(client: Wire): Promise<void> {
   const info = text(await client.send('info', ['replication']));
   if (!/^role:master\r?$/m.test(info)) throw new Error('the sentinels point to a server that is not a master');
+}
+
+/** For a server that lacks a command. A Sentinel that was given as a node lacks nearly all of them. */
+export async function refuseIfSentinel(client: Wire): Promise<Refused | undefined> {
+  const role = await client.send('role', []).catch(() => undefined);
+  if (!Array.isArray(role) || text(role[0]) !== 'sentinel') return undefined;
+  const detail = { message: wrongServerCause('SERVER_IS_SENTINEL'), why: 'sentinel' };
+  return { outcome: 'refused', reason: 'UNSUPPORTED', detail };
 }

@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { advice } from '../../core/errors/steps.js';
 import { SeqError } from '../../core/errors/errors.js';
+import { decodeSavedText } from '../../core/text/saved-text.js';
 import { LastValid } from '../../core/net/last-valid.js';
 import { disabledShortcuts } from '../../core/base/shortcuts.js';
 import type { SecretRefs } from '../config/config-types.js';
@@ -33,11 +34,12 @@ export interface NodeAddress {
 /** For all nodes of the process, so that a node that joins later gets the same content as the others. */
 const inForce = new LastValid();
 
-let readText = (path: string): Promise<string> => readFile(path, 'utf8');
+let readBytes = (path: string): Promise<Buffer> => readFile(path);
+const readText = async (path: string): Promise<string> => decodeSavedText(await readBytes(path));
 
 /** Replaces how this process reads the password and certificate files of nodes. */
-export function readCredentialsWith(read: typeof readText): void {
-  readText = read;
+export function readCredentialsWith(read: typeof readBytes): void {
+  readBytes = read;
 }
 
 /** Resolves when no password or certificate is being read again. */

@@ -1,6 +1,7 @@
 // The lanes that the arguments of a lane command name.
 import { readFileSync } from 'node:fs';
 import { advice, blank, seq, type NextStep } from '../../core/errors/steps.js';
+import { decodeSavedLines } from '../../core/text/saved-text.js';
 import { asLane } from '../support/flags/setting-types.js';
 import { usageError } from '../support/terminal/failure.js';
 
@@ -24,7 +25,7 @@ export function laneNames(
 function namesIn(path: string): string[] {
   let text: string;
   try {
-    text = readFileSync(path === '-' ? 0 : path, 'utf8');
+    text = decodeSavedLines(readFileSync(path === '-' ? 0 : path));
   } catch (error) {
     throw usageError(`--from-file: ${path} cannot be read: ${(error as Error).message}`, [
       advice('pass a readable file with one lane name per line'),

@@ -6,7 +6,7 @@ import { readCredentialsWith } from '../cluster/address.js';
 /** Call it before any secret is read or any name is resolved. */
 export function isolateOptionalParts(): OptionalParts {
   const parts = new OptionalParts();
-  readCredentialsWith(parts.readSecretText);
+  readCredentialsWith(parts.readSecretBytes);
   resolver.lookUp = parts.lookUp;
   return parts;
 }

@@ -9,6 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { advice } from '../../core/errors/steps.js';
 import { amended, SeqError } from '../../core/errors/errors.js';
 import { configHome, makeFolder } from '../../core/base/home.js';
+import { decodeSavedLines } from '../../core/text/saved-text.js';
 import { badConfig } from './config-errors.js';
 import type { ConfigFile } from './config-types.js';
 
@@ -33,7 +34,7 @@ export async function readConfig(path: string, named = Boolean(process.env['SEQ_
 
 async function readText(path: string, named: boolean): Promise<string | null> {
   try {
-    return await readFile(path, 'utf8');
+    return decodeSavedLines(await readFile(path));
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT' || code === 'ENOTDIR') {

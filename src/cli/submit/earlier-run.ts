@@ -6,10 +6,8 @@ import { advice, program, type NextStep } from '../../core/errors/steps.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { formatNewer } from '../../core/format/versions/newer.js';
 import { familyOf, generationOf } from '../../core/format/chain/generation.js';
-import { isRecorded, type Attempt } from '../../core/submit/attempts.js';
 import { NOTHING_DONE } from '../../core/submit/checkpoint.js';
 import { readStates, statePath, type ResumeState, type Run, type StateFile } from '../../core/submit/state-files.js';
-import type { FoundChain } from '../../core/submit/submit.js';
 
 export interface Resuming {
   stateHome: string;
@@ -40,32 +38,6 @@ export async function earlierRun(resuming: Resuming): Promise<ResumeState | unde
     `${run.path} was previously submitted with different flags, using the keys ${other.keyPrefix}:N`,
     'with the current flags its lines get different keys, and would be sequenced again',
     [advice('use the same --key-prefix, --text and --binary flags as in that run')],
-  );
-}
-
-/**
- * A release before 0.8.0 got receipts for the whole file as it first saw it. Scripts resume such a file whenever it
- * has grown, and must keep working, although an interrupted resume leaves the same state.
- */
-export function isFinishedOlderRun({ items, bytes, size, unconfirmed }: ResumeState): boolean {
-  return !unconfirmed.every(isRecorded) && items > 0 && bytes >= (size ?? Infinity);
-}
-
-/**
- * The attempts that a new run inherits. An assumed attempt has the time of its state file, which may have been written
- * after the items were sent. They may be as old as the last receipt, so it is dated back if that block is evicted.
- */
-export function inheritedAttempts(
-  state: ResumeState,
-  window: FoundChain['dedupWindow'],
-  nowMs: number,
-): readonly Attempt[] {
-  const { last, unconfirmed } = state;
-  if (isFinishedOlderRun(state)) return [];
-  if (!window || !last || last.height > window.evictedHeight) return unconfirmed;
-  const windowStartMs = Math.max(0, Math.floor(nowMs - window.lengthMs));
-  return unconfirmed.map((attempt) =>
-    isRecorded(attempt) ? attempt : { ...attempt, sentAtWallMs: Math.min(attempt.sentAtWallMs, windowStartMs) },
   );
 }
 

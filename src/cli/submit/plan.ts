@@ -12,8 +12,9 @@ import { identifySource, keyPrefixOf, readSource, type SourceIdentity } from '..
 import { prepareState, readState, statePath, writeState, type ResumeState } from '../../core/submit/state-files.js';
 import { asLines, cautionOf, reportingForms } from '../../core/submit/text-form.js';
 import { usageError } from '../support/terminal/failure.js';
-import { earlierRun, inheritedAttempts } from './earlier-run.js';
-import { resumeWarning, windowWarning } from './window-warning.js';
+import { earlierRun } from './earlier-run.js';
+import { inheritAttempts, type OlderRunInput } from './older-run.js';
+import { windowWarning } from './window-warning.js';
 
 export interface SubmitInput {
   /** undefined or `-`: stdin. */
@@ -25,6 +26,8 @@ export interface SubmitInput {
   resume: boolean;
   env: NodeJS.ProcessEnv;
   signal: AbortSignal;
+  /** For a search of the chain, which a resumed run may need. */
+  progress?: OlderRunInput['progress'];
   warning: (text: string) => void;
   /** Something about the input that must be reported before its first item is sent. */
   caution: (text: string) => void;
@@ -83,7 +86,8 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
     source,
     keyPrefix: '',
     lastCheckpoint: () => saved,
-    async plan({ cluster, lane, remembers, dedupWindow }) {
+    async plan(chain) {
+      const { cluster, lane, remembers, dedupWindow } = chain;
       const home = stateHome(input.env);
       const run = { cluster, lane, path: source.path, keyPrefix, binary: input.binary, text: input.text };
       path = statePath(home, run);
@@ -101,12 +105,11 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       if (found && found.items === 0 && keyPrefix === undefined) await checkBegun(source, found, input);
       job.keyPrefix = found?.keyPrefix ?? keyPrefix ?? randomPrefix ?? (await ownPrefix(source, input));
       const earlier = found ?? (own.state?.keyPrefix === job.keyPrefix ? own.state : undefined);
-      const warning = found
-        ? resumeWarning(found, dedupWindow)
-        : earlier && windowWarning(earlier, dedupWindow, Date.now());
+      const inheritance = found && (await inheritAttempts(found, chain, { ...input, source }));
+      const warning = inheritance ? inheritance.warning : earlier && windowWarning(earlier, dedupWindow, Date.now());
       if (warning) input.cautionNow(warning);
       saved = earlier ?? NOTHING_DONE;
-      inherited = earlier ? inheritedAttempts(earlier, dedupWindow, Date.now()) : [];
+      inherited = inheritance?.attempts ?? earlier?.unconfirmed ?? [];
       state = {
         version: 1,
         cluster,

@@ -2,17 +2,6 @@
 import { duration } from '../../core/text/duration.js';
 import type { ResumeState } from '../../core/submit/state-files.js';
 import type { FoundChain } from '../../core/submit/submit.js';
-import { isFinishedOlderRun } from './earlier-run.js';
-
-/** Any other resumed run states the age of the earlier attempts, so the sequencer decides. */
-export function resumeWarning(earlier: ResumeState, window: FoundChain['dedupWindow']): string | undefined {
-  const { items, last } = earlier;
-  if (!window || !last || last.height > window.evictedHeight || !isFinishedOlderRun(earlier)) return undefined;
-  return (
-    `the de-duplication window reaches back only ${duration(window.lengthMs)}. If an older release was interrupted ` +
-    `while it sent the lines after line ${items}, this run may sequence some of them a second time`
-  );
-}
 
 /** `earlier` is the state of a run with the same keys. Undefined if the window covers what is sent again. */
 export function windowWarning(

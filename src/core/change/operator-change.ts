@@ -5,7 +5,7 @@ import { SeqError } from '../errors/errors.js';
 import type { Random } from '../ports/ports.js';
 import { advice, seq, type NextStep } from '../errors/steps.js';
 import type { Recording } from '../nodes/records/audit-record.js';
-import { isMemberUrl } from '../protocol/configuration.js';
+import { isMemberUrl, MAX_MEMBERS } from '../protocol/configuration.js';
 
 export interface ChangeOptions extends Recording {
   expectedCluster?: string;
@@ -59,4 +59,16 @@ export function requireRecordable({ id, url }: { id: string; url: string }): voi
     "a member's address has at most 512 characters, and no white space, | or #",
     [advice('use a shorter host name, fewer sentinels, or a symbolic link to the socket')],
   );
+}
+
+/** Nodes would store a larger membership, and then report it as damage. */
+export function requireClusterSize(nodes: number): void {
+  if (nodes <= MAX_MEMBERS) return;
+  throw new SeqError({
+    code: 'USAGE',
+    message: `a cluster can have at most ${MAX_MEMBERS} nodes, but this one would have ${nodes}`,
+    why: 'the leader writes every block to every node, so more nodes add no capacity',
+    changed: 'nothing',
+    next: [advice('use 3 or 5 nodes. To spread lanes over more servers, see docs/SCALE-OUT.md')],
+  });
 }

@@ -3,6 +3,7 @@
 // Pure.
 import { EXIT, SeqError } from './errors.js';
 import { type NodeReply, serverOf } from '../protocol/types.js';
+import { correctAddressStep } from './wrong-server.js';
 import { advice, seq } from './steps.js';
 
 const OTHER_SERVER = 'use a standalone Redis 6.2 or newer, or Valkey, instead';
@@ -19,6 +20,15 @@ export function cannotServe(server: { id: string; url: string }, reply: NodeRepl
       message: `${name} is part of a Redis Cluster`,
       why: 'Redis Cluster shards keys and fails over by itself, but seq needs independent standalone servers',
       next: [advice('use independent redis-server processes without cluster-enabled')],
+    });
+  const correction = correctAddressStep(server.url, reply.detail.message ?? '');
+  if (correction)
+    return new SeqError({
+      ...parts,
+      code: 'SERVER_UNSUPPORTED',
+      message: `${name} cannot be used as a node: ${reply.detail.message}`,
+      why: 'a redis:// address must lead to the server that stores the data',
+      next: [correction],
     });
   const lacksCommand = reply.detail.why === 'command';
   return new SeqError({

@@ -41,7 +41,7 @@ export const DEFAULT_AGREED: AgreedSettings = withValues(
   {},
 );
 /** The most members, because a proof keeps one bit for each node. */
-const MAX_MEMBERS = 15;
+export const MAX_MEMBERS = 15;
 const MAX_CONFIGURATION_BYTES = 16_384;
 /** A term that has made this many is renewed before it makes another (VERSION has six digits for them). */
 export const MAX_TURN = 999_999;

@@ -1,7 +1,7 @@
 // The client side of `seq submit`: cuts a byte stream into items with the keys `<prefix>:<number>`, and puts them into
 // the chain through a session. Nothing is skipped: the first item that cannot be taken ends the run, and the error has
 // its number. Only an item that the producer refuses is reported and passed over.
-import { askKey, type RemoteStatus } from '../sequencer-api/sequencer-client.js';
+import { askKey, type RemoteStatus, type SequencerAccess } from '../sequencer-api/sequencer-client.js';
 import type { Receipt } from '../ports/ports.js';
 import type { Attempt } from './attempts.js';
 import { mostBytes } from './batch.js';
@@ -38,6 +38,9 @@ export interface FoundChain {
   cluster: string;
   lane: string;
   dedupWindow?: RemoteStatus['dedupWindow'];
+  /** The sequencer that has been found. */
+  url: string;
+  access: SequencerAccess;
   /** Whether the sequencer remembers an item with this key. Undefined when it does not say. */
   remembers(key: string): Promise<boolean | undefined>;
 }
@@ -110,6 +113,8 @@ async function submitThrough(sequencers: Sequencers, options: SubmitOptions): Pr
     cluster: status.cluster,
     lane: status.lane,
     dedupWindow: status.dedupWindow,
+    url: session.url!,
+    access: sequencers.access,
     remembers: (key) => askKey(session.url!, sequencers.access, key, signal),
   });
   const done = new Checkpoints(plan.binary);

@@ -4,6 +4,7 @@
 // top, remove the old one.
 import { resolve } from 'node:path';
 import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
+import { decodeSavedLines } from '../../../core/text/saved-text.js';
 import { shellWord } from '../../../core/errors/step-lines.js';
 import { advice, program, shellLine, type NextStep } from '../../../core/errors/steps.js';
 import { SeqError } from '../../../core/errors/errors.js';
@@ -118,7 +119,7 @@ function readTokens(path: string, files: SecretFiles): [HttpToken, ...HttpToken[
   try {
     if (files.size(path) > MOST_BYTES)
       throw refuse(`the token file ${path} is larger than ${MOST_BYTES} bytes`, 'each token should be one short line');
-    text = files.read(path).toString();
+    text = decodeSavedLines(files.read(path));
   } catch (error) {
     if (error instanceof SeqError) throw error;
     throw refuse(`the token file ${path} cannot be read`, (error as Error).message, error);

@@ -113,7 +113,8 @@ export class OwnWire implements Wire {
     const socket = (this.redis as unknown as { stream: Socket }).stream;
     this.socket = socket;
     const parser = new ReplyParser((reply) => this.answered(reply));
-    socket.removeAllListeners('data');
+    // A listener for the first bytes only, which identifies a wrong server, stays.
+    for (const raw of socket.rawListeners('data')) if (!('listener' in raw)) socket.off('data', raw as () => void);
     socket.on('data', (chunk: Buffer) => {
       try {
         if (!parser.within && this.cameAsExpected(chunk)) return;

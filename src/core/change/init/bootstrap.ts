@@ -36,6 +36,7 @@ import {
   type NewChain,
   type Seen,
 } from './bootstrap-refusals.js';
+import { requireClusterSize, requireRecordable } from '../operator-change.js';
 import { versionOf } from '../membership/unfit-nodes.js';
 
 export interface BootstrapOptions extends NewChain {
@@ -70,6 +71,8 @@ const PHASES = { 1: 'phase 1 (reserving every node)', 2: 'phase 2 (admission)' }
 export async function bootstrap(options: BootstrapOptions): Promise<BootstrapResult> {
   const { nodes, cluster, random } = options;
   requireNewName(options.lane ?? DEFAULT_LANE);
+  requireClusterSize(nodes.length + (options.absent?.length ?? 0));
+  nodes.forEach(requireRecordable);
   const seen = await probeAll(options);
   const found = await nonceToFinish(seen, options, quorumIn(options));
   const obsolete = await checkStartReports(seen, options);

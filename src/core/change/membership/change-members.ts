@@ -26,7 +26,7 @@ import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectWithProbes } from '../../inspect/view/inspect.js';
 import { RECOVERY_NONCE } from '../recovery/stand-ins.js';
 import { refuseUnfit } from './unfit-nodes.js';
-import { refused, requireRecordable, type OperatorChange } from '../operator-change.js';
+import { refused, requireClusterSize, requireRecordable, type OperatorChange } from '../operator-change.js';
 import { LeaderAsker, type Wish } from '../ask-leader.js';
 import {
   inspectNode,
@@ -141,6 +141,7 @@ async function planChange(options: ChangeMembersOptions): Promise<ChangePlan> {
   };
   if (wanted.kind === 'add') refuseMovedMember(configuration, wanted.server, status);
   if (done) return plan;
+  requireClusterSize(next.length);
   if (next.length === 0)
     throw refused('QUORUM_AT_RISK', 'cannot remove the last node of the cluster', 'a cluster needs at least one node');
   if (view.margin < 0 || left < 0)

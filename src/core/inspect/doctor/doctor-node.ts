@@ -1,5 +1,6 @@
 // Finds present and foreseeable problems of one server. Pure: its readings in, findings out. Each function answers one
 // question. The findings are in the order of the questions.
+import { correctAddressStep } from '../../errors/wrong-server.js';
 import { advice, redisAdmin, seq, type NextStep } from '../../errors/steps.js';
 import { CONFIG_BLOCK_FIELD, configStep, EVICTION_CAVEAT } from '../../errors/config-step.js';
 import { formatSize } from '../../text/units.js';
@@ -211,7 +212,11 @@ function ofView({ id, url, view, checkup }: CheckedNode, options: DoctorOptions,
     // The same is said with the rights, where the server has named them.
     if (reason === 'NOPERM' && checkup.outcome === 'accepted' && checkup.value.grant !== '') return [];
     const fix =
-      reason === 'NOAUTH' ? PASSWORD_ADVICE : reason === 'NOPERM' ? grantOn(url, detail.grant) : seq('explain', reason);
+      reason === 'NOAUTH'
+        ? PASSWORD_ADVICE
+        : reason === 'NOPERM'
+          ? grantOn(url, detail.grant)
+          : (correctAddressStep(url, detail.message ?? '') ?? seq('explain', reason));
     return [remark('NODE_REFUSED', `seq cannot run its scripts: ${describeReply(view)}`, fix, judged ?? 'CRIT')];
   }
   return [];
@@ -223,6 +228,7 @@ function judgedOf(id: string, { judged = [] }: DoctorOptions): Severity | undefi
 }
 
 function ofServer({ id, url, view, checkup, diskFreeBytes }: CheckedNode, options: DoctorOptions): Found[] {
+  if (view.outcome === 'refused' && view.detail.why === 'sentinel') return [];
   if (checkup.outcome !== 'accepted') {
     const why = describeReply(checkup);
     if (view.outcome === 'refused') return [];

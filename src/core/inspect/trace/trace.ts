@@ -5,7 +5,7 @@ import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { callRoute } from '../../sequencer-api/call-route.js';
 import type { SequencerAccess } from '../../sequencer-api/sequencer-client.js';
 import type { TraceAnswer, WantedItem } from '../../format/http/trace.js';
-import { searchKey, type KeySearchOptions } from './key-search.js';
+import { searchKey, type KeySearchOptions } from '../../sequencer-api/key-search.js';
 
 export interface TraceOptions {
   /** Addresses of sequencers. One sequencer may have several. */
@@ -72,7 +72,7 @@ export async function traceItem(options: TraceOptions): Promise<ItemTrace> {
   const search = await searchKey({
     urls,
     access,
-    key: wanted.key,
+    matches: (key) => key === wanted.key,
     to: trace.uncheckedTo,
     statusTimeoutMs: limitMs,
     progress: options.searchProgress,

@@ -31,6 +31,14 @@ class ForgetfulSequencer extends FakeSequencer {
     this.window = { height: this.height, timestamp: 0, cause: 'count', lengthMs };
   }
 
+  override commit(items: Item[]): SubmitOutcome[] {
+    const added = items.filter(({ key }) => !this.keys.has(key!));
+    const outcomes = super.commit(items);
+    // The fake's blocks hold no keys.
+    if (added.length > 0 && this.blocks.pop()) this.push(encodeItems(added));
+    return outcomes;
+  }
+
   dedupWindow(): DedupWindow | undefined {
     return this.window;
   }
@@ -290,6 +298,50 @@ test('submit --resume of a file that an older release had finished, beyond the w
   const { code, stderr } = await runSeq(home, args);
   expect([code, leader.items.map((item) => item.text).join('')]).toEqual([0, 'abc']);
   expect(stderr).toContain('after line 2');
+});
+
+const CRLF = (lines: string) => [...lines].map((line) => `${line}\r\n`).join('');
+// Three bytes for each character in UTF-8, so the converted text is longer than the file.
+const WIDE = (lines: string) =>
+  Buffer.from(
+    `\ufeff${[...lines].map((line) => `${line}${'語'.repeat(lines[0] === line ? 99 : 1)}\n`).join('')}`,
+    'utf16le',
+  );
+const LF = (lines: string) => CRLF(lines).replaceAll('\r', '');
+
+test.each([
+  // The input, the lines with receipts and the committed ones, whether blocks can be read; the exit code, the chain, a warning.
+  ['--text', CRLF, 'ab', 'ab', true, 0, 'abc', true],
+  ['--text', CRLF, 'a', 'ab', true, 80, 'ab', false],
+  ['--text', WIDE, 'ab', 'ab', true, 0, 'abc', true],
+  ['--text', WIDE, 'a', 'ab', true, 80, 'ab', false],
+  ['a pipe', LF, 'ab', 'ab', true, 0, 'abc', false],
+  ['a pipe', LF, '', '', true, 0, 'abc', false],
+  ['a pipe', LF, 'a', 'ab', true, 80, 'ab', false],
+  ['a pipe', LF, '', 'a', true, 80, 'a', false],
+  ['a pipe', LF, 'ab', 'ab', false, 0, 'abc', true],
+])('submit --resume of an older release, %s (%#), beyond the window', async (...row) => {
+  const [kind, form, acknowledged, committed, isReadable, ...expected] = row;
+  const leader = new ForgetfulSequencer();
+  const home = newHome();
+  const args = ['submit', '--http', await serve(leader), '--key-prefix', 'p', '--resume'];
+  const submit = (lines: string) => {
+    if (kind === 'a pipe') return runSeq(home, args, { input: form(lines) as string });
+    writeFileSync(join(home, 'lines'), form(lines));
+    return runSeq(home, [...args, '--text', join(home, 'lines')]);
+  };
+  await submit(acknowledged);
+  const folder = join(home, 'state', 'seq', 'submit');
+  const statePath = join(folder, readdirSync(folder)[0]!);
+  const state = JSON.parse(readFileSync(statePath, 'utf8'));
+  await submit(committed);
+  const size = kind === 'a pipe' ? null : form(committed).length;
+  writeFileSync(statePath, JSON.stringify({ ...state, size, unconfirmed: undefined }));
+  leader.forget(HOUR_MS);
+  if (!isReadable) leader.state = { firstHeight: leader.height + 1 };
+  const { code, stderr } = await submit('abc');
+  const chain = leader.items.map(({ text }) => text[0]).join('');
+  expect([code, chain, stderr.includes('a second time')], stderr).toEqual(expected);
 });
 
 test('submit --resume of an older release, whose own lines overrun the window → it finishes', async () => {

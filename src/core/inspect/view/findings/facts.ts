@@ -3,6 +3,7 @@ import { advice, blank, essential, seq, type NextStep, type SeqStep, type StepFl
 import { isAboutCertificate, mismatchedProtocol } from '../../../net/tls-causes.js';
 import { reachCommand } from '../nodes/reach-command.js';
 import { clusterNamed, familyOf, generationOf } from '../../../format/chain/generation.js';
+import { correctAddressStep, wrongServerIn } from '../../../errors/wrong-server.js';
 import { deniedNext, locksUsOut } from '../nodes/no-answer.js';
 import type { CopiedNode } from '../nodes/copied-node.js';
 import type { OffClock } from '../nodes/off-clocks.js';
@@ -65,6 +66,8 @@ export function describeByNote(nodes: readonly NodeRow[], state: [singular: stri
 export function letIn(node: NodeRow, options: SummarizeOptions): NextStep {
   const code = node.error?.code;
   if (locksUsOut(node)) return deniedNext([node])[0] as NextStep;
+  const correction = correctAddressStep(node.url, node.note);
+  if (correction) return correction;
   return node.state === 'DOWN' ? reach(node, options) : seq('explain', code ?? 'NO_ANSWER');
 }
 
@@ -103,6 +106,7 @@ function serversOf(nodes: readonly NodeRow[]): string {
 
 function mayHaveStopped(node: NodeRow): boolean {
   const isTlsFault = isAboutCertificate(node.note) || mismatchedProtocol(node.note) !== undefined;
+  if (wrongServerIn(node.note) !== undefined) return false;
   return node.state === 'DOWN' && !node.hangs && !isAtClientLimit(node) && !locksUsOut(node) && !isTlsFault;
 }
 

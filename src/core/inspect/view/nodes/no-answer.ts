@@ -6,6 +6,7 @@ import type { NodeReply } from '../../../protocol/types.js';
 import type { ClusterView, NodeRow } from '../cluster-view.js';
 import { reachCommand } from './reach-command.js';
 import { isTlsFailure } from '../../../net/tls-causes.js';
+import { correctAddressStep } from '../../../errors/wrong-server.js';
 
 /** A node that answers with one of these refuses us, and perhaps nobody else. */
 const DENIED: ReadonlySet<string> = new Set(['NOAUTH', 'NOPERM']);
@@ -77,7 +78,10 @@ export function refuseNoAnswer(view: ClusterView): void {
       message: `none of the servers is supported; ${view.nodes.map((n) => `${n.id} (${n.url}): ${n.note}`).join('; ')}`,
       why: 'the servers respond, but they lack features that seq needs, so retrying does not help',
       changed: 'nothing',
-      next: [seq('explain', 'SERVER_UNSUPPORTED')],
+      next: [
+        ...view.nodes.flatMap(({ url, note }) => correctAddressStep(url, note) ?? []),
+        seq('explain', 'SERVER_UNSUPPORTED'),
+      ],
     });
   const denied = view.nodes.length > 0 && view.nodes.every((n) => DENIED.has(n.error?.code ?? ''));
   throw new SeqError({

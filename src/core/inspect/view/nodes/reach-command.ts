@@ -3,9 +3,12 @@
 import { advice, redis, shellLine, type NextStep } from '../../../errors/steps.js';
 import { shellWord } from '../../../errors/step-lines.js';
 import { isAboutCertificate, mismatchedProtocol } from '../../../net/tls-causes.js';
+import { correctAddressStep } from '../../../errors/wrong-server.js';
 
 /** `note`: the error from the node, or from its connection. */
 export function reachCommand(url: string, note: string): NextStep {
+  const correction = correctAddressStep(url, note);
+  if (correction) return correction;
   // Only the operator can decide to give up TLS, and a command with the wrong protocol could expose the password.
   const spoken = mismatchedProtocol(note);
   if (spoken === 'tls')
