@@ -31,6 +31,7 @@ import {
   statusFinding,
   verdictCounts,
 } from './findings.js';
+import { incident } from './incidents.js';
 import { callerSummary, consumerSummary, load } from './load.js';
 import { nodeRow } from './nodes.js';
 import { committedHead, hold, sequencerRelease } from './parts.js';
@@ -169,6 +170,9 @@ const clusterWide = {
   report: clusterReport.describe(
     'Every finding and notice, ranked, one per cause. It includes those that do not count for the verdict',
   ),
+  recent: list(incident)
+    .nullable()
+    .describe('The incidents of the last 15 minutes that are over, most significant first. Null when they are unknown'),
   groups: list(groupSummary),
 };
 

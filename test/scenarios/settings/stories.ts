@@ -130,6 +130,28 @@ const STORIES: [name: string, play: Play][] = [
     },
   ],
   [
+    'a sequencer that crashes and restarts under a new id leaves a recent incident, and no ghost',
+    async (site) => {
+      const recentOf = async (...view: string[]): Promise<unknown[]> => {
+        const recent = (await site.succeed('status', ...view)).data!['recent'] as Record<string, unknown>[];
+        return recent.map(({ kind, subject, lanes }) => [kind, subject, lanes]);
+      };
+      await site.restart('a');
+      await site.makeLeader('a');
+      await site.stage.sleep(20_000);
+      assert.deepEqual(await recentOf(), []);
+      await site.end(site.host('a'), 'SIGKILL');
+      await site.restart('a', { id: 'renamed' });
+      await site.stage.sleep(20_000);
+      await site.expectQuiet();
+      for (const view of site.isFleet ? [[], ['--lanes', '*'], ['--lane', 'l1']] : [[]]) {
+        assert.deepEqual(await recentOf(...view), [['gap', 'a', [site.lane]]]);
+        assert.doesNotMatch(JSON.stringify((await site.succeed('status', ...view)).data), /"id":"a"/);
+      }
+      if (site.isFleet) assert.deepEqual(await recentOf('--lane', 'l2'), []);
+    },
+  ],
+  [
     'the timeline has what a restart changed, and the nodes have no secret',
     async (site) => {
       await site.restart('a', { backup: null, ttl: '4s' });

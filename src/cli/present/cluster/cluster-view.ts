@@ -22,7 +22,7 @@ type LaneData = Omit<Data<'status'>, keyof ClusterData | 'findings' | 'lanes'>;
 /** The fields that `seq status` has with and without `--lanes`. */
 export type ClusterData = Pick<
   Data<'status'>,
-  'callers' | 'consumers' | 'groups' | 'report' | 'locks' | 'locksPausedMs'
+  'callers' | 'consumers' | 'groups' | 'report' | 'recent' | 'locks' | 'locksPausedMs'
 >;
 
 /** `only`: the nodes that are shown (`--on`). `summary`: the findings, if the reader is at a terminal. */

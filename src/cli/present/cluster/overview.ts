@@ -117,6 +117,7 @@ const ONLY_IN_STATUS = {
   consumers: undefined,
   groups: undefined,
   report: undefined,
+  recent: undefined,
   locks: undefined,
   locksPausedMs: undefined,
 };

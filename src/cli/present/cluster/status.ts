@@ -79,6 +79,7 @@ function withReport<Details, Row>(
     ...callers,
     groups: groups.length > 0 ? groups : undefined,
     report: reportData(report),
+    recent: status.recent ?? null,
     ...locksData(status.locks),
   };
   const result: Result<Details & ClusterData, Row> = {

@@ -1,4 +1,5 @@
 // The matrix of `seq stream inspect` → Result. Pure. The names in `data` are a contract (schemas/stream.inspect.json).
+import { foldRuns, RUN_CLASSES } from '../../../core/inspect/stream/runs.js';
 import { decodeBlockData } from '../../../core/format/chain/items.js';
 import type { Matrix, MatrixCell, MatrixRow, MatrixSummary } from '../../../core/inspect/stream/matrix.js';
 import type { Stray } from '../../../core/inspect/stream/strays.js';
@@ -118,20 +119,9 @@ export function matrixCells(row: MatrixRow, now: number): Record<string, string 
   };
 }
 
-/** Fewer rows than this are shown one by one. */
-const LEAST_RUN = 3;
-/** Where nodes hold different things at a height, each height is shown separately. */
-const RUN_CLASSES: ReadonlySet<string> = new Set(['committed', 'undetermined', 'missing', 'trimmed']);
-
 /** Consecutive heights that differ in nothing but height, age and hash, together. */
 export function matrixRuns(rows: readonly MatrixRow[]): MatrixRow[][] {
-  const runs: MatrixRow[][] = [];
-  for (const row of rows) {
-    const last = runs.at(-1);
-    if (last !== undefined && continues(last.at(-1) as MatrixRow, row)) last.push(row);
-    else runs.push([row]);
-  }
-  return runs.flatMap((run) => (run.length < LEAST_RUN ? run.map((row) => [row]) : [run]));
+  return foldRuns(rows, continues);
 }
 
 function continues(one: MatrixRow, next: MatrixRow): boolean {
