@@ -16,7 +16,7 @@ async function servers(count: number) {
     nodes: (first = count) => Object.fromEntries(all.slice(0, first).map(({ url }, at) => [`r${at + 1}`, { url }])),
     /** Without the report that a failed start leaves for `seq status`. */
     keys: async () =>
-      (await Promise.all(clients.map((one) => one.keys('*')))).flat().filter((key) => !key.endsWith(':starts')),
+      (await Promise.all(clients.map((one) => one.keys('*')))).flat().filter((key) => !key.endsWith(':start:reports')),
     last: all.at(-1)!,
   };
 }
@@ -40,11 +40,10 @@ test('16 nodes → refused by init, by a first start and by resize, and 15 work'
 });
 
 test('an address that the nodes cannot record → refused by init', async () => {
-  const socket = join(newHome(), 'r#1.sock');
-  const server = await redis(['--unixsocket', socket]);
-  const node = `r1=unix:${socket.replace('#', '%23')}`;
-  const error = await errorOf(['cluster', 'init', '--node', node]);
-  expect([error, await client(server).dbsize()]).toEqual(['BAD_NODE_URL nothing', 0]);
+  const { last, keys } = await servers(1);
+  const sentinels = Array(40).fill(`127.0.0.1:${last.port}`).join(',');
+  expect(await errorOf(['cluster', 'init', '--node', `r1=sentinel://${sentinels}/main`])).toBe('BAD_NODE_URL nothing');
+  expect(await keys()).toEqual([]);
 });
 
 test.each([
@@ -101,6 +100,6 @@ test('items, keys and requests → accepted at their limit, and refused whole pa
     'USAGE nothing',
   );
   expect(await errorOf(['cluster', 'set', '--max-block-bytes', '17MiB', '--yes', ...flagsOf(nodes())])).toBe(
-    'USAGE nothing',
+    'BAD_BLOCK_SIZE nothing',
   );
 });
