@@ -108,9 +108,11 @@ export class Liveness {
     const tops = agreedHeight(state);
     // A store below the retained range first catches up from a peer.
     const floor = Math.max(...state.nodes.map(({ s }) => s.record?.floor ?? 0));
+    // Only a store that has one of two conflicting heads may lead. Without such a store, an operator has to choose.
+    const lowest = Math.max(calm.staleStores ? floor : tops, calm.conflict ? conflictingHead(state) : 0);
     // If no quorum has the memory that counts, an operator has to act: this is not a stall.
     for (const knowledge of wellInformed(calm, expired)) {
-      for (let height = calm.staleStores ? floor : tops; height <= tops; height++) {
+      for (let height = lowest; height <= tops; height++) {
         const started = startTerm(calm, { ...expired, agreed: [...expired.agreed, ''] }, knowledge, height);
         const stuck = this.through(started, started.terms.length - 1, true);
         if (stuck !== '')
@@ -331,4 +333,13 @@ function same(x: State, y: State, p: number): boolean {
       return false;
   }
   return x.terms[p]!.a === y.terms[p]!.a && x.terms[p]!.b === y.terms[p]!.b;
+}
+
+/** The height at which the heads of two nodes are different blocks of one epoch, or 0. */
+function conflictingHead({ nodes }: State): number {
+  const heads = nodes.flatMap(({ s }) => s.record ?? []);
+  const conflicting = heads.find((a) =>
+    heads.some((b) => a.head === b.head && a.headEpoch === b.headEpoch && a.headHash !== b.headHash),
+  );
+  return conflicting?.head ?? 0;
 }

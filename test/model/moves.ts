@@ -682,7 +682,7 @@ export class Next {
         m.renewable = effect.end.code === 'RENEW';
         if (
           !ORDINARY_ENDS.has(effect.end.code) &&
-          !(effect.end.code === 'BEHIND' && this.cfg.window > 0) &&
+          !(effect.end.code === 'BEHIND' && (this.cfg.window > 0 || this.cfg.conflict)) &&
           !(effect.end.code === 'CHOICE_OVERTAKEN' && this.cfg.conflict)
         )
           this.violate(`term ${p + 1} ends with ${effect.end.code}: ${effect.end.reason}`);
