@@ -36,7 +36,7 @@ test('16 nodes → refused by init, by a first start and by resize, and 15 work'
   await initialise(nodes(15));
   const add = ['cluster', 'resize', '--add', `r16=${last.url}`, '--yes', ...flagsOf(nodes(15))];
   expect(await errorOf(add)).toBe('USAGE nothing');
-  expect(await client(last).dbsize()).toBe(0);
+  expect(await client(last).keys('*')).toEqual(['seq:start:reports']);
 });
 
 test('an address that the nodes cannot record → refused by init', async () => {
