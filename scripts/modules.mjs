@@ -108,7 +108,7 @@ export const DEPENDENCIES = {
 
   // Programs above: the local cluster, the screen, the commands, and what the package offers to other programs.
   lab: 'core/change core/fleet core/inspect/view core/nodes core/read core/sequencer-api core/submit',
-  tui: 'core/fleet core/inspect core/inspect/view core/nodes',
+  tui: 'core/fleet core/inspect core/inspect/stream core/inspect/view core/nodes',
   commands: `
     adapters/backup adapters/bundle adapters/http-server adapters/log cli/cluster cli/codes cli/command cli/compose
     cli/compose/open-cluster.ts cli/config cli/deploy cli/output cli/present cli/run cli/start cli/stream cli/submit
@@ -131,11 +131,12 @@ export const PUBLIC_FILES = {
   'core/read': 'divergence offline orphans peer-archives tail tail-archive tail-peer tail-recovered',
   'core/inspect': `
     doctor/doctor doctor/doctor-finding doctor/doctor-lanes doctor/doctor-memory doctor/doctor-registry
-    history/event-log history/history history/timeline report/check report/check-read report/status report/wait
-    stream/chunks stream/matrix stream/matrix-diff stream/strays stream/stream-findings stream/verify survey/fleet
+    history/event-log history/history history/incidents history/timeline report/check report/check-read report/status
+    report/wait stream/chunks stream/matrix stream/matrix-diff stream/runs
+    stream/strays stream/stream-findings stream/verify survey/fleet
     survey/fleet-report survey/hanging survey/other-lanes survey/overview survey/reader survey/scope
     survey/scoped-report survey/survey survey/whole trace/trace view/check-answer view/cluster-view
-    view/findings/cordon view/findings/facts
+    view/findings/cordon view/findings/facts view/planner/freeze-notice
     view/findings/quorum view/findings/registry view/findings/remedies view/findings/topic view/fleet-facts
     view/freeze view/inspect view/model view/nodes/epochs view/nodes/forks view/nodes/in-flight view/nodes/leader-view
     view/nodes/no-answer view/nodes/pending-text view/nodes/reach-command view/nodes/restart-safety

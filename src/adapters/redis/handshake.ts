@@ -50,7 +50,8 @@ function refusePassword(error: unknown, password: string, file: string | undefin
         : `WRONGPASS the password file is empty: ${file}`;
   if (hasCode(error, 'WRONGPASS') && /^\s|\s$|[\r\n]/.test(password))
     error.message =
-      'WRONGPASS the password begins or ends with spaces, a carriage return (CR) or a byte-order mark, or has several lines' +
+      'WRONGPASS the password begins or ends with spaces, a carriage return (CR) or a byte-order mark, ' +
+      'or has several lines' +
       (file === undefined ? '' : `: ${file}`);
   throw error;
 }

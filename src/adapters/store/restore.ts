@@ -56,8 +56,8 @@ export interface Restoring {
 }
 
 /**
- * Root gives the store to the user in whose directory it is. Throws STORE_NOT_EMPTY (76), what `LaneStores.open` throws,
- * and what the source throws.
+ * Root gives the store to the user in whose directory it is. Throws STORE_NOT_EMPTY (76), what `LaneStores.open`
+ * throws, and what the source throws.
  */
 export async function restoreStore(dir: string, restoring: Restoring): Promise<void> {
   createStoreDirectory(dir);

@@ -27,7 +27,7 @@ export interface ArchiveOptions {
   onClose: (close: () => Promise<void> | void) => void;
   signal?: AbortSignal;
   machine?: Machine | undefined;
-  /** If given, a store or backup without the lane is skipped instead of being an error. A group holds only its lanes. */
+  /** If given, a store or backup without the lane is skipped, because a group holds only its own lanes. */
   onLaneAbsent?: ((source: string) => void) | undefined;
 }
 

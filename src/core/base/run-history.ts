@@ -1,16 +1,11 @@
 // What a store remembers of the settings with which it was run. It has no secret and no command line. Pure.
+import type { FormerId } from '../ports/former-id.js';
 
 /**
  * The settings that are not at their default, by flag name, as the text of their SEQ_* variable. `child` is `apply` or
  * `exec` when there is a child process. One-time flags, the store and the nodes are left out.
  */
 export type GivenSettings = Readonly<Record<string, string>>;
-
-/** An id under which the store was run until this time. */
-export interface FormerId {
-  id: string;
-  untilMs: number;
-}
 
 export interface RunHistory {
   settings: GivenSettings;

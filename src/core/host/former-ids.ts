@@ -1,6 +1,6 @@
 // Deletes the heartbeats that this store's sequencer has left in a lane under an earlier id, such as an old host name.
 // The nodes would remember them for a day, and every report would miss a standby that does not exist.
-import type { FormerId } from '../base/run-history.js';
+import type { FormerId } from '../ports/former-id.js';
 import { pause } from '../base/pause.js';
 import { forgetCall } from '../fleet/processes.js';
 import { BY_PROCESS } from '../format/heartbeat/process-lane.js';

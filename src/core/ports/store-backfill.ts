@@ -47,7 +47,8 @@ export class BlockPending extends SeqError {
   ) {
     super({
       code: 'BLOCK_PENDING',
-      message: `block ${height} is not in ${where} yet${firstHeight ? `; the first block there is ${firstHeight}` : ''}`,
+      message:
+        `block ${height} is not in ${where} yet` + (firstHeight ? `; the first block there is ${firstHeight}` : ''),
       why: 'the store is new, and its sequencer has not finished copying the older blocks',
       changed: 'nothing',
       retryable: true,

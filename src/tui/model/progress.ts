@@ -1,5 +1,5 @@
-// For how long a lane has committed nothing, although it should. An idle lane of a fleet makes no blocks, so the renewal
-// of a healthy leader's lease counts as progress too. Pure.
+// For how long a lane has committed nothing, although it should. An idle lane of a fleet makes no blocks, so the
+// renewal of a healthy leader's lease counts as progress too. Pure.
 import type { LaneRow } from '../../core/inspect/survey/overview.js';
 
 export interface Progress {

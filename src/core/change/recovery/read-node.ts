@@ -1,5 +1,5 @@
-// Reads the nodes' streams for a recovery, and verifies them entry by entry. A node that does not answer proves nothing.
-// A damaged stream is never kept, but its intact blocks count as far down as their hashes link.
+// Reads the nodes' streams for a recovery, and verifies them entry by entry. A node that does not answer proves
+// nothing. A damaged stream is never kept, but its intact blocks count as far down as their hashes link.
 import type { Clock, NodePort } from '../../ports/ports.js';
 import type { ProgressCounter } from '../../text/progress.js';
 import { bounded } from '../../nodes/ask-all.js';

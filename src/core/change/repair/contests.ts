@@ -54,7 +54,8 @@ export function resolveContests(evidence: RepairEvidence, chosen: readonly Chose
       continue;
     }
     for (const copy of copies.filter((one) => one.hash !== hash)) {
-      const why = `it holds block ${copy.hash.slice(0, 8)} at height ${height}, but block ${hash.slice(0, 8)} was chosen`;
+      const why =
+        `it holds block ${copy.hash.slice(0, 8)} at height ${height}, ` + `but block ${hash.slice(0, 8)} was chosen`;
       for (const { id, view } of nodes.filter((node) => copy.nodes.includes(node.id))) {
         if (!isOpen) resolution.replaced.set(id, { height, why });
         if (kind === 'conflict' && view?.head === height) resolution.rivals.add(id);

@@ -1,6 +1,6 @@
 // The summary of a sequencer's settings, as the nodes keep it (docs/PROTOCOL.md section 2). It is apart from the
 // heartbeat, so that a renewal does not carry it and so that it outlives the process. It has no secret. Pure.
-import type { FormerId } from '../../base/run-history.js';
+import type { FormerId } from '../../ports/former-id.js';
 import { parseObject } from '../../net/http-answer.js';
 import { readLaunch, type Launch } from '../../errors/launch.js';
 import type { NodeCall, NodeView } from '../../protocol/types.js';

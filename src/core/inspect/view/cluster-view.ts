@@ -52,8 +52,8 @@ export interface FindingDetails {
   /** The faults of which it is the complete account. It takes the place of any mention of them. */
   describes?: readonly FaultId[] | undefined;
   /**
-   * Below the line that describes this fault, a terminal replaces the finding by `text`, or by nothing. `lane` is set if
-   * the fault is in another lane.
+   * Below the line that describes this fault, a terminal replaces the finding by `text`, or by nothing. `lane` is set
+   * if the fault is in another lane.
    */
   resultOf?: { fault: FaultId; text?: string; lane?: string } | undefined;
   /** The default is that of the declaration, or else `callers` for CRIT and `margin` for the rest. */

@@ -1,0 +1,5 @@
+/** An id under which the store was run until this time. */
+export interface FormerId {
+  id: string;
+  untilMs: number;
+}
