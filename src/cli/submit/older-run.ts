@@ -40,9 +40,8 @@ export async function inheritAttempts(
       `the de-duplication window reaches back only ${duration(window.lengthMs)}. If an older release was interrupted ` +
       `while it sent the lines after line ${items}, this run may sequence some of them a second time`,
   };
-  if (isFinished) return unproven;
-  // A pipe has no size that could show whether the run had finished, so the chain has to show it.
-  if (size === null || size === undefined) {
+  // Only the chain shows whether a pipe had ended, or whether a later resume of a finished file was interrupted.
+  if (isFinished || size === null || size === undefined) {
     const laterLines = await searchLaterLines(state, chain, input);
     if (laterLines !== 'present') return laterLines === 'absent' ? { attempts: recorded } : unproven;
   } else if (!last) return { attempts: unconfirmed };
@@ -53,7 +52,7 @@ export async function inheritAttempts(
   return { attempts: unconfirmed.map(backdate) };
 }
 
-/** The run got receipts for the whole file as it first saw it. An interrupted resume leaves the same state. */
+/** The run got receipts for the whole file as it first saw it. */
 async function isFinishedFile({ items, bytes, size }: ResumeState, { source, text }: OlderRunInput): Promise<boolean> {
   if (items === 0 || size === null || size === undefined) return false;
   // A pipe that has replaced the file cannot be read twice.

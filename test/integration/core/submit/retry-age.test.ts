@@ -291,9 +291,10 @@ test.each([
   expect([await submit('a\nb\nc\nd\n'), leader.items.map((item) => item.text).join('')]).toEqual([0, 'abcd']);
 });
 
-test('submit --resume of a file that an older release had finished, beyond the window → it warns, and adds the new lines', async () => {
+test('submit --resume of a file that an older release had finished, beyond the window and the store → it warns, and adds the new lines', async () => {
   const { leader, home, args, path } = await submitAsOlderRelease('a\nb\n', 'a\nb\n');
   leader.forget(HOUR_MS);
+  leader.state = { firstHeight: leader.height + 1 };
   writeFileSync(path, 'a\nb\nc\n');
   const { code, stderr } = await runSeq(home, args);
   expect([code, leader.items.map((item) => item.text).join('')]).toEqual([0, 'abc']);
@@ -311,10 +312,12 @@ const LF = (lines: string) => CRLF(lines).replaceAll('\r', '');
 
 test.each([
   // The input, the lines with receipts and the committed ones, whether blocks can be read; the exit code, the chain, a warning.
-  ['--text', CRLF, 'ab', 'ab', true, 0, 'abc', true],
-  ['--text', CRLF, 'a', 'ab', true, 80, 'ab', false],
-  ['--text', WIDE, 'ab', 'ab', true, 0, 'abc', true],
-  ['--text', WIDE, 'a', 'ab', true, 80, 'ab', false],
+  ['--text', CRLF, 'ab', 'ab', true, 0, 'abc', false],
+  ['--text', CRLF, 'ab', 'ab', false, 0, 'abc', true],
+  ['--text, resumed once', CRLF, 'a', 'ab', true, 80, 'ab', false],
+  ['--text', CRLF, 'a', 'ab', false, 80, 'ab', false],
+  ['--text', WIDE, 'ab', 'ab', true, 0, 'abc', false],
+  ['--text', WIDE, 'a', 'ab', false, 80, 'ab', false],
   ['a pipe', LF, 'ab', 'ab', true, 0, 'abc', false],
   ['a pipe', LF, '', '', true, 0, 'abc', false],
   ['a pipe', LF, 'a', 'ab', true, 80, 'ab', false],
@@ -335,7 +338,7 @@ test.each([
   const statePath = join(folder, readdirSync(folder)[0]!);
   const state = JSON.parse(readFileSync(statePath, 'utf8'));
   await submit(committed);
-  const size = kind === 'a pipe' ? null : form(committed).length;
+  const size = kind === 'a pipe' ? null : form(kind === '--text' ? committed : acknowledged).length;
   writeFileSync(statePath, JSON.stringify({ ...state, size, unconfirmed: undefined }));
   leader.forget(HOUR_MS);
   if (!isReadable) leader.state = { firstHeight: leader.height + 1 };
