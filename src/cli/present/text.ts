@@ -232,7 +232,7 @@ interface Parts<Text> {
 /** A second and a third fault matter more than fitting the screen. */
 const MIN_WARNINGS = 2;
 /** A summary gives up these lines, in this order, if its tables then fit. */
-const SPARE_FACTS = ['cluster', 'copies'];
+const SPARE_FACTS = ['cluster', 'copies', 'recent'];
 
 function people(result: AnyResult, style: TextStyle, allWarnings: readonly string[]): Parts<string[]> {
   const { wrap = whole, height = Infinity } = style;
