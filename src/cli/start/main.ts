@@ -10,7 +10,7 @@ import { noteDefaulted, noteDescriptors } from '../support/process/environment.j
 import { toSeqError } from '../support/terminal/failure.js';
 import { anyThreadHangs } from '../support/process/hung-threads.js';
 import { listenForSignals, passCtrlCToShell } from '../support/process/interrupt.js';
-import { flushed, ReaderGone, watchStreams, writeErr, writeOut } from '../support/terminal/output.js';
+import { closeLogFiles, flushed, ReaderGone, watchStreams, writeErr, writeOut } from '../support/terminal/output.js';
 import { envelope } from '../present/envelope.js';
 import { renderError } from '../present/error-text.js';
 import { terminalWrap } from '../support/terminal/terminal-wrap.js';
@@ -37,13 +37,17 @@ export async function main({ argv, root, defaulted = [], descriptors = [], end }
   noteDefaulted(defaulted);
   noteDescriptors(descriptors);
   watchStreams();
-  listenForSignals(end);
+  listenForSignals((code) => {
+    closeLogFiles();
+    end(code);
+  });
   try {
     await start(argv, root);
   } catch (thrown) {
     await report(thrown, argv);
   }
   await flushed();
+  closeLogFiles();
   passCtrlCToShell();
   return !anyThreadHangs();
 }

@@ -1,5 +1,6 @@
 // Where output goes. One writer for stdout handles closed pipes (quiet end) and full disks (74). Everything else goes
 // to stderr.
+import { closeSync, fstatSync } from 'node:fs';
 import { advice } from '../../../core/errors/steps.js';
 import { SeqError } from '../../../core/errors/errors.js';
 
@@ -16,6 +17,8 @@ let failure: Error | undefined;
 let abandoned = false;
 /** stdout is the log of a process that goes on without a reader. */
 let isLog = false;
+/** The descriptors, of stdout and stderr, that are regular files of such a process. */
+let logFiles: number[] = [];
 /** stdout belongs to a command that this process runs. */
 let isLent = false;
 const waiters = new Set<(error: Error) => void>();
@@ -52,6 +55,21 @@ export function watchStreams(): void {
 /** From here on stdout is a log: a reader that goes away ends nothing. */
 export function stdoutIsLog(): void {
   isLog = true;
+  logFiles = [1, 2].filter((fd) => fstatSync(fd).isFile());
+}
+
+/**
+ * Call it immediately before the process ends. At exit Node calls fstat on each standard descriptor that is still open,
+ * which blocks while the mount of that file hangs.
+ */
+export function closeLogFiles(): void {
+  for (const fd of logFiles.splice(0)) {
+    try {
+      closeSync(fd);
+    } catch {
+      // The descriptor is released even if close reports an earlier write error.
+    }
+  }
 }
 
 /** From here on, what would go to stdout goes to stderr. */
