@@ -28,7 +28,7 @@ import { auditChange } from '../../core/nodes/records/audit-record.js';
 import type { LaneAccess } from '../../core/nodes/discovery/find-lane.js';
 import type { OpenCluster } from '../../core/nodes/discovery/found-cluster.js';
 import { describeRosterStore, type RosterReading } from '../../core/nodes/records/roster-heartbeats.js';
-import { EMPTY_ROSTER, openForks } from '../../core/protocol/roster.js';
+import { EMPTY_ROSTER, isOn, openForks } from '../../core/protocol/roster.js';
 
 export default class StoreForget extends ChangeCommand<'store.forget'> {
   static override summary = 'Stop automatic recovery and backfills from waiting for a permanently lost store';
@@ -36,14 +36,15 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
     'Automatic recovery waits for every store on its list, the roster. Use this command when a store ' +
       'will never be used again, and delete the store if it still exists. The command warns if the store may have ' +
       'the only copy of some blocks.',
-    'A new store that lacks older blocks also stops waiting for this one, with or without automatic recovery. ' +
+    'With or without automatic recovery, its stopped sequencer no longer counts as a standby, so the nodes hold ' +
+      'no extra blocks for it. A new store that lacks older blocks also stops waiting for this one. ' +
       'Its readers then get BLOCK_TRIMMED instead of BLOCK_PENDING. It still copies the blocks if they appear again.',
     'Do not start a sequencer on a forgotten store again. If it starts first after a power cut, and ' +
       "that store's own copy of the roster lists none of the remaining stores, it can recover an " +
       'outdated chain and cause a fork. The command warns about such stores. See docs/RECOVERY.md.',
     'STORE is a store id, or a sequencer id, which selects the stores of that sequencer that are not ' +
-      'in use. --dry-run without STORE lists the roster, and the sequencers that a backfill waits for. ' +
-      'A process that is drained with seq lane drain ' +
+      'in use. --dry-run without STORE lists the roster, or without automatic recovery the stopped sequencers. ' +
+      'It also names those that a backfill waits for. A process that is drained with seq lane drain ' +
       'leaves the roster by itself.',
   ].join('\n');
   static override examples = [
@@ -86,6 +87,7 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
       const effect = [
         ...(gone.length > 0 ? ['automatic recovery will no longer wait for this store'] : []),
         ...(lost.length > 0 ? ['readers of blocks that only this store has will get BLOCK_TRIMMED'] : []),
+        ...(unregistered.length > 0 ? [`the nodes will no longer hold blocks for ${namesText(unregistered)}`] : []),
         ...warnings,
       ].map((line) => `  ${line}`);
       await this.confirmed({ level: 'disruptive', what, effect }, flags);
@@ -101,6 +103,7 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
       warnings.push(...(await auditChange({ ...this.changeOptions(flags, cluster), ...at }, record)));
     }
     const awaited = names.length > 0 ? [] : [...new Set(lanes.flatMap((lane) => lane.awaited))];
+    const stopped = names.length > 0 || isOn(seen.roster) ? [] : [...new Set(lanes.flatMap((lane) => lane.expected))];
     const stores: Data<'store.forget'>['stores'] = [...seen.roster.stores].map(([id, { name, host, dir }]) => {
       const post = seen.posts.find((one) => one.id === id && one.isLive);
       const running = post?.joined ? 'running' : 'joining';
@@ -117,9 +120,10 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
       data: { dryRun, forgets: ids, stores },
       facts: [
         [dryRun ? 'would forget' : 'forgot', ids.join(', ') || 'no store'],
+        ...(stopped.length > 0 ? [['stopped sequencers', stopped.join(', ')] as [string, string]] : []),
         ...(awaited.length > 0 ? [['a backfill waits for', awaited.join(', ')] as [string, string]] : []),
       ],
-      tables: [{ columns, rows: [...stores] }],
+      tables: stores.length > 0 ? [{ columns, rows: [...stores] }] : [],
       warnings: [...(refusal ? [refusal.message] : []), ...warnings],
       next: refusal?.steps ?? (dryRun && ids.length > 0 ? apply : [seq('status')]),
     };

@@ -1,10 +1,10 @@
-// Tells backfills that the store of a stopped sequencer is lost (docs/DISK.md, "A sequencer that joins"). The
+// Tells backfills and leaders that a stopped sequencer's store is lost (docs/RECOVERY.md, "Forgetting a store"). The
 // declaration is a final record in each lane, so it needs no roster, and ends when that sequencer runs again.
 import { mapConcurrently } from '../base/concurrency.js';
 import { EXIT, SeqError } from '../errors/errors.js';
 import { advice, seq } from '../errors/steps.js';
 import { LANES_AT_ONCE } from './lanes-held.js';
-import { FINAL_RECORD_TTL_MS, forgottenRecord } from '../format/heartbeat/final-record.js';
+import { FINAL_RECORD_TTL_MS, forgottenRecord, isForgotten } from '../format/heartbeat/final-record.js';
 import { factOf, isOrder } from '../format/heartbeat/presence.js';
 import { askAll } from '../nodes/ask-all.js';
 import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from '../nodes/discovery/find-lane.js';
@@ -18,6 +18,8 @@ export interface LaneSequencers {
   running: string[];
   /** Those that the nodes list, or that were declared lost already. */
   stopped: string[];
+  /** Those of `stopped` that were not declared lost. */
+  expected: string[];
   /** Those that the backfill of a running sequencer waits for. */
   awaited: string[];
 }
@@ -38,7 +40,9 @@ export function readSequencers(access: LaneAccess, lanes: readonly string[]): Pr
       [...new Set(ids)].filter((id) => !running.includes(id) && !isOrder({ id }));
     const listed = views.flatMap(({ absent = [], forgotten = [] }) => [...absent, ...forgotten].map(({ id }) => id));
     const awaited = heartbeats.flatMap((one) => factOf(one, 'backfillAwaits') ?? []);
-    return { found, running, stopped: notRunning(listed), awaited: notRunning(awaited) };
+    const stopped = notRunning(listed);
+    const expected = stopped.filter((id) => !isForgotten(views, id));
+    return { found, running, stopped, expected, awaited: notRunning(awaited) };
   });
 }
 
@@ -58,7 +62,7 @@ export async function declareLost(access: LaneAccess, lost: readonly LostSequenc
     code: 'OUTCOME_UNKNOWN',
     exit: EXIT.outcomeUnknown,
     message: `no quorum of the nodes has recorded the loss in ${namesText([...new Set(missed.flat())])}`,
-    why: 'a backfill that does not learn of the loss keeps telling its readers to retry',
+    why: 'until they learn of the loss, leaders hold blocks for the store, and backfills wait for it',
     changed: 'unknown',
     next: [seq('status'), advice('then run the same command again')],
     retryable: true,

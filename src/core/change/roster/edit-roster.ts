@@ -218,7 +218,7 @@ export interface ForgottenStores {
   registered: (Seat & { id: string })[];
   /** The ids of the sequencers that have no absent store on it. */
   unregistered: string[];
-  /** Where a backfill may be waiting for one of them. */
+  /** Where a backfill or a leader may be waiting for one of them. */
   lost: LostSequencer[];
 }
 
@@ -244,7 +244,10 @@ export function selectStores(
   );
   if (!hasRoster && seen.trouble === '' && unknown !== undefined) throw notStopped(unknown, lanes);
   const registered = others.length === 0 && names.length > 0 ? [] : requireAbsent(seen, others);
-  return { registered, unregistered, lost: lostOf([...unregistered, ...registered.map(({ name }) => name)]) };
+  // The record names a sequencer, so it would also end the holding of blocks for another store of that sequencer.
+  const remaining = [...seen.roster.stores].filter(([id]) => !registered.some((one) => one.id === id));
+  const storeless = registered.map(({ name }) => name).filter((id) => !remaining.some(([, { name }]) => name === id));
+  return { registered, unregistered, lost: lostOf([...unregistered, ...storeless]) };
 }
 
 /** Scripts rely on this code for every name that a cluster without automatic recovery refuses. */

@@ -3,6 +3,7 @@
 // counts are over the members of the cluster's configuration (membership.ts). A node without an answer has a row and
 // counts as lost. It never counts as a "no", or as empty. docs/PROTOCOL.md sections 1, 7, 8 and 9.
 import { groupBy } from '../../base/group-by.js';
+import { isForgotten } from '../../format/heartbeat/final-record.js';
 import { levelOf } from '../../format/versions/level.js';
 import { summariesIn } from '../../format/node-records/settings-summary.js';
 import { releasesOf } from '../../format/versions/skew.js';
@@ -164,6 +165,14 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     producer,
     newer: answers.filter(({ view }) => view.newer).map(({ id }) => id),
     retired: answers.filter(({ view }) => isOfRemovedLane(view)).map(({ id }) => id),
+    forgotten: absent
+      .map(({ id }) => id)
+      .filter((id) =>
+        isForgotten(
+          own.map((a) => a.view),
+          id,
+        ),
+      ),
     start,
     copied: copiedNodes(probes, facts.cluster),
     otherLeader: otherLeaderOf({ strangers, members: probes }, facts.cluster, leader?.id ?? ''),

@@ -1,5 +1,6 @@
 // What a sequencer knows of the other stores of its lane, from their heartbeats, and which blocks therefore have a
 // second copy (I20, docs/PROTOCOL.md section 6). A store whose height is unknown counts as empty. Pure.
+import { isForgotten } from '../../format/heartbeat/final-record.js';
 import { factOf, isOrder, runsManyLanes } from '../../format/heartbeat/presence.js';
 import type { Height, NodeView, Presence } from '../../protocol/types.js';
 
@@ -57,7 +58,9 @@ export class OtherStores {
       if (id === this.ownId || isOrder({ id })) continue;
       const before = this.known.get(id);
       const listedBy = views.filter((view) => idsOf(view).includes(id)).map(incarnationOf);
-      if (listedBy.length > 0) this.known.set(id, { store: storeIn(views, id, before?.store, nowMs), listedBy });
+      const hasHeartbeat = views.some(({ sequencers }) => sequencers.some((one) => one.id === id));
+      if (!hasHeartbeat && isForgotten(views, id)) this.known.delete(id);
+      else if (listedBy.length > 0) this.known.set(id, { store: storeIn(views, id, before?.store, nowMs), listedBy });
       else if (before !== undefined) {
         // A node that was restarted has lost its list, which does not mean that the sequencer has left.
         const wasRemoved = views.some((view) => before.listedBy.includes(incarnationOf(view)));

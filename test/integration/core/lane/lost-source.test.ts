@@ -43,6 +43,7 @@ test.each([
   await eventually(async () => {
     const listing = await cluster.command(['store', 'forget', '--dry-run', '--lane', 't', '-o', 'table']);
     expect(listing).toMatch(/waits for: +a\b/);
+    expect(listing).toMatch(/stopped sequencers: +a\b/);
   });
   await eventually(async () =>
     expect(await json('store', 'forget', 'a', '--yes', '--lane', 't')).toMatchObject({
@@ -54,6 +55,7 @@ test.each([
   await eventually(async () => {
     const status = await cluster.command(['status', '--lane', 't', '-o', 'table']).catch((error) => error.stdout);
     expect(status).toContain(`b only from block ${HELD_AT}`);
+    expect(status).not.toContain('no sequencer can take over');
   });
 
   gate.lowest = 1;

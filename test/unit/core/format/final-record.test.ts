@@ -6,6 +6,8 @@ import {
   isForgotten,
   withEndedAsAbsent,
 } from '../../../../src/core/format/heartbeat/final-record.js';
+import { presenceRecord } from '../../../../src/core/format/heartbeat/presence.js';
+import { OtherStores } from '../../../../src/core/lane/copies/other-stores.js';
 import type { NodeView } from '../../../../src/core/protocol/types.js';
 
 const NOW_MS = 10 * DAY_MS;
@@ -33,4 +35,15 @@ test.each([
 ])('another node has a heartbeat %d ms after the declaration → it counts: %s', (afterMs, counts) => {
   const other = viewOf({ absent: [{ id: 'a', seenAtMs: NOW_MS + afterMs }] });
   expect(isForgotten([declared([]), other], 'a')).toBe(counts);
+});
+
+test('a leader expects no copy from a store that was declared lost, until its sequencer runs again', () => {
+  const absent = [{ id: 'a', seenAtMs: NOW_MS - 5000 }];
+  const identity = { id: 'a', pid: 1, version: '', url: '', configDigest: '' };
+  const heartbeat = { ...presenceRecord({ ...identity, role: 'follower', height: 0, facts: {} }), pttlMs: 3000 };
+  const others = new OtherStores('leader');
+  const statesAfter = (...views: NodeView[]) => (others.learn(views), others.all.map(({ state }) => state));
+  expect(statesAfter(viewOf({ absent }))).toEqual(['stopped']);
+  expect([statesAfter(declared(absent), viewOf({ absent })), others.stoppedText()]).toEqual([[], '']);
+  expect(statesAfter(declared(absent), viewOf({ sequencers: [heartbeat] }))).toEqual(['following']);
 });

@@ -30,6 +30,8 @@ export type Facts = Omit<ClusterView, keyof Diagnosis> & {
   copied: readonly CopiedNode[];
   /** Members whose data was retired because the lane was removed. */
   retired: string[];
+  /** Absent sequencers whose stores `seq store forget` has declared lost on the nodes, which needs no roster. */
+  forgotten?: readonly string[];
   start: StartFacts;
 };
 

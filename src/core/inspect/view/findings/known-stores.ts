@@ -1,4 +1,4 @@
-// What the roster says about sequencers that do not run: where their stores are, and which were retired. Pure.
+// What is known about sequencers that do not run: where their stores are, and which were retired. Pure.
 import { isOn, type Roster } from '../../../protocol/roster.js';
 import type { SummarizeOptions } from '../cluster-view.js';
 import { verb } from '../text/words.js';
@@ -12,9 +12,11 @@ export function rosterOf({ autoRecover }: Facts, { roster, sharedRoster }: Summa
 
 /**
  * Leaves out the sequencers whose stores were forgotten, because nobody expects them back. The roster keeps no name for
- * a forgotten store, so they are recognised by having no store on it.
+ * a forgotten store, so they are recognised by having no store on it. Without a roster, the nodes have a record.
  */
-export function withoutRetired(facts: Facts, options: SummarizeOptions): Facts {
+export function withoutRetired(all: Facts, options: SummarizeOptions): Facts {
+  const { forgotten = [] } = all;
+  const facts = forgotten.length > 0 ? { ...all, absent: all.absent.filter(({ id }) => !forgotten.includes(id)) } : all;
   const roster = rosterOf(facts, options);
   if (roster === undefined || roster.gone.size === 0) return facts;
   const names = new Set([...roster.stores.values()].map(({ name }) => name));

@@ -134,8 +134,7 @@ const FINDINGS = {
       todo: [
         'start another sequencer with `seq run`',
         'run `seq status -o wide` to see why a sequencer is not ready',
-        'if the standby was retired on purpose, the finding clears after a day, or, with automatic recovery, after ' +
-          '`seq store forget ID`',
+        'if the standby was retired on purpose, the finding clears after a day, or after `seq store forget ID`',
       ],
     },
   },

@@ -154,19 +154,22 @@ interface Said extends SummarizeOptions {
   sequencers: Presence[];
   /** How long ago, in ms, each of these was last seen. */
   absent?: Record<string, number>;
+  /** How long ago, in ms, the store of each of these was declared lost. */
+  forgotten?: Record<string, number>;
   /** What is left of each node's lock; -1: it never expires. */
   locks?: readonly number[];
 }
 const said = (sequencers: Presence[], more: Omit<Said, 'sequencers'> = {}): Said => ({ sequencers, ...more });
 
 /** The same words, with what the sequencers say and how long the locks last. */
-function shown(words: string, { sequencers, absent = {}, locks = [], ...options }: Said): ClusterView {
+function shown(words: string, { sequencers, absent = {}, forgotten = {}, locks = [], ...options }: Said): ClusterView {
   const probes = words.split(' ').map(node);
   probes.forEach((probe, at) => {
     if (probe.reply.outcome !== 'accepted') return;
     const view = probe.reply.value;
     view.sequencers = sequencers;
     view.absent = Object.entries(absent).map(([id, ago]) => ({ id, seenAtMs: view.timeMs - ago }));
+    view.forgotten = Object.entries(forgotten).map(([id, ago]) => ({ id, atMs: view.timeMs - ago }));
     if (view.lock !== null && locks[at] !== undefined) view.lock.pttlMs = locks[at];
   });
   return summarize(probes, options);
@@ -248,6 +251,9 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     // who would take over?
     ['x9@3 x9@3 x9@3', said([leads]), 'OK OK restart=yes'],
     ['x9@3 x9@3 x9@3', said([leads], { absent: { 'seq-b': 42_000 } }), 'WARN NO_STANDBY restart=yes'],
+    ['x9@3 x9@3 x9@3', said([leads], { absent: { 'seq-b': 42_000 }, forgotten: { 'seq-b': 9000 } }), 'OK OK restart=yes'],
+    ['x9@3 x9@3 x9@3', said([leads], { absent: { 'seq-b': 9000 }, forgotten: { 'seq-b': 42_000 } }), 'WARN NO_STANDBY restart=yes'],
+    ['x9@3 x9@3 x9@3', said([leads], { absent: { 'seq-b': 42_000, 'seq-c': 42_000 }, forgotten: { 'seq-b': 9000 } }), 'WARN NO_STANDBY restart=yes'],
     ['x9@3 x9@3 x9@3', said([leads, announced('seq-b', 'follower', { pttlMs: 400 })]), 'WARN NO_STANDBY restart=yes'],
     ['x9@3 x9@3 x9@3', said([leads, announced('seq-b', 'follower', { extra: { ready: 'no', why: 'its store is 90 blocks behind' } })]), 'WARN NO_STANDBY restart=yes'],
     ['x9@3 x9@3 x9@3', said([leads, announced('seq-b', 'stopping')]), 'WARN NO_STANDBY restart=yes'],
