@@ -14,7 +14,10 @@ interface Sources {
   bounded?: boolean | undefined;
 }
 
-const BY_KEEP = { why: 'this sequencer runs with --keep, so it does not retain older blocks' };
+const BY_KEEP = { why: 'this sequencer runs with --keep, and has deleted the older blocks or never copied them' };
+const BY_SUSPENSION = {
+  why: 'the older blocks were never copied into this store; its backfill resumes if a source with them appears',
+};
 
 /** The lowest block that the store and the backup give together. */
 export async function lowestBacked({ store, backup }: Sources): Promise<Height> {
@@ -39,13 +42,10 @@ export async function* olderBlocks(sources: Sources, from: Height): AsyncGenerat
   const where = "this sequencer's store";
   if (from < lowest && from >= expected)
     throw state?.awaitsSource ? new BlockAwaitsSource(from, lowest, where) : new BlockPending(from, where, lowest);
-  if (from < lowest)
-    throw new BlockTrimmed(
-      from,
-      Math.min(lowest, expected),
-      `${where}${backup ? ' or backup' : ''}`,
-      bounded ? BY_KEEP : undefined,
-    );
+  if (from < lowest) {
+    const explanation = state?.isSuspended && from >= state.target ? BY_SUSPENSION : bounded ? BY_KEEP : undefined;
+    throw new BlockTrimmed(from, Math.min(lowest, expected), `${where}${backup ? ' or backup' : ''}`, explanation);
+  }
   yield* backup!.read(from, first - 1);
 }
 

@@ -404,3 +404,12 @@ test.each([true, false])('BLOCK_TRIMMED names --keep only if the sequencer has i
   const why = (bounded ? expect : expect.not).stringContaining('--keep');
   await expect(read).rejects.toMatchObject({ code: 'BLOCK_TRIMMED', why });
 });
+
+test.each([
+  [3, 'its backfill resumes'],
+  [2, '--keep'],
+])('block %d, with --keep and a suspended backfill down to block 3 → the reason has "%s"', async (height, why) => {
+  const backfill = { state: { target: 3, isSuspended: true } } as MemoryStore['backfill'];
+  const read = olderBlocks({ store: { first: () => 9, header: () => undefined, backfill }, bounded: true }, height);
+  await expect(read.next()).rejects.toMatchObject({ code: 'BLOCK_TRIMMED', why: expect.stringContaining(why) });
+});
