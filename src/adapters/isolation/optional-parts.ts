@@ -1,5 +1,6 @@
 // Everything outside the store and the nodes that `seq run` waits for (docs/GUARANTEES.md, "Optional parts"). Each
 // kind of part has an I/O process of its own, and every call is timed, so that the heartbeat can name a part.
+import { isIP } from 'node:net';
 import { targetFailed, type BackupTarget } from '../../core/backup/target.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { advice } from '../../core/errors/steps.js';
@@ -62,14 +63,17 @@ export class OptionalParts {
 
   readonly readSecretBytes = async (path: string): Promise<Buffer> => (await this.readSecret(path)).bytes!;
 
-  readonly lookUp: LookUp = (host) =>
-    this.remote<SystemCalls>({
+  readonly lookUp: LookUp = async (host) => {
+    const family = isIP(host);
+    if (family !== 0) return [{ address: host, family }];
+    return this.remote<SystemCalls>({
       process: this.processes.names,
       service: 'system',
       part: `the DNS lookup of ${host}`,
       hasFallback: true,
       timeoutMs: NETWORK_TIMEOUT_MS,
     })('lookUp', host);
+  };
 
   /** For a log on stdout. A write has no timeout, because the log drops lines while it waits. */
   readonly logOutput = {
@@ -78,7 +82,10 @@ export class OptionalParts {
       return (bytes) =>
         this.processes.log.call({ service: 'system', method: 'writeStdout', args: [bytes] }) as Promise<number>;
     },
-    beginWrite: (): EndCall => this.health.begin('the log'),
+    beginWrite: (): ((error?: NodeJS.ErrnoException | null) => void) => {
+      const end = this.health.begin('the log');
+      return (error) => end(error ? describeFailure(error) : undefined);
+    },
   };
 
   snapshotDisk(): SnapshotDisk {
@@ -127,9 +134,9 @@ export class OptionalParts {
     };
   }
 
-  /** It reads the AWS profile and the CA bundle. */
+  /** It reads the AWS profile. Only for an https endpoint, it also reads the CA bundle and connects. */
   s3Certificates(): Promise<CertificateSource[]> {
-    const options = { process: this.processes.backup, part: "the check of the bucket's certificate" };
+    const options = { process: this.processes.backup, part: 'the check of the S3 settings' };
     return this.remote<BackupCalls>({ ...options, service: 'backup', timeoutMs: NETWORK_TIMEOUT_MS })('s3Certificates');
   }
 
@@ -182,10 +189,15 @@ export class OptionalParts {
       return value;
     } catch (thrown) {
       const error = thrown as NodeJS.ErrnoException;
-      end(isFailure(error) ? (error.code ?? error.message) : undefined);
+      end(isFailure(error) ? describeFailure(error) : undefined);
       throw error;
     }
   }
+}
+
+/** NoResponse has the code of a timeout even if the I/O process has ended. */
+function describeFailure(error: NodeJS.ErrnoException): string {
+  return error instanceof NoResponse ? error.message : (error.code ?? error.message);
 }
 
 function snapshotsUnavailable(cause: NoResponse): SeqError {

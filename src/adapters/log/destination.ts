@@ -23,8 +23,8 @@ type WriteFile = (bytes: Buffer) => Promise<number>;
 export interface LogOutput {
   /** Called if the log goes where a write may block. */
   openFile(fd: number): WriteFile;
-  /** Returns a function for the end of the write, which gets the reason of a failure. */
-  beginWrite(): (failure?: string) => void;
+  /** Returns a function for the end of the write, which gets its error. */
+  beginWrite(): (error?: NodeJS.ErrnoException | null) => void;
 }
 
 const OWN_THREAD: LogOutput = {
@@ -115,7 +115,7 @@ class FileDestination implements LogDestination {
   private put(bytes: Buffer, at: number, lines: number): void {
     const end = this.output.beginWrite();
     const onWritten = (error: NodeJS.ErrnoException | null, written = 0): void => {
-      end(error?.code);
+      end(error);
       if (!error && at + written < bytes.length) return this.put(bytes, at + written, lines);
       if (error) this.leaveOut(lines);
       this.broken = error ? this.broken || at > 0 : false;
@@ -158,7 +158,7 @@ class StreamDestination implements LogDestination {
     }
     const end = this.output.beginWrite();
     this.stream.write(line, (error?: NodeJS.ErrnoException | null) => {
-      end(error?.code);
+      end(error);
       if (error) this.lost += 1;
       else if (this.untold > 0 && this.stream.writableLength <= MOST_WAITING_BYTES / 2) this.tell();
     });

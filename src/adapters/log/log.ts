@@ -55,7 +55,7 @@ export async function openLog(options: LogOptions): Promise<SeqLog> {
   const logLoss = (left: number): void =>
     write({
       level: 'warn',
-      message: `${left} log ${left === 1 ? 'line was' : 'lines were'} dropped because the log reader was too slow`,
+      message: `${left} log ${left === 1 ? 'line was' : 'lines were'} dropped because the log was blocked or failed`,
       fields: { code: 'LOG_LINES_LOST', lost: left },
     });
   const out = options.destination ? null : openDestination(options.fd ?? 1, logLoss, options.output);

@@ -180,7 +180,7 @@ export const DATA = {
     todo: ['use a directory on a local disk; a new store is filled from the nodes and other sequencers'],
   },
   LOG_LINES_LOST: {
-    meaning: 'Log lines were dropped, because the log output was blocked and its buffer filled up.',
+    meaning: 'Log lines were dropped, because the log output failed, or was blocked until its buffer filled up.',
     causes: [
       'the program that reads the log stalled',
       'the terminal was paused with Ctrl-S',
