@@ -7,7 +7,7 @@ import { SeqError } from '../../core/errors/errors.js';
 import { asDryRun } from '../../core/errors/given-step.js';
 import type { GivenStep } from '../../core/errors/steps.js';
 import { LANES_AT_ONCE } from '../../core/fleet/lanes-held.js';
-import { countText } from '../../core/text/names-text.js';
+import { countText, namesText } from '../../core/text/names-text.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import {
   changedLanesResult,
@@ -60,11 +60,12 @@ export async function changeEachLane(
   const { routineReason } = change;
   if (request.dryRun) return plannedLanesResult(lanes.result(planned, routineReason), planned, digest, request.command);
 
-  const plans = planned.flatMap(({ plan }) => plan ?? []);
+  const plans = planned.flatMap(({ name, plan }) => (plan ? { name, ...plan } : []));
   if (plans.length > 0)
     await request.confirm({
       level: request.hasDigest || plans.some(({ needsDigest }) => needsDigest) ? 'decides-data' : 'disruptive',
       what: `${change.verb} ${countText(plans.length, 'lane')}`,
+      scope: `${countText(plans.length, 'lane')} (${namesText(plans.map(({ name }) => name))})`,
       effect: plannedLanesLines(planned, digest),
       digest,
       ...(change.whyDigest !== undefined && { whyDigest: change.whyDigest }),
@@ -90,7 +91,7 @@ async function applyPlans(
   const done = await mapConcurrently(tried, LANES_AT_ONCE, async ({ name, plan: confirmed }) => {
     lanes.signal.throwIfAborted();
     const hooks: LaneHooks = {
-      confirm: async (plan) => requireConfirmed(plan, confirmed, request.command),
+      confirm: async (plan) => requireConfirmed(name, plan, confirmed, request.command),
       changing: () => request.changing(state),
       step: (doing) => request.step(`${finished} of ${tried.length} lanes are finished; ${name}: ${doing}`),
     };
@@ -103,6 +104,7 @@ async function applyPlans(
 }
 
 function requireConfirmed(
+  lane: string,
   plan: LanePlanSummary | undefined,
   confirmed: LanePlanSummary | undefined,
   command: GivenStep,
@@ -110,7 +112,7 @@ function requireConfirmed(
   if (plan !== undefined && confirmed !== undefined && plan.digest === confirmed.digest) return;
   throw new SeqError({
     code: 'PLAN_STALE',
-    message: 'the lane changed after the plan was made, so it was left as it is',
+    message: `lane ${lane} changed after the plan was made, so it was left as it is`,
     why: 'a plan is valid only for the state that it was made from',
     changed: 'nothing',
     next: [asDryRun(command)],

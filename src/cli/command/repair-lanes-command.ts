@@ -1,6 +1,6 @@
 // `--lanes` of `seq repair`, `repair plan` and `repair apply`. Each lane is planned and repaired as `--lane` would.
 import type { RepairEvidence } from '../../core/change/repair/evidence.js';
-import type { RepairPlan, RepairWish } from '../../core/change/repair/plan.js';
+import type { RepairPlan } from '../../core/change/repair/plan.js';
 import { applyRepair, isDamageLeft, plannedRepair } from '../../core/change/repair/repair.js';
 import { steadyDigest } from '../../core/change/repair/steady-digest.js';
 import { EXIT } from '../../core/errors/errors.js';
@@ -49,11 +49,10 @@ export abstract class RepairLanesCommand<K extends Kind> extends RepairCommand<K
   }
 
   private async planLane(lane: Cluster, flags: RepairFlags, command: GivenStep): Promise<LaneResult> {
-    const options = this.evidenceOptions(lane, flags);
-    const { plan, evidence } = await plannedRepair(options);
+    const { plan, evidence } = await plannedRepair(this.evidenceOptions(lane, flags));
     return {
       ...planResult(plan, forOneLane(command, lane.identity.lane)),
-      plan: summarizeRepair(plan, evidence, options),
+      plan: summarizeRepair(plan, evidence),
       isRoutine: plan.steps.length === 0 && !isDamageLeft(plan),
     };
   }
@@ -69,7 +68,7 @@ export abstract class RepairLanesCommand<K extends Kind> extends RepairCommand<K
       ...options,
       // Other lanes may have been changed.
       unchanged: () => undefined,
-      confirm: (plan, evidence) => hooks.confirm(summarizeRepair(plan, evidence, options)),
+      confirm: (plan, evidence) => hooks.confirm(summarizeRepair(plan, evidence)),
     });
     const result = repairedResult(repaired, false, forOneLane(command, lane.identity.lane));
     if (repaired.done !== null) return { ...result, changed: 'some' };
@@ -78,12 +77,12 @@ export abstract class RepairLanesCommand<K extends Kind> extends RepairCommand<K
 }
 
 /** Undefined if the plan has no step that anybody could take now. */
-function summarizeRepair(plan: RepairPlan, evidence: RepairEvidence, wish: RepairWish): LanePlanSummary | undefined {
+function summarizeRepair(plan: RepairPlan, evidence: RepairEvidence): LanePlanSummary | undefined {
   const { steps, obstacles, hand, copiesOnly } = plan;
   if (steps.length <= obstacles.length || hand.by === 'nobody') return undefined;
   return {
     text: steps.map(({ node, kind }) => `${kind} ${node}`).join(', '),
-    digest: steadyDigest(plan, evidence, wish),
+    digest: steadyDigest(plan, evidence),
     needsDigest: !copiesOnly,
   };
 }

@@ -25,6 +25,8 @@ export interface Change {
   digest?: string;
   /** For 'decides-data': why --yes does not confirm it. */
   whyDigest?: string;
+  /** For 'decides-data': what the plan covers, for the error about another plan's digest. */
+  scope?: string;
   /** The safety rule that the change breaks, and the flag that says "I know". */
   against?: { rule: string; flag: string; given: boolean };
 }
@@ -61,7 +63,9 @@ export async function confirmChange(change: Change, asking: Asking): Promise<voi
     if (fits(asking.confirm, digest)) return;
     throw new SeqError({
       code: 'PLAN_STALE',
-      message: `--confirm ${asking.confirm} does not match the digest of the current plan (${digest.slice(0, TYPED)})`,
+      message:
+        `--confirm ${asking.confirm} does not match the digest of the current plan (${digest.slice(0, TYPED)})` +
+        (change.scope === undefined ? '' : `, which covers ${change.scope}`),
       why: 'the cluster has changed since that plan was made, or the digest is mistyped',
       changed: 'nothing',
       next: [asDryRun(unconfirmed(asking.command))],

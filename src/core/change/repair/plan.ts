@@ -540,7 +540,7 @@ function handOf(evidence: RepairEvidence, trusted: readonly EvidenceNode[], step
  * With a leader, heights move on by themselves. Then the digest depends on who leads, on every node's incarnation and
  * on what is wrong with it. Without a leader it depends on everything that every node shows.
  */
-function digestOf(evidence: RepairEvidence, plan: Omit<RepairPlan, 'digest'>): string {
+export function digestOf(evidence: RepairEvidence, plan: Omit<RepairPlan, 'digest'>): string {
   const leads = plan.hand.by === 'leader';
   const nodes = evidence.nodes.map((node) => [
     node.id,

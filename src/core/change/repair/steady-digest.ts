@@ -1,15 +1,15 @@
 // The part of a lane's plan that the digest of a fleet covers. Pure.
 import type { RepairEvidence } from './evidence.js';
-import { planRepair, type RepairPlan, type RepairWish } from './plan.js';
+import { digestOf, type RepairPlan } from './plan.js';
 
 /**
- * The digest that the plan has while no node lags behind the leader, or undefined if it then has no steps. Under load,
- * nodes fall behind and catch up all the time, and the leader backfills them whether or not anybody confirms that.
+ * The plan's digest without what a running fleet changes by itself, or undefined if no step then remains. A fleet moves
+ * its lanes between leaders. Under load, nodes fall behind all the time, and the leader backfills them unasked.
  */
-export function steadyDigest(plan: RepairPlan, evidence: RepairEvidence, wish: RepairWish): string | undefined {
-  const lagging = plan.hand.by === 'leader' ? plan.steps.filter(({ kind }) => kind === 'backfill') : [];
-  if (lagging.length === plan.steps.length) return undefined;
-  if (lagging.length === 0) return plan.digest;
-  const nodes = evidence.nodes.map((one) => (lagging.some(({ node }) => node === one.id) ? { ...one, lacks: 0 } : one));
-  return planRepair({ ...evidence, nodes }, wish).digest;
+export function steadyDigest(plan: RepairPlan, evidence: RepairEvidence): string | undefined {
+  const { hand } = plan;
+  const steps = plan.steps.filter(({ kind }) => hand.by !== 'leader' || kind !== 'backfill');
+  if (steps.length === 0) return undefined;
+  if (hand.by !== 'leader') return plan.digest;
+  return digestOf(evidence, { ...plan, steps, hand: { ...hand, leader: { ...hand.leader, owner: '', epoch: 0 } } });
 }

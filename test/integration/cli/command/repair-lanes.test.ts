@@ -110,6 +110,7 @@ describe.each([
     await corruptBlock(clients[0]!, 't-3', 4);
     expect((await json(`repair --lanes t-* --confirm ${digest}`)).error).toMatchObject({
       code: 'PLAN_STALE',
+      message: expect.stringContaining('t-3'),
       changed: 'nothing',
     });
   });
