@@ -4,6 +4,7 @@ import { repairedResult } from '../../../src/cli/present/stream/repair.js';
 import { askReplacement } from '../../../src/core/change/membership/readmit-damaged.js';
 import { applyRepair, plannedRepair } from '../../../src/core/change/repair/repair.js';
 import { given } from '../../../src/core/errors/steps.js';
+import { blockHash } from '../../../src/core/format/chain/block.js';
 import { verifyStreams } from '../../../src/core/inspect/stream/verify.js';
 import { MemoryNode } from '../../support/memory/memory-node.js';
 import { IDENTITY, seededRandom, VirtualCluster } from '../../support/memory/virtual-cluster.js';
@@ -130,6 +131,27 @@ describe.each([false, true])('with a leader: %s', (leads) => {
     if (!leads) expect(site.seen).toEqual({ uncopied: new Set(), rebuilding: 1 });
   });
 });
+
+describe.each([false, true])('a second valid block of one epoch, with a leader: %s', (leads) => {
+  test.each([
+    ['its successor does not link to it', 8, false, ['replace'], []],
+    ...(leads ? [] : [
+      ['the node has recorded another head', HEAD, false, ['replace'], []],
+      ['the node has recorded it as its head', HEAD, true, [], ['conflict']],
+    ] as const),
+  ] as const)('%s', async (_, at, isRecorded, steps, undecidable) => {
+    const site = await damaged([[], [], []], leads);
+    const { entries, record } = site.servers[1]!.state;
+    const forged = { ...entries.at(at)!, timestamp: entries.at(at)!.timestamp + 1 };
+    entries.splice(at, 1, { ...forged, hash: blockHash(forged) });
+    if (isRecorded) Object.assign(record!, { headHash: blockHash(forged) });
+    const { plan } = await site.settle(plannedRepair(site.command()));
+    expect([plan.steps.map(({ kind }) => kind), plan.undecidable.map((one) => one.class)]).toEqual([steps, undecidable]);
+    if (isRecorded) return expect(site.repair()).rejects.toMatchObject({ code: 'CHOICE_NEEDED' });
+    await site.repair();
+    await site.expectClean();
+  });
+}); // prettier-ignore
 
 test.each(['entries', 'record'])(
   'a resting leader has not noticed that a node lost its %s → one repair',
