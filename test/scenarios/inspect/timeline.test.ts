@@ -87,6 +87,21 @@ test('a lost node is recorded once, and the records survive a rolling restart of
   expect(world.cluster.servers.map(({ state }) => state.events.length)).toEqual([5, 5, 5]);
 });
 
+test('the record of a re-admission says whether the server had restarted', async () => {
+  const { world } = await twoSequencers();
+  const [r1, r2, r3] = world.cluster.servers;
+  r1!.restart('none');
+  await world.clock.advance(3000);
+  r2!.state.entries.length = 0;
+  await world.clock.advance(3000);
+  expect(
+    readEventRecords(r3!.state.events, IDENTITY.cluster).filter(({ phase }) => phase === 'readmitted'),
+  ).toMatchObject([
+    { node: 'r1', message: expect.stringContaining('had restarted') },
+    { node: 'r2', message: expect.stringContaining('without a restart') },
+  ]);
+});
+
 test('the next leader ends a finding that its predecessor began', async () => {
   const { world, a } = await twoSequencers();
   await world.cut(['r3']);

@@ -29,7 +29,7 @@ export interface EventRecord {
   /** The finding was there at the sequencer's first look, so it may have begun earlier. New in 0.7.0. */
   wasOngoing?: true;
   severity: Verdict;
-  /** The reason of a finding that began, or what a restart has changed. */
+  /** The reason of a finding that began, what a restart has changed, or, since 0.9.0, the cause of a re-admission. */
   message: string;
   /** The length of the finding's first statement, with which `message` begins. New in 0.8.0. */
   headlineLength?: number | undefined;

@@ -1,5 +1,6 @@
 // Evaluates one lane by the rules of `seq status`, and writes the changes to the lane's event log. The leader records
 // new findings. While there is no leader, every sequencer does, and readers drop the duplicates.
+import { serverOf } from '../../protocol/types.js';
 import { quorumOf } from '../../timings/config.js';
 import type { EventLoopDelays, LoadApi } from '../../ports/load.js';
 import type { Clock, SequencerStatus } from '../../ports/ports.js';
@@ -43,7 +44,8 @@ export class EventRecorder {
   private readonly tracker: FindingTracker;
   private readonly evidence: EndEvidence;
   /** Of each node, when it was last seen admitted. A re-admission changes the incarnation. */
-  private readonly incarnations = new Map<string, string>();
+  /** Each node, as it was last seen with a vote. */
+  private readonly admitted = new Map<string, { incarnation: string; runId: string }>();
   /** The nodes' time minus the monotonic clock. It dates the events while no quorum responds. */
   private clockOffsetMs: number;
   private links: LinkWatch | undefined;
@@ -178,10 +180,12 @@ export class EventRecorder {
   private takeReadmissions(probes: readonly NodeProbe[], at: number): Change[] {
     return probes.flatMap(({ id: node, reply }): Change[] => {
       if (reply.outcome !== 'accepted' || reply.value.admission !== 'admitted') return [];
-      const { incarnation } = reply.value;
-      const before = this.incarnations.get(node) ?? incarnation;
-      this.incarnations.set(node, incarnation);
-      return before === incarnation ? [] : [{ at, phase: 'readmitted', code: '', node, severity: 'OK', message: '' }];
+      const { incarnation, runId } = reply.value;
+      const before = this.admitted.get(node);
+      this.admitted.set(node, { incarnation, runId });
+      if (before === undefined || before.incarnation === incarnation) return [];
+      const message = readmissionCause(serverOf(before.runId), serverOf(runId));
+      return [{ at, phase: 'readmitted', code: '', node, severity: 'OK', message }];
     });
   }
 
@@ -233,4 +237,10 @@ function findingsOf(view: ClusterView, id: string): SampledFinding[] {
         return { code, node, severity: 'WARN', message: `${headline} (${note})`, headlineLength: headline.length };
       }),
   ];
+}
+
+/** Empty if the server does not report its run id. */
+function readmissionCause(runIdBefore: string, runId: string): string {
+  if (runIdBefore === '' || runId === '') return '';
+  return runIdBefore === runId ? 'a repair or a loss of data, without a restart' : 'it had restarted or was replaced';
 }

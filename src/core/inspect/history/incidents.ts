@@ -59,6 +59,8 @@ const MAX_FAILOVER_MS = 60_000;
 const SAME_INCIDENT_MS = 10_000;
 const MAX_CAUSE_LENGTH = 100;
 const MAX_INCIDENTS = 20;
+/** Releases before 0.9.0 record no cause. */
+const UNKNOWN_READMISSION_CAUSE = 'after a restart, a loss of data or a repair';
 
 export function fleetTimesOf({ sequencers, absent }: ClusterView, nowMs: number): FleetTimes | undefined {
   if (![...sequencers, ...absent].some(({ lanes }) => lanes === 'many')) return undefined;
@@ -129,7 +131,7 @@ function recordedEvents({ lane, events }: LaneRecords): Period[] {
     const { phase, severity, code, node, at } = record;
     const common = { endedAtMs: at, isMaxDuration: false, lanes: lane === null ? [] : [lane], code, subject: node };
     if (phase === 'readmitted')
-      return { ...common, kind: 'readmission', fromMs: null, cause: 'it had restarted or lost its data' };
+      return { ...common, kind: 'readmission', fromMs: null, cause: record.message || UNKNOWN_READMISSION_CAUSE };
     const began = open.get(findingKey(record));
     if (phase === 'began' && severity === 'CRIT' && code !== 'NO_LEADER') open.set(findingKey(record), began ?? record);
     if (phase !== 'ended' || began === undefined) return [];

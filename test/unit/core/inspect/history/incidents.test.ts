@@ -41,7 +41,7 @@ const finding = (code: string, from: number, to: number, more = {}) => [
   event('began', code, from, more),
   event('ended', code, to),
 ];
-const readmitted = (at: number) => event('readmitted', '', at, { node: 'r3' });
+const readmitted = (at: number, message = '') => event('readmitted', '', at, { node: 'r3', message });
 const lane = (terms: TermRecord[], events: EventRecord[] = []): LaneRecords => ({
   lane: '',
   terms: [start('a', 1, null), ...terms],
@@ -68,7 +68,8 @@ test.each<[string, LaneRecords[], string | undefined]>([
   ['a renewal', [lane([end('RENEW', 1880), start('a', 1880, 1879)])], undefined],
   ['a slow restart of the only sequencer', [lane([end('SIGTERM', 1850), start('a', 1880, 1850)])], 'commits stopped for 30.0 s, 2 min ago (a: shutdown (SIGTERM))'],
   ['a recovery, with its finding and re-admission', [lane([end('STOPPED', 1879), start('a', 1880, 1875, 'c.2')], [...finding('NO_QUORUM', 1876, 1881), readmitted(1881)])], 'a recovery stopped commits for 5.0 s, 2 min ago (now generation 2)'],
-  ['a node that lost its data', [lane([], [readmitted(1990)])], 'r3 was re-admitted 10 s ago (it had restarted or lost its data)'],
+  ['a re-admission with its cause', [lane([], [readmitted(1990, 'the cause')])], 'r3 was re-admitted 10 s ago (the cause)'],
+  ['a re-admission that 0.8.0 recorded', [lane([], [readmitted(1990)])], 'r3 was re-admitted 10 s ago (after a restart, a loss of data or a repair)'],
   ['that node, and a crash', [lane([CRASH], [readmitted(1881)])], `commits stopped for 5.0 s, ${CRASHED}${MORE}`],
   ['the longer of two gaps', [lane([CRASH, start('a', 1990, 1988)])], `commits stopped for 5.0 s, ${CRASHED}${MORE}`],
   ['no quorum within a term', [lane([], finding('NO_QUORUM', 1877, 1880))], 'NO_QUORUM for 3.0 s, 2 min ago (headline)'],
