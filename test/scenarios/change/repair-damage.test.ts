@@ -1,6 +1,6 @@
 // `seq repair` on streams with damage that the servers cannot see (docs/PROTOCOL.md section 8), in virtual time.
 import { describe, expect, test } from 'vitest';
-import { repairedResult } from '../../../src/cli/present/stream/repair.js';
+import { planResult, repairedResult } from '../../../src/cli/present/stream/repair.js';
 import { askReplacement } from '../../../src/core/change/membership/readmit-damaged.js';
 import { applyRepair, plannedRepair } from '../../../src/core/change/repair/repair.js';
 import { given } from '../../../src/core/errors/steps.js';
@@ -207,6 +207,24 @@ test('two damaged heads → NO_QUORUM; after a sequencer has started → repaire
   await site.until(() => site.leader() !== undefined, 5000);
   expect((await site.repair()).exit).toBeUndefined();
   await site.expectClean();
+});
+
+test('two damaged heads → the plan names their height, and does not blame the intact node', async () => {
+  const site = await damaged([[HEAD], [HEAD], []]);
+  const { height } = site.servers[2]!.state.entries.at(HEAD)!;
+  const { data } = planResult((await site.settle(plannedRepair(site.command()))).plan, given('repair'));
+  expect(data.undecidable).toMatchObject(['r1', 'r2'].map((node) => ({ node, height })));
+  expect(data.steps).toMatchObject([{ node: 'r3', kind: 'settle' }]);
+  expect(data.reason).not.toContain('r3 needs');
+});
+
+test('a lost block does not hide other damage', async () => {
+  const site = await damaged([[8, 12], [8], [8]]); // prettier-ignore
+  const { entries } = site.servers[0]!.state;
+  expect((await site.repair()).data.undecidable).toMatchObject([
+    { node: '', height: entries[8]!.height },
+    { node: 'r1', height: entries[12]!.height },
+  ]);
 });
 
 test('one node is out and another has a damaged head → NO_QUORUM', async () => {

@@ -45,10 +45,9 @@ function judgeStreams(plan: RepairPlan, apply: readonly NextStep[]): Assessment 
   if (conflict !== undefined) return { verdict: 'CRIT', reason: conflict.why, reasonCode: 'CONFLICT', next };
   const open = undecidable.map(({ why }) => why);
   if (steps.length > 0) {
-    const nodes = [...new Set(steps.map((step) => step.node))];
-    const cause = findings.filter((one) => one.nodes.some((id) => nodes.includes(id))).slice(0, 1);
+    const cause = findings.filter((one) => steps.some(({ node }) => one.nodes.includes(node))).slice(0, 1);
     const causes = (obstacles.length > 0 ? obstacles : cause).map(({ reason }) => reason);
-    const reason = [`${nodes.join(', ')} ${verb(nodes, 'needs', 'need')} repair`, ...causes, ...open].join('; ');
+    const reason = [neededText(plan), ...causes, ...open].join('; ');
     return { verdict: 'WARN', reason, reasonCode: 'REPAIR_NEEDED', next };
   }
   if (open.length === 0) return ok(`nothing to repair; all nodes agree up to height ${goal.height}`);
@@ -56,6 +55,13 @@ function judgeStreams(plan: RepairPlan, apply: readonly NextStep[]): Assessment 
     return { verdict: 'WARN', reason: open.join('; '), reasonCode: 'UNDECIDABLE', next };
   const reason = ['nothing to repair on the nodes that could be read', ...open].join('; ');
   return { verdict: 'UNKNOWN', reason, reasonCode: 'UNDECIDABLE', next };
+}
+
+/** A node that only takes part in a `settle` has nothing wrong with it. */
+function neededText({ steps, goal }: RepairPlan): string {
+  const nodes = steps.flatMap(({ node, kind }) => (kind === 'settle' ? [] : node));
+  if (nodes.length === 0) return `block ${goal.height} must be written to a quorum again`;
+  return `${nodes.join(', ')} ${verb(nodes, 'needs', 'need')} repair`;
 }
 
 export function planLines(plan: RepairPlan): string[] {

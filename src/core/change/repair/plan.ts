@@ -148,7 +148,9 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
     findings: streamFindings(view).filter(({ code }) => code !== 'CONFLICT' || view.conflicts.every(isConfirmed)),
     standstill: saidByAll(view),
   };
-  return { digest: digestOf(evidence, plan), ...plan };
+  // Released digests cover the first height of a withheld rebuild, and not the height of the damage.
+  const hashed = undecidable.map((one) => (one.class === 'outnumbered' ? { ...one, height: floor.height + 1 } : one));
+  return { digest: digestOf(evidence, { ...plan, undecidable: hashed }), ...plan };
 }
 
 /** Divides the steps into those that are safe now and those that are not. `open`: what is already undecidable. */
@@ -177,13 +179,19 @@ function possibleSteps(
   const none = { copies: [], stores: [] };
   const withheld = blocked.flatMap(({ node, cause, why }): Undecidable[] => {
     const step = steps.find((one) => one.node === node)!;
-    const blockedStep = { ...none, node, height: step.from, why: `${node} needs a rebuild (${step.why}), but ${why}` };
-    if (cause === 'lost-block') return [];
-    if (cause === 'last-copy') return [{ ...blockedStep, class: 'missing', next: SUPPLY_BLOCK }];
+    // The lost block has an entry of its own.
+    const damage = evidence.nodes.find(({ id }) => id === node)!.damage.find(({ height }) => height !== lost?.height);
+    if (cause === 'lost-block' && damage === undefined) return [];
+    const reason =
+      cause === 'lost-block'
+        ? `(height ${damage!.height}: ${damage!.why}), which is impossible without block ${lost!.height}`
+        : `(${step.why}), but ${why}`;
+    const blockedStep = { ...none, node, height: damage?.height ?? null, why: `${node} needs a rebuild ${reason}` };
+    if (cause !== 'no-quorum') return [{ ...blockedStep, class: 'missing', next: SUPPLY_BLOCK }];
     return [{ ...blockedStep, class: 'outnumbered', next: stepsToQuorum(evidence, node, open) }];
   });
   if (lost !== null)
-    withheld.push({
+    withheld.unshift({
       ...none,
       node: '',
       height: lost.height,
