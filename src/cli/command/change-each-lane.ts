@@ -71,7 +71,12 @@ export async function changeEachLane(
       ...(change.whyDigest !== undefined && { whyDigest: change.whyDigest }),
     });
   const done = await applyPlans(planned, lanes, change, request);
-  return changedLanesResult(lanes.result(done, routineReason), plans.length > 0 ? digest : undefined, change);
+  return changedLanesResult(
+    lanes.result(done, routineReason),
+    plans.length > 0 ? digest : undefined,
+    change,
+    request.command,
+  );
 }
 
 /** A lane with a fault and no plan is tried too, so that it fails with the error that `--lane` would give. */

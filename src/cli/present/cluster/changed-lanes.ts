@@ -1,8 +1,9 @@
 // The plans of a change for the lanes of `--lanes`, and its outcome. Pure.
 import { groupBy } from '../../../core/base/group-by.js';
 import { EXIT, type ExitCode } from '../../../core/errors/errors.js';
-import { withFlags } from '../../../core/errors/given-step.js';
+import { asDryRun, withFlags } from '../../../core/errors/given-step.js';
 import type { GivenStep, NextStep } from '../../../core/errors/steps.js';
+import { countsText } from '../../../core/inspect/survey/whole.js';
 import { countText, namesText } from '../../../core/text/names-text.js';
 import type { Fact, ResultOf } from '../result.js';
 import type { LaneAnswer } from './each-lane.js';
@@ -55,20 +56,27 @@ export function plannedLanesResult(
   };
 }
 
-/** `digest`: of the plans that were confirmed, if there were any. */
+/** `digest`: of the plans that were confirmed, if there were any. `command`: the change, without its confirmation. */
 export function changedLanesResult(
   result: LanesResult,
   digest: string | undefined,
   { partialExit, afterwards }: ChangeEnding,
+  command: GivenStep,
 ): LanesResult {
-  const { lanes } = result.data;
+  const { lanes, counts } = result.data;
   const changed = lanes.filter((lane) => lane.changed === 'some').length;
-  const failed = lanes.filter(({ exit }) => exit !== EXIT.ok).length;
+  const failed = lanes.filter(({ exit }) => exit !== EXIT.ok);
   const facts: Fact[] = [
     ['changed', changed, ['changed', countText(changed, 'lane')]],
-    ['failed', failed, failed === 0 ? null : ['failed', countText(failed, 'lane')]],
+    ['failed', failed.length, failed.length === 0 ? null : ['failed', countText(failed.length, 'lane')]],
   ];
   const shown = { ...result, data: { ...result.data, digest }, facts };
+  // The lane with the worst verdict may have needed no change, for example if it only lacks a leader.
+  const [first] = failed;
+  if (first !== undefined) {
+    shown.verdict = { ...result.verdict!, reason: `${countsText(counts)}; ${first.name}: ${first.reason}` };
+    shown.next = failed.length === 1 ? first.next : [asDryRun(command), ...first.next];
+  }
   if (changed === 0) return shown;
   if (result.exit !== EXIT.ok) return { ...shown, exit: partialExit };
   return { ...shown, next: [...(result.next ?? []), ...afterwards] };

@@ -65,16 +65,18 @@ function unwrapped(error: SeqError): SeqError {
 }
 
 /** The command that shows how far an interrupted command got. The backup commands have no cluster to look at. */
-function stateCommand(command: string): NextStep[] {
+function stateCommand({ command, changed }: Progress): NextStep[] {
   const [topic] = command.split(' ');
   if (topic === 'backup' || topic === 'status') return [];
+  // `seq status` does not see damage below the head.
+  if (topic === 'repair' && changed !== 'nothing') return [seq('repair plan')];
   return [seq(topic === 'lab' ? 'lab status' : 'status')];
 }
 
 export function toSeqError(thrown: unknown, progress: Progress): SeqError {
   if (thrown instanceof SeqError || looksLikeSeqError(thrown)) return unwrapped(thrown);
   const doing = progress.step || 'starting';
-  const look = stateCommand(progress.command);
+  const look = stateCommand(progress);
   if (thrown instanceof Interrupted) {
     return new SeqError({
       code: 'INTERRUPTED',
