@@ -9,7 +9,7 @@ import type { Cluster } from '../compose/open-cluster.js';
 import type { Kind } from '../output/outputs.js';
 import type { LanePlanSummary } from '../present/cluster/each-lane.js';
 import type { KindedResult } from '../present/result.js';
-import { planResult, repairedResult } from '../present/stream/repair.js';
+import { planResult, repairedResult, stepLegend, withDamageCode } from '../present/stream/repair.js';
 import { lanesFlagExcluding, type OutputFormat } from '../support/flags/flags.js';
 import { givenCommand } from '../support/terminal/confirm.js';
 import { changeEachLane, type ChangeRequest, type LaneChange, type LaneHooks } from './change-each-lane.js';
@@ -72,7 +72,7 @@ export abstract class RepairLanesCommand<K extends Kind> extends RepairCommand<K
     });
     const result = repairedResult(repaired, false, forOneLane(command, lane.identity.lane));
     if (repaired.done !== null) return { ...result, changed: 'some' };
-    return { ...result, isRoutine: !isDamageLeft(repaired.plan) };
+    return { ...withDamageCode(result, repaired.plan), isRoutine: !isDamageLeft(repaired.plan) };
   }
 }
 
@@ -82,6 +82,8 @@ function summarizeRepair(plan: RepairPlan, evidence: RepairEvidence): LanePlanSu
   if (steps.length <= obstacles.length || hand.by === 'nobody') return undefined;
   return {
     text: steps.map(({ node, kind }) => `${kind} ${node}`).join(', '),
+    reasons: steps.map(({ node, why }) => `${node}: ${why}`),
+    legend: stepLegend(plan),
     digest: steadyDigest(plan, evidence),
     needsDigest: !copiesOnly,
   };

@@ -17,14 +17,23 @@ export interface ChangeEnding {
   afterwards: readonly NextStep[];
 }
 
-/** What the operator reads before confirming. Lanes with the same steps share a line. */
+/** What the operator reads before confirming. Lanes with the same steps share a line, and the first gives its reasons. */
 export function plannedLanesLines(lanes: readonly LaneAnswer[], digest: string): string[] {
-  const textOf = ({ plan, isRoutine, reasonCode }: LaneAnswer): string =>
-    plan?.text ?? (isRoutine ? 'nothing to do' : `cannot be changed now (${reasonCode})`);
-  const lines = [...groupBy(lanes, textOf)].map(
-    ([text, alike]) => `  ${namesText(alike.map(({ name }) => name))}: ${text}`,
-  );
-  return [...lines, `plan digest: ${digestText(digest)}`];
+  const textOf = ({ plan, isRoutine }: LaneAnswer): string =>
+    plan?.text ?? (isRoutine ? 'nothing to do' : 'cannot be changed now');
+  const lines = [...groupBy(lanes, textOf)].flatMap(([text, alike]) => {
+    const { name, plan, isRoutine, reason } = alike[0]!;
+    const reasons = plan?.reasons ?? (plan || isRoutine ? [] : [reason]);
+    return [
+      `  ${namesText(alike.map(({ name }) => name))}: ${text}`,
+      ...reasons.map((why) => `    ${alike.length > 1 ? `in ${name}, ` : ''}${why}`),
+    ];
+  });
+  return [...lines, ...legendOf(lanes), `plan digest: ${digestText(digest)}`];
+}
+
+function legendOf(lanes: readonly LaneAnswer[]): string[] {
+  return [...new Set(lanes.flatMap(({ plan }) => plan?.legend ?? []))];
 }
 
 /** `command` carries the plans out. The steps of each lane, with its own digest, stay in its entry. */
@@ -50,7 +59,12 @@ export function plannedLanesResult(
     facts: [['digest', digest, ['plan digest', digestText(digest)]]],
     tables: [
       ...(result.tables ?? []),
-      { audience: 'people', columns: [{ key: 'lanes', prose: true }, { key: 'steps' }], rows: steps },
+      {
+        audience: 'people',
+        columns: [{ key: 'lanes', prose: true }, { key: 'steps' }],
+        rows: steps,
+        legend: legendOf(planned),
+      },
     ],
     next: isCovered ? next : [withFlags(command, { confirm: digest.slice(0, 8) }), ...others],
   };

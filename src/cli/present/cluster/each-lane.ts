@@ -16,6 +16,10 @@ import type { Result, ResultOf, Table } from '../result.js';
 export interface LanePlanSummary {
   /** In words that lanes with the same steps share. */
   text: string;
+  /** Why this lane needs them. */
+  reasons?: readonly string[];
+  /** What the words in `text` mean. */
+  legend?: readonly string[];
   /** Absent: the leader takes these steps by itself, so they come and go under load. */
   digest: string | undefined;
   /** --yes does not confirm it. */

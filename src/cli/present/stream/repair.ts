@@ -23,7 +23,7 @@ const STEP_MEANINGS: Record<RepairStep['kind'], string> = {
   readmit: 'copy the blocks to a node that has no vote, and give it its vote back',
 };
 
-function stepLegend({ steps }: RepairPlan): string[] {
+export function stepLegend({ steps }: RepairPlan): string[] {
   return [...new Set(steps.map(({ kind }) => kind))].map((kind) => `${kind} = ${STEP_MEANINGS[kind]}`);
 }
 
@@ -55,6 +55,12 @@ function judgeStreams(plan: RepairPlan, apply: readonly NextStep[]): Assessment 
     return { verdict: 'WARN', reason: open.join('; '), reasonCode: 'UNDECIDABLE', next };
   const reason = ['nothing to repair on the nodes that could be read', ...open].join('; ');
   return { verdict: 'UNKNOWN', reason, reasonCode: 'UNDECIDABLE', next };
+}
+
+/** The code of the damage, where the verdict has that of a missing leader, which does not hinder a repair. */
+export function withDamageCode(result: ResultOf<'repair'>, plan: RepairPlan): ResultOf<'repair'> {
+  if (result.verdict?.reasonCode !== 'NO_LEADER' || !isDamageLeft(plan)) return result;
+  return { ...result, verdict: { ...result.verdict, reasonCode: judgeStreams(plan, []).reasonCode } };
 }
 
 /** A node that only takes part in a `settle` has nothing wrong with it. */

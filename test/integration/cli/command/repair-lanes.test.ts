@@ -142,7 +142,9 @@ describe.each([
     const done = await json(`repair --lanes t-* --confirm ${(await json('repair plan --lanes t-*')).digest}`);
     expect(changed(done)).toEqual(expect.arrayContaining(['t-3', 't-5']));
     expect(done.code).toBe(1);
-    expect(done.lanes.filter(({ exit }: { exit: number }) => exit !== 0)).toMatchObject([{ name: 't-4' }]);
+    expect(done.lanes.filter(({ exit }: { exit: number }) => exit !== 0)).toMatchObject([
+      { name: 't-4', reasonCode: 'UNDECIDABLE' },
+    ]);
   });
 
   test("--store gives the lost block, although a group's store lacks some of the lanes", async () => {

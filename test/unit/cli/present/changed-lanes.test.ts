@@ -1,6 +1,6 @@
 // What a change of many lanes prints before and after it runs.
 import { expect, test } from 'vitest';
-import { changedLanesResult } from '../../../../src/cli/present/cluster/changed-lanes.js';
+import { changedLanesResult, plannedLanesLines } from '../../../../src/cli/present/cluster/changed-lanes.js';
 import { eachLaneResult, type LaneAnswer } from '../../../../src/cli/present/cluster/each-lane.js';
 import { Interrupted } from '../../../../src/cli/support/process/interrupt.js';
 import { toSeqError } from '../../../../src/cli/support/terminal/failure.js';
@@ -24,7 +24,21 @@ test.each([
   expect(result).toMatchObject({ exit: EXIT.no, verdict: { verdict: 'CRIT', reason: expect.stringContaining('reason of c') }, next });
 }); // prettier-ignore
 
+test('the prompt has the reasons of the steps, one legend, and why a lane cannot be changed', () => {
+  const plan = { text: 'replace r1', reasons: ['r1: a hole'], legend: ['replace = …'], digest: '', needsDigest: true };
+  expect(
+    plannedLanesLines([LEADERLESS, lane('b', { plan }), lane('c', { plan }), lane('d', {})], '').slice(0, -1),
+  ).toEqual([
+    '  a: nothing to do',
+    '  b, c: replace r1',
+    '    in b, r1: a hole',
+    '  d: cannot be changed now',
+    '    reason of d',
+    'replace = …',
+  ]);
+});
+
 test('an interrupted repair → the next step reads whole streams', () => {
   const progress = { command: 'repair apply', step: '', changed: 'some' as const, changedNodes: [] };
-  expect(toSeqError(new Interrupted('SIGINT'), progress).steps[0]).toEqual(seq('repair plan'));
+  expect(toSeqError(new Interrupted('SIGINT', 130), progress).steps[0]).toEqual(seq('repair plan'));
 });
