@@ -191,7 +191,9 @@ function describeNode({ node, state, why, respondsAgain }: NodeEvent): string {
   // A node stays claimed while the leader retries a call that failed.
   if (state === 'claimed' && why !== '') return `a request to node ${node} failed: ${why}`;
   const stateText = NODE_STATES[state] ?? `is ${state}`;
-  return `node ${node} ${respondsAgain ? 'responds again and ' : ''}${stateText}${why && `: ${why}`}`;
+  const isDenied = state === 'refused' && why.startsWith('NOAUTH');
+  const hint = isDenied ? '; if the password has changed, reload or restart this sequencer' : '';
+  return `node ${node} ${respondsAgain ? 'responds again and ' : ''}${stateText}${why && `: ${why}`}${hint}`;
 }
 
 function describeLeaderChange({ from, to, epoch, cause, reason, height, gapMs }: LeaderChange): string {

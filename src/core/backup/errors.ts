@@ -94,7 +94,8 @@ export class BackupVanished extends SeqError {
       retryable: true,
       next: [
         advice(
-          'remount the target, and the backup resumes by itself; or start a new backup there with the command below',
+          'remount the target, and the backup resumes by itself; or start a new backup there with the command below, ' +
+            'and then restart a sequencer that runs under systemd',
         ),
         seq('backup create', target, { store: blank('DIR') }),
       ],

@@ -1,5 +1,7 @@
 // What a sequencer reports about its nodes, callers and failovers, and what the rules conclude from it.
 import { expect, test } from 'vitest';
+import { lineOf } from '../../../../src/adapters/log/lines.js';
+import { stepTexts } from '../../../../src/core/errors/step-lines.js';
 import { IDLE_LOAD } from '../../../../src/core/ports/load.js';
 import { QUIET_LINK, readLinks, type NodeLink } from '../../../../src/core/format/heartbeat/host-reports.js';
 import { LinkWatch } from '../../../../src/core/host/events/link-watch.js';
@@ -9,6 +11,8 @@ import { ERRORS } from '../../../../src/core/inspect/view/findings/errors.js';
 import type { Facts } from '../../../../src/core/inspect/view/findings/facts.js';
 import { FAILOVERS } from '../../../../src/core/inspect/view/findings/flapping.js';
 import { LINKS, locateSlowness } from '../../../../src/core/inspect/view/findings/links.js';
+import { cutOffFromLeader } from '../../../../src/core/inspect/view/findings/remedies.js';
+import { resumeBackup } from '../../../../src/core/inspect/view/findings/warnings.js';
 import type { SequencerRow } from '../../../../src/core/inspect/view/sequencers/presence.js';
 import type { NodeProbe } from '../../../../src/core/nodes/node-probe.js';
 
@@ -81,6 +85,41 @@ test.each<[string, Row, string[]]>([
 ])('the rules for %s', (_, standby, codes) => {
   const context = { facts: factsOf({}, standby), options: {}, blocker: undefined };
   expect([LINKS, ERRORS, FAILOVERS].flatMap(({ rule }) => rule!(context)).map(({ code }) => code)).toEqual(codes);
+});
+
+const UNIT = { by: 'systemd', host: 'host-b', unit: 'seq-prod' } as const;
+
+test.each<[string, object | undefined, string]>([
+  ['NOAUTH: WRONGPASS', { ...UNIT, reloads: true }, 'systemctl reload seq-prod on host-b'],
+  ['NOAUTH: WRONGPASS', UNIT, 'systemctl restart seq-prod on host-b'],
+  ['NOAUTH: WRONGPASS', undefined, 'SIGHUP'],
+  ['no answer', UNIT, 'the network from b'],
+])('one node fails the standby with %s, and its launch is %j → the step names %s', (error, launch, text) => {
+  const facts = factsOf({}, { ...link({ failures: 9, error }), summary: { launch } } as Row);
+  const [found] = LINKS.rule!({ facts, options: {}, blocker: undefined });
+  expect(stepTexts(found!.next as never)).toEqual([expect.stringContaining(text)]);
+});
+
+test.each([
+  ['NOAUTH', true],
+  ['OOM', false],
+])('a node rejects requests with %s → the log advises a reload: %s', (why, advises) => {
+  expect(lineOf({ type: 'node', node: 'r1', state: 'refused', why }).message.includes('reload')).toBe(advises);
+});
+
+test("one node rejects the leader's password → the first step is its restart", () => {
+  const nodeProblems = [{ node: 'r1', kind: 'refused', code: 'NOAUTH' }];
+  const facts = factsOf({ nodeProblems, summary: { launch: UNIT } } as never, { alive: false });
+  expect(stepTexts(cutOffFromLeader(facts, facts.nodes[0]!)!.next)[0]).toContain('systemctl restart seq-prod');
+});
+
+test.each<[string, object | undefined, string]>([
+  ['/mnt/seq', UNIT, 'systemctl restart seq-prod'],
+  ['s3://backups/seq', UNIT, 'seq backup create s3://backups/seq'],
+  ['/mnt/seq', undefined, 'as its user: seq backup create /mnt/seq'],
+])('the backup %s has vanished, and the launch is %j → the last step is %s', (backup, launch, text) => {
+  const row = { id: 'b', backupVanished: true, launch, summary: { settings: { backup } } };
+  expect(stepTexts(resumeBackup(row as never)).at(-1)).toContain(text);
 });
 
 test.each<[string, Row, number, boolean | undefined]>([

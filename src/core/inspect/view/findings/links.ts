@@ -2,10 +2,12 @@
 // of this command would miss. The harm that follows has findings of its own, so they change no verdict. Pure.
 import { advice, redisAdmin } from '../../../errors/steps.js';
 import { QUIET_LINK, REPORT_WINDOW_MS, type NodeLink } from '../../../format/heartbeat/host-reports.js';
+import { isLockedOutReason } from '../../../format/heartbeat/unready-reasons.js';
 import type { NodeRow } from '../cluster-view.js';
 import { latencyText } from '../sequencers/lane-load.js';
 import { connectionProblem } from '../nodes/leader-view.js';
 import type { SequencerRow } from '../sequencers/presence.js';
+import { giveCredentials } from '../sequencers/why-unable.js';
 import { verb } from '../text/words.js';
 import { idsOf, isSilent, list, members, type Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
@@ -51,6 +53,7 @@ const MIN_SLOW_RTT_MS = 50;
 /** Nodes of which the same sequencers report the same thing. */
 interface Group {
   nodes: NodeRow[];
+  reporting: SequencerRow[];
   reporters: string;
   worst: NodeLink;
 }
@@ -69,7 +72,7 @@ function groupReports({ sequencers }: Facts, nodes: readonly NodeRow[], counter:
     if (worst === undefined) continue;
     const reporters = list(reporting.map(({ id }) => id));
     const key = counter === 'commandPercent' ? worst.command : `${reporters} ${worst.error.replace(/\d+/g, '')}`;
-    const group = groups.get(key) ?? { nodes: [], reporters, worst };
+    const group = groups.get(key) ?? { nodes: [], reporting, reporters, worst };
     group.nodes.push(node);
     if (worst[counter] > group.worst[counter]) group.worst = worst;
     groups.set(key, group);
@@ -93,9 +96,10 @@ function unstableNodes(facts: Facts): Observation[] {
   const notices = (nodes: NodeRow[], counter: Counter, describe: (names: string, group: Group) => string) =>
     groupReports(facts, nodes, counter).map((group) => {
       const names = list(idsOf(group.nodes));
-      const step = advice(
-        `unless you have fixed the cause, check the Redis log of ${names}, and the network from ${group.reporters}`,
-      );
+      const { reporting, reporters, worst } = group;
+      const step = isLockedOutReason(worst.error)
+        ? giveCredentials(reporters, reporting)
+        : advice(`unless you have fixed the cause, check the Redis log of ${names}, and the network from ${reporters}`);
       return observed('NODE_UNSTABLE', describe(names, group), idsOf(group.nodes), [step]);
     });
   // The other nodes already have a finding that quotes the error.

@@ -5,7 +5,7 @@ import { describeNodeProblem } from '../../../format/heartbeat/node-problems.js'
 import type { NodeRow } from '../cluster-view.js';
 import { activeLeader, connectionProblem, type Leadership } from '../nodes/leader-view.js';
 import { somebodyMayLead, isHeld } from '../standstill.js';
-import { canLead } from '../sequencers/why-unable.js';
+import { canLead, giveCredentials } from '../sequencers/why-unable.js';
 import type { Facts } from './facts.js';
 import type { Intent } from './intents.js';
 import type { Observation } from './topic.js';
@@ -51,12 +51,13 @@ interface Obstruction {
 export function cutOffFromLeader(view: Leadership, node: NodeRow): Obstruction | undefined {
   const problem = connectionProblem(view, node);
   if (problem === undefined) return undefined;
-  const { id, host } = activeLeader(view)!;
+  const leader = activeLeader(view)!;
+  const { id, host } = leader;
   const where = host === '' ? id : `${id} (on ${host})`;
   const fix =
     problem.kind === 'unreachable'
       ? [advice(`check the firewall, DNS and TLS between ${where} and ${node.url}`)]
-      : [seq('explain', problem.code)];
+      : [...(problem.code === 'NOAUTH' ? [giveCredentials(id, [leader])] : []), seq('explain', problem.code)];
   const canFollow = view.sequencers.some((one) => one.id !== id && canLead(one) && !one.cordoned);
   const stepdown = canFollow ? [advice('or let another sequencer lead', seq('stepdown'))] : [];
   return { reason: describeNodeProblem(id, problem), next: [...fix, ...stepdown] };

@@ -1,5 +1,6 @@
 // Findings that do not stop the cluster but still need an operator. Pure.
 import { configStep, EVICTION_CAVEAT } from '../../../errors/config-step.js';
+import { systemctl } from '../../../errors/launch.js';
 import { groupBy } from '../../../base/group-by.js';
 import { advice, blank, essential, restartRunning, seq, type NextStep } from '../../../errors/steps.js';
 import { producerText } from '../../../protocol/producers.js';
@@ -314,7 +315,7 @@ function lateBackup(row: SequencerRow): Observation {
   };
 }
 
-function resumeBackup({
+export function resumeBackup({
   id,
   backupVanished,
   backupFailure,
@@ -327,10 +328,17 @@ function resumeBackup({
     const published = flagValue('backup', summary?.settings['backup'] ?? '');
     const target = typeof published === 'string' && /^(\/|s3:)/.test(published) ? published : blank('TARGET');
     const create = seq('backup create', target, { store: launch?.by === 'command' ? launch.store : blank('DIR') });
-    return [
+    const isBucket = typeof target === 'string' && target.startsWith('s3:');
+    // Only a start gives a new directory to a unit's user, and makes it writable in the sandbox.
+    const unit = launch?.by === 'systemd' && !isBucket ? launch : undefined;
+    const user = isBucket ? '' : unit ? ', as root' : ', as its user';
+    const steps = [
       advice(`if the --backup target of ${id} is unmounted, mount it; the backup then continues`),
-      essential(advice(`if its files are lost, start a new backup on the host of ${id}`, create)),
+      essential(advice(`if its files are lost, start a new backup on the host of ${id}${user}`, create)),
     ];
+    if (unit === undefined) return steps;
+    const text = `then let ${id} write to that new backup; on ${unit.host} run`;
+    return [...steps, essential({ kind: 'advice', text, command: systemctl('restart', unit) })];
   }
   if (backfillHeight !== undefined)
     return [advice(`if the backup of ${id} waits for older blocks, let the backfill end; otherwise check its target`)];

@@ -69,7 +69,7 @@ export function reconnect(cutOff: readonly AbsentSequencer[]): NextStep[] {
   });
 }
 
-function giveCredentials(ids: string, sequencers: readonly (AbsentSequencer | SequencerRow)[]): NextStep {
+export function giveCredentials(ids: string, sequencers: readonly (AbsentSequencer | SequencerRow)[]): NextStep {
   const ways = sequencers.map(({ summary }) => describeReload(summary?.launch) ?? 'SIGHUP reloads those files');
   return advice(
     `give ${ids} the user, password and certificates that this command uses; ${[...new Set(ways)].join('; ')}`,
