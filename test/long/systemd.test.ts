@@ -136,6 +136,28 @@ describe.skipIf(!mayBoot)('the unit under systemd', () => {
     await expect.poll(() => host.run("ls '/srv/new backups/seq'"), slowly).toMatch(/^seq-backup-/);
   });
 
+  test('an unwritable mount point gets no backup, and the printed steps replace a lost backup', async () => {
+    const advice = async (): Promise<string> => host.run('seq status -o table 2>&1 || true');
+    await host.run(
+      'mkdir -m 555 /mnt/disk; seq context set prod --setting backup=/mnt/disk/seq --setting backupEvery=1s',
+    );
+    await host.run(RENEW);
+    await takes('unmounted');
+    await expect.poll(() => host.run('journalctl -u seq-prod -p warning'), slowly).toContain('is its disk mounted?');
+    expect(await host.run('ls -A /mnt/disk')).toBe('');
+    await host.run('mount -t tmpfs -o mode=755 tmpfs /mnt/disk; systemctl restart seq-prod');
+    await expect.poll(advice, slowly).toMatch(/backup: blocks 1 to/);
+    await host.run('mv /mnt/disk/seq /mnt/disk/old');
+    await expect.poll(advice, slowly).toMatch(/seq backup create \/mnt\/disk\/seq[^]*systemctl restart seq-prod/);
+    await host.run('seq backup create /mnt/disk/seq --store /var/lib/seq-prod/store; systemctl restart seq-prod');
+    const savedHeight = async (): Promise<number> =>
+      Number(JSON.parse(await host.run('seq backup ls /mnt/disk/seq --json')).data.lanes[0].height);
+    const before = await savedHeight();
+    await takes('backed-up-again');
+    await expect.poll(savedHeight, slowly).toBeGreaterThan(before);
+    await expect.poll(advice, slowly).not.toContain('seq backup create');
+  });
+
   test('stop → it ends by itself with 0, and the lock is free', async () => {
     await host.run('systemctl stop seq-prod');
     expect([await show('Result'), await show('ExecMainStatus')]).toEqual(['success', '0']);

@@ -1,6 +1,6 @@
 // How a service reaches its nodes: variables, and files that hold secrets. Where the nodes differ, a node has variables
 // of its own, numbered by its place in SEQ_NODE (cluster/settings.ts reads them).
-import { resolve } from 'node:path';
+import { resolveAsShown } from '../../core/base/working-directory.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 
 /** A file that only the sequencer may read. */
@@ -76,5 +76,7 @@ function tlsOf({ tls = {} }: Access, place: number): Credentials {
 }
 
 export function given(name: string, variable: string, path: string | undefined): SecretFile[] {
-  return path === undefined || path === '' ? [] : [{ name, variable, path: resolve(path), madeBy: '' }];
+  return path === undefined || path === ''
+    ? []
+    : [{ name, variable, path: resolveAsShown(path, process.env), madeBy: '' }];
 }

@@ -3,13 +3,14 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { workingDirectory } from '../../core/base/working-directory.js';
+import { isAbsolute } from 'node:path';
 import { shellWord } from '../../core/errors/step-lines.js';
 import { advice, essential, program, seq, type NextStep } from '../../core/errors/steps.js';
 import { printable } from '../../core/text/printable.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { RUN_GROUPS, SETTINGS } from '../support/flags/settings-table.js';
 import { serviceName, type Service } from './service.js';
+import { isRelativeChild } from './systemd-host.js';
 
 type Sources = Surroundings['sources'];
 export type ContextSources = Pick<Sources, 'config' | 'configPath' | 'context'>;
@@ -23,8 +24,29 @@ const SERVICE_SETTINGS = SETTINGS.filter(
   ({ name, service, group }) => service || group in RUN_GROUPS || name === 'node' || name === 'lane',
 );
 
-/** The comment lines that record a print. `argv` are the arguments after `seq service print`. */
-export function recordComments(service: Service, sources: Sources, argv: readonly string[]): string[] {
+/** Whether the same command might print another service in another directory. `child` is as it was typed. */
+export function dependsOnDirectory(service: Service, sources: Sources, child: readonly string[], cwd: string): boolean {
+  // The service has resolved its paths. One that was relative is now inside the directory, unless it had `..`.
+  const resolved = JSON.stringify(service);
+  const variables = Object.entries(sources.env).filter(([name]) => name.startsWith('SEQ_'));
+  return (
+    isRelativeChild(child, cwd) ||
+    !isAbsolute(sources.configPath) ||
+    [cwd, process.cwd()].some((path) => resolved.includes(path)) ||
+    JSON.stringify([child, sources.flags, variables, sources.config]).includes('../')
+  );
+}
+
+/**
+ * The comment lines that record a print. `argv` are the arguments after `seq service print`. Without a `directory`, the
+ * command still works when the directory of the print has been deleted.
+ */
+export function recordComments(
+  service: Service,
+  sources: Sources,
+  argv: readonly string[],
+  directory: string | undefined,
+): string[] {
   const { env, config, configPath, context, flags } = sources;
   const variables = Object.entries(env).flatMap(([name, value]): [string, string][] => {
     if (!value) return [];
@@ -41,7 +63,8 @@ export function recordComments(service: Service, sources: Sources, argv: readonl
     ...Object.fromEntries(variables),
   }).map(([name, value]) => `${name}=${shellWord(value)}`);
   const words = [...assignments, 'seq service print', ...argv.map(shellWord)];
-  const lines = [`${COMMAND}cd ${shellWord(workingDirectory(env))} && ${words.join(' ')}`];
+  if (directory !== undefined) words.unshift(`cd ${shellWord(directory)} &&`);
+  const lines = [COMMAND + words.join(' ')];
   if (context) lines.push(`${DIGEST}${contextDigest(sources)} in ${shellWord(configPath)}`);
   return lines.map(printable);
 }

@@ -15,9 +15,13 @@ const COPY_SECRETS =
 
 /**
  * Takes the backup directory, and a directory of the service's user. It changes the owner only of an empty directory or
- * a backup, and only if that belongs to root or to a dynamic user (61184 to 65519).
+ * a backup, and only if that belongs to root or to a dynamic user (61184 to 65519). Root ignores modes, so the script
+ * itself respects a mount point that was made unwritable. The root directory has that mode on some systems.
  */
-const ADOPT_BACKUP =
+export const ADOPT_BACKUP =
+  'top=$1; while [ ! -e "$top" ]; do top=$(dirname "$top"); done; ' +
+  '[ "$top" = / ] || stat -Lc %A "$top" | grep -q w || ' +
+  '{ echo "$top is not writable, so there is no backup in $1; is its disk mounted?" >&2; exit 1; }; ' +
   'umask 022; mkdir -p "$1"; cd "$1"; old=$(stat -c %u .); ' +
   '[ $old != $(stat -c %u $2) ] && [ $old = 0 -o $old -ge 61184 -a $old -le 65519 ] || exit 0; ' +
   'ls -A | grep -qv -e ^seq-backup- -e ^lost+found || chown -hR --from=$old --reference=$2 .';

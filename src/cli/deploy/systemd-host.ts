@@ -2,7 +2,8 @@
 import { existsSync, readdirSync, realpathSync, statSync, type Stats } from 'node:fs';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { dirname, isAbsolute, resolve } from 'node:path';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { shellWord } from '../../core/errors/step-lines.js';
 import { isLoopback } from '../../core/net/loopback.js';
 import { backupDirectory, isScriptPath, type Service } from './service.js';
 import { isOwnDirectory } from './systemd-files.js';
@@ -28,10 +29,8 @@ export function placeChild(child: readonly string[], cwd: string, env: NodeJS.Pr
   const isPath = name.includes('/');
   const inUnit = isPath ? undefined : findProgram(name, UNIT_PATH, cwd);
   const program = isPath ? resolve(cwd, name) : (findProgram(name, env['PATH'] ?? '', cwd) ?? inUnit);
-  const values = args.map((arg) => arg.replace(/^-[\w-]+=/, '')).filter((value) => value !== '');
-  const files = values.filter((value) => isScriptPath(value) || stat(resolve(cwd, value)) !== undefined);
-  // Commands such as `npm start` and `python3 -m app` name no file, and find their code in the directory.
-  const needsDirectory = files.some((file) => !isAbsolute(file)) || (files.length === 0 && !isAbsolute(name));
+  const files = filesOf(args, cwd);
+  const needsDirectory = isRelativeChild(child, cwd);
   const obstacle = isPlainPath(cwd) ? whyUnusable(cwd, MODE.execute) : 'a unit cannot name it';
   const warnings = [
     ...(program === undefined
@@ -47,6 +46,43 @@ export function placeChild(child: readonly string[], cwd: string, env: NodeJS.Pr
   ];
   const words = [program === undefined || program === inUnit ? name : program, ...args];
   return { words, warnings, ...(needsDirectory && obstacle === undefined && { directory: cwd }) };
+}
+
+/** Commands such as `npm start` and `python3 -m app` name no file, and find their code in the directory. */
+export function isRelativeChild([name, ...args]: readonly string[], cwd: string): boolean {
+  const files = filesOf(args, cwd);
+  return name !== undefined && (files.length === 0 ? !isAbsolute(name) : files.some((file) => !isAbsolute(file)));
+}
+
+function filesOf(args: readonly string[], cwd: string): string[] {
+  const values = args.map((arg) => arg.replace(/^-[\w-]+=/, '')).filter((value) => value !== '');
+  return values.filter((value) => isScriptPath(value) || stat(resolve(cwd, value)) !== undefined);
+}
+
+/** sudo drops PWD, which is the only record of a link by which the operator has entered the directory. */
+export function resolvedLinkWarnings(cwd: string): string[] {
+  const entry = parentsOf(cwd)
+    .slice(1)
+    .flatMap(linksIn)
+    .find(({ link, target }) => target.startsWith(`${dirname(link)}/`) && `${cwd}/`.startsWith(`${target}/`));
+  if (entry === undefined || realpathSync(cwd) !== cwd) return [];
+  const linked = entry.link + cwd.slice(entry.target.length);
+  return [
+    `the service is tied to ${cwd}, and will not follow the link ${entry.link} to another directory; ` +
+      `to follow it, put env PWD=${shellWord(linked)} before seq (after sudo), and print the service again`,
+  ];
+}
+
+function linksIn(directory: string): { link: string; target: string }[] {
+  try {
+    return readdirSync(directory, { withFileTypes: true })
+      .filter((entry) => entry.isSymbolicLink())
+      .map(({ name }) => join(directory, name))
+      .filter((link) => existsSync(link))
+      .map((link) => ({ link, target: realpathSync(link) }));
+  } catch {
+    return [];
+  }
 }
 
 /** `program` is Node.js and the script of seq. */

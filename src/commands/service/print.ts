@@ -23,8 +23,8 @@ import { composeFile } from '../../cli/deploy/compose.js';
 import { DEFAULT_VOLUME_BYTES, kubernetesFile } from '../../cli/deploy/kubernetes.js';
 import { systemdUnit } from '../../cli/deploy/systemd.js';
 import { workingDirectory } from '../../core/base/working-directory.js';
-import { recordComments } from '../../cli/deploy/renewal.js';
-import { hostWarnings, placeChild, type PlacedChild } from '../../cli/deploy/systemd-host.js';
+import { dependsOnDirectory, recordComments } from '../../cli/deploy/renewal.js';
+import { hostWarnings, placeChild, resolvedLinkWarnings, type PlacedChild } from '../../cli/deploy/systemd-host.js';
 import { serviceOf, secretComments, type Service } from '../../cli/deploy/service.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/terminal/failure.js';
@@ -162,7 +162,8 @@ export default class ServicePrint extends SeqCommand<'service.print'> {
     });
     const { version, root } = this.config;
     const program = [process.execPath, realpathSync(join(root, 'bin', 'run.js'))];
-    const record = recordComments(service, sources, this.argv);
+    const usesDirectory = dependsOnDirectory(service, sources, child, cwd);
+    const record = recordComments(service, sources, this.argv, usesDirectory ? cwd : undefined);
     const definition =
       args.kind === 'systemd'
         ? systemdUnit(service, {
@@ -185,6 +186,7 @@ export default class ServicePrint extends SeqCommand<'service.print'> {
       ...(hasOwnNodes ? [...nodeVolumeWarnings(service), ...separateLaneWarnings(service)] : []),
       ...(args.kind === 'systemd' ? hostWarnings(service, program) : []),
       ...placed.warnings,
+      ...(args.kind === 'systemd' && usesDirectory ? resolvedLinkWarnings(cwd) : []),
       ...backupWarnings(service, args.kind),
       ...omitted
         .filter(({ group }) => group in RUN_GROUPS)

@@ -1,10 +1,11 @@
 // The checks of the printed unit that need no running systemd. test/long/systemd.test.ts runs it.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { surroundings } from '../../../../src/cli/cluster/settings.js';
 import { findOutdatedUnit } from '../../../../src/cli/deploy/renewal.js';
+import { ADOPT_BACKUP } from '../../../../src/cli/deploy/systemd-files.js';
 import { placeChild } from '../../../../src/cli/deploy/systemd-host.js';
 import { bin, environment, newHome, runSeq } from '../../../support/spawn-seq.js';
 
@@ -70,6 +71,42 @@ describe.skipIf(process.platform !== 'linux')('a child', () => {
     [['env'], '/tmp', /starts in the directory \/ and not in \/tmp/],
   ])('%j in %s → warns %s', (child, cwd, warning) => {
     expect(placeChild(child, cwd, { PATH }).warnings).toEqual([expect.stringMatching(warning)]);
+  });
+});
+
+test.skipIf(process.platform !== 'linux').each([
+  [0o755, 'seq', 0],
+  [0o555, 'seq', 1],
+  [0o555, 'a b/seq', 1],
+  [0o555, '', 1],
+])('a mount point of mode %i, and the backup directory "%s" in it → its set-up exits with %i', (mode, name, code) => {
+  const disk = newHome();
+  chmodSync(disk, mode);
+  const { status, stderr } = spawnSync('sh', ['-ec', ADOPT_BACKUP, '-', join(disk, name), home], { encoding: 'utf8' });
+  expect([status, stderr.includes(`${disk} is not writable`)]).toEqual([code, code === 1]);
+  expect(existsSync(join(disk, name || 'seq'))).toBe(code === 0);
+});
+
+describe('the directory of the print', () => {
+  const app = realpathSync(newHome());
+  const release = join(app, 'releases/v1');
+  const current = join(app, 'current');
+  mkdirSync(release, { recursive: true });
+  symlinkSync('releases/v1', current);
+
+  test.each<[string, string[], string, string | undefined]>([
+    ['absolute paths', ['--', '/usr/bin/env', '/etc/passwd'], '', undefined],
+    ['a relative child', ['--', 'env', 'app.mjs'], current, current],
+    ['a relative child, under sudo', ['--', 'env', 'app.mjs'], '', release],
+    ['a relative secret', ['--http-token-file', 'token'], '', release],
+    ['a secret above it', ['--http-token-file', '../token'], '', release],
+  ])('%s → it is recorded only if needed, and a resolved link is reported', async (_, args, PWD, recorded) => {
+    const { stdout, stderr } = await runSeq(home, ['service', 'print', 'systemd', ...args], {
+      cwd: current,
+      env: { PWD },
+    });
+    expect(/^# Command: (?:cd (\S+) && )?SEQ_CONFIG/m.exec(stdout)![1]).toBe(recorded);
+    expect(stderr.includes(`env PWD=${current} `)).toBe(recorded === release);
   });
 });
 
