@@ -269,3 +269,11 @@ export function removalTimeOf({ removedAtMs, atMs }: LaneEntry): number {
 export function hasEnded(entry: LaneEntry | undefined): boolean {
   return entry?.state === 'closed' || entry?.state === 'removed';
 }
+
+/** A registry without such a lane need not be empty, because it keeps removed lanes and the mark of a lost list. */
+export function hasOpenLane(texts: readonly LaneText[]): boolean {
+  return texts.some((text) => {
+    const entry = parseEntry(text) ?? newerEntry(text);
+    return entry !== null && !hasEnded(entry);
+  });
+}

@@ -1,6 +1,7 @@
 // Finds out whether a command that has opened the default lane leaves other lanes out.
 import { anySignal } from '../../base/any-signal.js';
 import { pause } from '../../base/pause.js';
+import { hasOpenLane } from '../../fleet/entries.js';
 import { tellAll } from '../../nodes/ask-all.js';
 import { acceptedViews, type OpenCluster } from '../../nodes/discovery/found-cluster.js';
 import { Scope } from './scope.js';
@@ -25,7 +26,7 @@ async function hasOtherLanes(cluster: OpenCluster, signal: AbortSignal): Promise
   const responding = nodes.filter(({ id }) => views.get(id)?.outcome === 'accepted');
   // One registry is enough for advice. Only the lanes of `cluster init --lane` need a scan of the keys.
   const lists = await tellAll(responding, (node) => node.call({ script: 'read_lanes', part: 'active' }, nodeTimeoutMs));
-  if (lists.some((list) => list.outcome === 'accepted' && list.value.size > 0)) return true;
+  if (lists.some((list) => list.outcome === 'accepted' && hasOpenLane(list.value.entries))) return true;
   const hooks = { starts: {}, onPartialScan: (): void => undefined };
   const scope = new Scope({ ...cluster, nodes: responding }, null, signal, SEARCH_TIMEOUT_MS, hooks);
   return (await scope.others()) !== null;

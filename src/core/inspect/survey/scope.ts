@@ -4,6 +4,7 @@ import { anySignal } from '../../base/any-signal.js';
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { seq } from '../../errors/steps.js';
 import { isWorse, type Finding, type Verdict } from '../../errors/verdicts.js';
+import { hasOpenLane } from '../../fleet/entries.js';
 import { isScanPartial, MOST_KEYS_JUDGED, SCAN_INCOMPLETE } from '../../fleet/lanes-held.js';
 import type { Overview } from './overview.js';
 import { oneLane, readLane } from './survey.js';
@@ -167,8 +168,8 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     ]);
     if (isScanPartial(scans, nodes.length)) this.hooks.onPartialScan(SCAN_INCOMPLETE);
     const hasKeysOfLanes = scans.some((scan) => scan?.outcome === 'accepted' && scan.value.names.length > 0);
-    const counts = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.size : null));
-    if (counts.every((count) => count === 0) && !hasKeysOfLanes) return null;
+    const hasLanes = replies.map((reply) => (reply.outcome === 'accepted' ? hasOpenLane(reply.value.entries) : null));
+    if (hasLanes.every((has) => has === false) && !hasKeysOfLanes) return null;
     const fleet = await (
       await import('./fleet.js')
     ).Fleet.open(this.cluster, '*', { signal, starts: this.hooks.starts, withUnlisted: true });
@@ -177,7 +178,7 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
       if (view?.outcome === 'unknown' && isLate(view)) fleet.reader.hanging.assume(url, view);
     }
     const { entries, doubt } = await fleet.reader.list();
-    const mayHaveLanes = doubt !== null && counts.some(Boolean);
+    const mayHaveLanes = doubt !== null && hasLanes.some(Boolean);
     return mayHaveLanes || entries.some(({ state }) => state !== 'closed') ? fleet : null;
   }
 

@@ -2,6 +2,7 @@
 // What `check` prints for cron, and what the commands say when they cannot find every lane of `cluster init --lane`.
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { entryText, lostListEntry } from '../../../../src/core/fleet/entries.js';
 import { startRedis, type RedisServer } from '../../../support/servers/redis-server.js';
 import { newHome, runSeq } from '../../../support/spawn-seq.js';
 
@@ -29,6 +30,20 @@ test('check without a subcommand runs all checks, and --problems lists only thos
     data: { exit: 0 },
     warnings: [expect.stringContaining('no leader')],
   });
+});
+
+test('a registry with the mark of a manual recovery and a removed lane → no advice about other lanes', async () => {
+  const mark = lostListEntry({ writer: 'ab', by: 'root@host', atMs: 1 });
+  const redis = new Redis(server.url);
+  const mentionsLanes = async () => /other lanes/.test((await json('stream verify')).data.advice?.join() ?? '');
+  try {
+    await redis.hset('seq:lanes', mark.name, entryText(mark), 'gone', entryText(mark));
+    expect(await mentionsLanes()).toBe(false);
+    await redis.hset('seq:lanes', 'open', entryText({ ...mark, state: 'open' }));
+    expect(await mentionsLanes()).toBe(true);
+  } finally {
+    await redis.hdel('seq:lanes', mark.name, 'gone', 'open').finally(() => redis.disconnect());
+  }
 });
 
 test('a server with more keys than a command scans → the result says that lanes may be missing', async () => {
