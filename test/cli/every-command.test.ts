@@ -435,7 +435,10 @@ describe('a lab', () => {
         judged(text, looks, (answer) => [
           ...(answer.stdout.trim() === '' ? ['nothing is said'] : []),
           ...(/\u001b/.test(answer.stdout + answer.stderr) ? ['an escape sequence'] : []),
-          ...(answer.stderr === '' ? [] : ['stderr is not empty']),
+          // `service print` rightly warns of a clone or a Node.js that a service cannot reach, such as one in /tmp.
+          ...(answer.stderr.replace(/^warning: the service cannot use .*\n/gm, '') === ''
+            ? []
+            : ['stderr is not empty']),
         ]),
       ).toEqual([]);
       const csv = await runs(looks.map((one) => row(one, 'csv')));

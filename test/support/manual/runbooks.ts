@@ -202,6 +202,8 @@ async function ledBySeqA(): Promise<void> {
 
 /** Brings a healthy lab into the state that the page is about. */
 export const STATES: Record<string, () => Promise<unknown>> = {
+  // The page has no commands. test/long/verdicts-under-load.test.ts stages its state.
+  'Callers have an outage': async () => undefined,
   'No leader': () => done(...SEQUENCERS.map((name) => `lab kill ${name}`)).then(() => noLeader()),
   'No quorum': () => done('lab pause r2', 'lab pause r3'),
   'A power cut': () =>
