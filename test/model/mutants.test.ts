@@ -364,7 +364,7 @@ const COVERED: { rule: string; spaces: { cfg: Partial<ModelConfig>; states: numb
     spaces: [
       { cfg: { ...QUIET, wipes: 1, variation: 'unadmitted-copies' }, states: 18_826 },
       { cfg: { ...QUIET, rollbacks: 1, variation: 'unadmitted-copies' }, states: 76_180 },
-      { cfg: { ...QUIET, repairs: 1, damages: 1, fixes: 1, variation: 'unadmitted-copies' }, states: 33_727 },
+      { cfg: { ...QUIET, repairs: 1, damages: 1, fixes: 1, variation: 'unadmitted-copies' }, states: 33_760 },
     ],
   },
   {

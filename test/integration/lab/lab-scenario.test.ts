@@ -88,8 +88,10 @@ describe('in the default lab', { timeout: ROUNDS * 300_000 }, () => {
   it.each(Object.keys(STAGED))('%s: status names the cause on 80×24, and its steps alone end it', async (name) => {
     for (let round = 0; round < ROUNDS; round++) {
       const { affected } = await data(['lab', 'scenario', name]);
-      const screen = await onTerminal(home, 'seq status -c lab');
-      // The typed line and the next prompt need a row each.
+      // The typed line and the next prompt need a row each. The past incidents of this lab give way to the tables.
+      const screen = await onTerminal(home, 'stty rows 23; seq status -c lab');
+      expect(screen.join('\n')).not.toContain('-o wide shows all');
+      expect(screen).toContainEqual(expect.stringMatching(/^NODE /));
       expect(screen.length, screen.join('\n')).toBeLessThanOrEqual(22);
       const { findings, next } = await status();
       const named = findings.flatMap(({ reason, nodes }: any) => [reason, ...(nodes ?? [])]).join(' ');
