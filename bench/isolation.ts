@@ -102,7 +102,7 @@ async function measure(on: Measuring, name: string, part: Part, dir: string): Pr
   } finally {
     clearInterval(use);
     calls.end();
-    await client.close();
+    client.close();
     await cluster.close();
   }
 }

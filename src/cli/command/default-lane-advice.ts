@@ -68,7 +68,7 @@ function coversOneLane({ id, flags }: Invocation): boolean {
 }
 
 /** A change is named without its confirmation, which was given for one lane. */
-export function commandForOtherLanes({ id, argv, flags, knownFlags }: Invocation): SeqStep | GivenStep {
+function commandForOtherLanes({ id, argv, flags, knownFlags }: Invocation): SeqStep | GivenStep {
   const counterpart = FLEET_COUNTERPARTS[id];
   if (counterpart !== undefined) return seq(counterpart, { lanes: '*' });
   const typed = given(id.replaceAll(':', ' '), ...argv.map((word) => withoutSecrets(word)));

@@ -8,7 +8,7 @@ const MIN_ORDERED_NAMES = 16;
 /** A listing with this many names in order is streamed before it is complete, which bounds its memory. */
 const MAX_BUFFERED_NAMES = 50_000;
 
-export interface ListingPage {
+interface ListingPage {
   files: ListedFile[];
   /** Undefined on the last page. */
   token: string | undefined;

@@ -73,7 +73,7 @@ export interface Trim {
 }
 
 /** `byNode` replaces the common trim while the nodes differ in their room for blocks without a second copy (I20). */
-export type Trims = Trim & { byNode?: readonly (Trim | undefined)[] };
+type Trims = Trim & { byNode?: readonly (Trim | undefined)[] };
 
 /** The local chain, as the protocol needs it. It has committed blocks only. */
 export interface LocalChain {
