@@ -29,7 +29,7 @@ const BY_CHANCE = [
   / metrics \| seq_(lane_wait|load_latency|load_event_loop_delay)_seconds\{/,
   / metrics \| seq_caller_(errors|items|requests)_per_second\{/,
   /: seq .* \| \S*\.callers\[\]/,
-  /: seq .* \| \S*\.(load\.latency\.|load\.eventLoopDelayMs: number|storeFreeBytes)/,
+  /: seq .* \| \S*\.(load\.latency\.|load\.eventLoopDelayMs: number|load\.refusedWith: string|storeFreeBytes)/,
 ];
 
 const isLive = (subject: string): boolean => /^(one lane|fleet|application): /.test(subject);
