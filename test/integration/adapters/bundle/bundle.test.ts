@@ -154,10 +154,12 @@ describe('bundle', () => {
     await inPairs(VERBS, async (verb) => {
       const was = before.get(verb.join(' '))!;
       const now = await seq([...verb, '--from-bundle', bundle]);
+      // Recent incidents are unknown in a bundle.
+      const expected = verb[0] === 'status' ? { ...was.data, recent: null } : was.data;
       expect([verb, now.code, timeless(now.data)]).toEqual([
         verb,
         was.code,
-        JSON.parse(JSON.stringify(timeless(was.data)).replaceAll(SECRET, '***')),
+        JSON.parse(JSON.stringify(timeless(expected)).replaceAll(SECRET, '***')),
       ]);
       expect(now.warnings.some((one) => one.includes('showing the cluster as of'))).toBe(true);
     });
