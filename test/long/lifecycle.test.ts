@@ -315,7 +315,7 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
     let height = 0;
     for (const name of sequencers) {
       await follow('RUNBOOKS.md', 'The disk fills up', { 'seq-a': name, SIZE: '100MiB' }, async (line, output) => {
-        if (line.includes('context set')) await on(name, /\(cd .*daemon-reload/.exec(output)![0]);
+        if (line.includes('context set')) await on(name, /\((?:cd |SEQ_|seq ).*daemon-reload/.exec(output)![0]);
         if (line.includes('systemctl restart')) await untilReady(name);
         // Root's backups end below this block.
         if (line.includes('backup create')) height = await moreReceipts();
