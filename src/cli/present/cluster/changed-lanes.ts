@@ -17,7 +17,7 @@ export interface ChangeEnding {
   afterwards: readonly NextStep[];
 }
 
-/** What the operator reads before confirming. Lanes with the same steps share a line, and the first gives its reasons. */
+/** What the operator reads before confirming. Lanes with the same steps share a line, with the reasons of one. */
 export function plannedLanesLines(lanes: readonly LaneAnswer[], digest: string): string[] {
   const textOf = ({ plan, isRoutine }: LaneAnswer): string =>
     plan?.text ?? (isRoutine ? 'nothing to do' : 'cannot be changed now');
