@@ -4,6 +4,8 @@ import { Cells, fromBench, type TableBuilder } from './cells.js';
 const acrossGroups = (bench: Cells, what: string): string[] =>
   ['one group', 'three groups$', 'three groups over one'].map((column) => bench.figure(`${what}*, ${column}`));
 
+const PART_FAULTS = ['hangs', 'is slow', 'fails'];
+
 export const COST_TABLES: Record<string, TableBuilder> = {
   forwarding: fromBench('forwarding', (bench) => [
     ['CPU time per request', 'at the leader', 'through a follower', 'ratio'],
@@ -13,6 +15,21 @@ export const COST_TABLES: Record<string, TableBuilder> = {
         bench.figure(`CPU time per ${kind} request over TLS, ${way}`),
       ),
     ]),
+  ]),
+
+  'optional parts': fromBench('isolation', (bench) => [
+    ['p99 ÷ its healthy value', ...PART_FAULTS],
+    ...['backup', 'snapshots', 'token file', 'log'].map((part) => [
+      part,
+      ...PART_FAULTS.map((fault) => bench.figure(`${part} ${fault}: p99 over healthy`)),
+    ]),
+  ]),
+
+  'fleet repair': fromBench('repair-fleet', (bench) => [
+    ['100 damaged lanes among 1,000', 'measured'],
+    ['Time of `seq repair --lanes`', bench.figure('*: time')],
+    ['Its peak memory', bench.figure('*: peak memory')],
+    ['The slowest commit of the busy lanes', bench.figure('*: slowest commit')],
   ]),
 
   capacity: fromBench('scale-out', (bench) => [
