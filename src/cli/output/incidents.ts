@@ -11,6 +11,6 @@ export const incident = fields({
   isMaxDuration: boolean.describe('`durationMs` is an upper bound, because the lanes may have been idle.'),
   lanes: texts.describe('The default lane is the empty name. No lanes are named for the servers of a fleet.'),
   code: text.describe('The code of the finding, or that with which the earlier term ended. Empty if there is none.'),
-  subject: text.describe('The earlier leader, or the node. Empty for a finding about a lane.'),
+  subject: text.describe('The earlier leader (the first of several), or the node. Empty for a finding about a lane.'),
   cause: text,
 }).describe('An incident that is over.');

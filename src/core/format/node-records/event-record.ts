@@ -28,6 +28,8 @@ export interface EventRecord {
   about?: string;
   /** The finding was there at the sequencer's first look, so it may have begun earlier. New in 0.7.0. */
   wasOngoing?: true;
+  /** When the condition began, for a finding that appears only after it has lasted. New in 0.9.0. */
+  since?: number | undefined;
   severity: Verdict;
   /** The reason of a finding that began, what a restart has changed, or, since 0.9.0, the cause of a re-admission. */
   message: string;
@@ -89,8 +91,13 @@ export function openFindings(records: readonly EventRecord[]): Map<string, Event
   return open;
 }
 
-export function withStartOf({ at, wasOngoing }: EventRecord, { wasOngoing: _, ...record }: EventRecord): EventRecord {
-  return { ...record, at, ...(wasOngoing && { wasOngoing }) };
+export function withStartOf(first: EventRecord, { wasOngoing: _, since: _since, ...record }: EventRecord): EventRecord {
+  const { at, wasOngoing, since } = first;
+  return { ...record, at, ...(wasOngoing && { wasOngoing }), ...(since !== undefined && { since }) };
+}
+
+export function beganAt({ at, since }: Pick<EventRecord, 'at' | 'since'>): number {
+  return typeof since === 'number' ? Math.min(at, since) : at;
 }
 
 export function writeEventRecord(record: EventRecord): string {

@@ -43,8 +43,7 @@ export class EventRecorder {
   private readonly log: ReplicatedLog;
   private readonly tracker: FindingTracker;
   private readonly evidence: EndEvidence;
-  /** Of each node, when it was last seen admitted. A re-admission changes the incarnation. */
-  /** Each node, as it was last seen with a vote. */
+  /** Each node, as it was last seen with a vote. A re-admission changes the incarnation. */
   private readonly admitted = new Map<string, { incarnation: string; runId: string }>();
   /** The nodes' time minus the monotonic clock. It dates the events while no quorum responds. */
   private clockOffsetMs: number;
@@ -122,7 +121,7 @@ export class EventRecorder {
     if (!isFleetLane) this.publishLinks(probes);
     const at = Math.round(startedAt + this.clockOffsetMs);
     if (isFirst) this.firstSampleAt = at;
-    const findings = findingsOf(view, id).filter(
+    const findings = findingsOf(view, id, at).filter(
       (one) => !isFleetLane || !concernsAllLanes({ phase: 'began', ...one }),
     );
     const changes = this.tracker.update({
@@ -202,18 +201,19 @@ export class EventRecorder {
 }
 
 /** A sequencer that reaches no quorum may be the one that is cut off, so it only records what it cannot reach. */
-function findingsOf(view: ClusterView, id: string): SampledFinding[] {
+function findingsOf(view: ClusterView, id: string, at: number): SampledFinding[] {
   const { answered, quorum, configured, nodes } = view;
   if (answered >= quorum) {
     const { findings, notices } = buildReport([laneFindings('', view)]);
     const rejections = notices.filter(({ code, subject }) => code === 'REQUESTS_REJECTED' || subject.kind === 'caller');
     return [...findings, ...rejections.map((one) => ({ ...one, verdict: 'WARN' as const }))].map(
-      ({ code, subject, verdict, reason, texts }) => ({
+      ({ code, subject, verdict, reason, texts, ageMs }) => ({
         code,
         ...subjectFields(subject),
         severity: verdict,
         message: ROUTE_CODES.includes(code) ? `${reason} (as seen by ${id})` : reason,
         headlineLength: texts[0]?.text.length,
+        ...(ageMs !== null && { since: Math.round(at - ageMs) }),
       }),
     );
   }

@@ -3,8 +3,8 @@
 import { VERDICT_RANK } from '../../errors/verdicts.js';
 import { findingKey, openFindings, type EventRecord } from '../../format/node-records/event-record.js';
 
-export type SampledFinding = Pick<EventRecord, 'code' | 'node' | 'about' | 'severity' | 'message' | 'headlineLength'>;
 export type Change = Omit<EventRecord, 'cluster' | 'by'>;
+export type SampledFinding = Omit<Change, 'at' | 'phase' | 'wasOngoing'>;
 
 export interface OpenFinding extends SampledFinding, Pick<EventRecord, 'at' | 'by'> {
   /** Whether a sample of this sequencer has shown it. */

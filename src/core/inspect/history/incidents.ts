@@ -1,6 +1,6 @@
 // The incidents of the last 15 minutes that are over, from the records of the term logs and the event logs. Pure.
 import { generationOf } from '../../format/chain/generation.js';
-import { findingKey, headlineOf, type EventRecord } from '../../format/node-records/event-record.js';
+import { beganAt, findingKey, headlineOf, type EventRecord } from '../../format/node-records/event-record.js';
 import { describeTermEnd } from '../../format/node-records/recorded-terms.js';
 import type { TermRecord, TermStartRecord } from '../../format/node-records/term-record.js';
 import type { ClusterView } from '../view/cluster-view.js';
@@ -23,7 +23,7 @@ export interface Incident {
   lanes: string[];
   /** The code of the finding, or that with which the earlier term ended. '' if there is none. */
   code: string;
-  /** The earlier leader, or the node. '' for a finding about a lane. */
+  /** The earlier leader (the first of several), or the node. '' for a finding about a lane. */
   subject: string;
   cause: string;
 }
@@ -73,7 +73,7 @@ export function fleetTimesOf({ sequencers, absent }: ClusterView, nowMs: number)
 /** The most significant one comes first: a recovery, then the longest interruption, then a re-admission. */
 export function findIncidents(lanes: readonly LaneRecords[], nowMs: number): Incident[] {
   const isRecent = ({ endedAtMs }: Period): boolean => nowMs - endedAtMs <= RECENT_MS;
-  const ofTerms = mergeLanes(lanes.flatMap(betweenTerms).filter(isRecent));
+  const ofTerms = mergeLeaders(mergeLanes(lanes.flatMap(betweenTerms).filter(isRecent)));
   const ofEvents = mergeLanes(lanes.flatMap(recordedEvents).filter(isRecent));
   return [...ofTerms, ...ofEvents.filter((event) => !ofTerms.some((gap) => isPartOf(event, gap)))]
     .map((period) => toIncident(period, nowMs))
@@ -136,7 +136,7 @@ function recordedEvents({ lane, events }: LaneRecords): Period[] {
     if (phase === 'began' && severity === 'CRIT' && code !== 'NO_LEADER') open.set(findingKey(record), began ?? record);
     if (phase !== 'ended' || began === undefined) return [];
     open.delete(findingKey(record));
-    return { ...common, kind: 'finding', fromMs: began.wasOngoing ? null : began.at, cause: headlineOf(began) };
+    return { ...common, kind: 'finding', fromMs: began.wasOngoing ? null : beganAt(began), cause: headlineOf(began) };
   });
 }
 
@@ -158,6 +158,32 @@ function mergeLanes(periods: readonly Period[]): Period[] {
       merged.push({ ...period, lanes: [...lanes] });
       latest.set(key, merged.at(-1)!);
     }
+  }
+  return merged;
+}
+
+/** Several processes may fail together, such as a whole group. `gaps` are in the order of their ends. */
+function mergeLeaders(gaps: readonly Period[]): Period[] {
+  const merged: Period[] = [];
+  for (const gap of gaps) {
+    const same = merged.find(
+      (one) =>
+        [one, gap].every((each) => each.kind === 'gap' && durationOf(each) !== null) &&
+        one.code === gap.code &&
+        gap.fromMs! < one.endedAtMs &&
+        Math.abs(gap.endedAtMs - one.endedAtMs) < SAME_INCIDENT_MS &&
+        !gap.lanes.some((lane) => one.lanes.includes(lane)),
+    );
+    if (same === undefined) merged.push(gap);
+    else
+      merged[merged.indexOf(same)] = {
+        ...same,
+        fromMs: Math.min(same.fromMs!, gap.fromMs!),
+        endedAtMs: Math.max(same.endedAtMs, gap.endedAtMs),
+        hadNoStandby: Boolean(same.hadNoStandby) || Boolean(gap.hadNoStandby),
+        lanes: [...same.lanes, ...gap.lanes],
+        cause: `${same.cause}; ${gap.cause}`,
+      };
   }
   return merged;
 }

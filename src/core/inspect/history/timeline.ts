@@ -3,7 +3,13 @@ import { duration } from '../../text/duration.js';
 import { formatDuration } from '../../text/units.js';
 import type { Verdict } from '../../errors/verdicts.js';
 import { describeAnswer } from '../../format/node-records/describe-answer.js';
-import { findingKey, headlineOf, withStartOf, type EventRecord } from '../../format/node-records/event-record.js';
+import {
+  beganAt,
+  findingKey,
+  headlineOf,
+  withStartOf,
+  type EventRecord,
+} from '../../format/node-records/event-record.js';
 import { readAnswer } from '../../format/node-records/leader-answer.js';
 import type { Term } from './term-timeline.js';
 import { UNKNOWN_LEADER } from './terms.js';
@@ -118,7 +124,7 @@ function isDuplicate({ phase, at, by, severity }: EventRecord, previous: EventRe
   return phase === 'ended' || (by !== previous.by && at - previous.at < SAME_EVENT_MS);
 }
 
-type DescribedEvent = Pick<EventRecord, 'phase' | 'code' | 'node' | 'message' | 'headlineLength' | 'at' | 'wasOngoing'>;
+type DescribedEvent = Omit<EventRecord, 'cluster' | 'by' | 'severity'>;
 
 export function eventText(
   { phase, code, node, message, at }: DescribedEvent,
@@ -130,7 +136,7 @@ export function eventText(
     case 'ended':
       if (began === undefined) return `${code} ended${node && ` (node ${node})`}`;
       return (
-        `${code} ended after ${began.wasOngoing ? 'at least ' : ''}${duration(at - began.at)} ` +
+        `${code} ended after ${began.wasOngoing ? 'at least ' : ''}${duration(at - beganAt(began))} ` +
         `(was: ${headlineOf(began)})`
       );
     case 'readmitted':
