@@ -232,7 +232,9 @@ interface Parts<Text> {
 /** A second and a third fault matter more than fitting the screen. */
 const MIN_WARNINGS = 2;
 /** A summary gives up these lines, in this order, if its tables then fit. */
-const SPARE_FACTS = ['cluster', 'copies', 'recent'];
+const SPARE_FACTS = ['cluster', 'copies'];
+/** It gives up this line only for tables that cannot be made shorter. */
+const LAST_SPARE_FACT = 'recent';
 
 function people(result: AnyResult, style: TextStyle, allWarnings: readonly string[]): Parts<string[]> {
   const { wrap = whole, height = Infinity } = style;
@@ -250,8 +252,10 @@ function people(result: AnyResult, style: TextStyle, allWarnings: readonly strin
   const fits = (shown: readonly string[], rest = body): boolean =>
     rowsOf([...head, ...shown.flatMap((one) => wrap('warning: ', flat(one))), ...rest], style.width) < height;
   if (fits(warnings)) return { head, warnings, body };
-  for (let count = 1; result.isSummary && count <= SPARE_FACTS.length; count += 1) {
-    const facts = result.facts?.filter(([name]) => !SPARE_FACTS.slice(0, count).includes(name)) ?? [];
+  const canShorten = result.tables?.some(({ isRoutine, shorter }) => isRoutine === true || shorter !== undefined);
+  const spare = canShorten ? SPARE_FACTS : [...SPARE_FACTS, LAST_SPARE_FACT];
+  for (let count = 1; result.isSummary && count <= spare.length; count += 1) {
+    const facts = result.facts?.filter(([name]) => !spare.slice(0, count).includes(name)) ?? [];
     const rest = bodyLines({ ...result, facts }, style, true);
     if (fits(warnings, rest)) return { head, warnings, body: rest };
   }

@@ -1,6 +1,7 @@
 // What a terminal shows of a status: the verdict, one step, the warnings, and then the rest.
 import { expect, test } from 'vitest';
 import { asSummary, bestStep } from '../../../../src/cli/present/best-step.js';
+import { firstRows } from '../../../../src/cli/present/cluster/each-lane.js';
 import type { AnyResult } from '../../../../src/cli/present/result.js';
 import { renderParts, type TextStyle } from '../../../../src/cli/present/text.js';
 import { advice, essential, orExplain, seq, type NextStep } from '../../../../src/core/errors/steps.js';
@@ -73,4 +74,17 @@ test.each([
   ['table', asSummary(status('FORKED'))],
 ] as const)('every step is shown: %s', (format, result) => {
   expect(renderParts(result, { ...STYLE, format }, []).body.match(/seq \w+/g)).toEqual(['seq repair', 'seq resume']);
+});
+
+test.each([
+  [12, 4, true],
+  [11, 3, true],
+  [10, 2, true],
+  [9, 2, false],
+])('a summary on %i rows has %i lanes → whether it shows the recent incident', (height, lanes, isShown) => {
+  const rows = [...'abcdef'].map((name) => ({ lane: `lane-${name}` }));
+  const facts: AnyResult['facts'] = [['recent', 'a failover']];
+  const tables = [firstRows({ columns: [{ key: 'lane' }], rows })];
+  const { body } = renderParts(asSummary({ ...status('OK'), facts, tables }), { ...STYLE, height }, []);
+  expect([body.match(/lane-/g)!.length, body.includes('recent')]).toEqual([lanes, isShown]);
 });
