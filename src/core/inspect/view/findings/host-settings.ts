@@ -331,7 +331,7 @@ function lostMembers(serving: readonly SequencerRow[], facts: Facts, options: Su
   });
 }
 
-function failingRelay({ id, host, unreachedGroups = [] }: SequencerRow): Observation[] {
+export function failingRelay({ id, host, unreachedGroups = [] }: SequencerRow): Observation[] {
   return unreachedGroups.map(({ group, id: target, url, why }) => {
     const detail = url === '' ? `${target} runs without --http` : `${target} advertises ${url} (${why})`;
     const reason = [`${id} on ${host} cannot relay requests to group ${group}`, detail];

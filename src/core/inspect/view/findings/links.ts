@@ -1,16 +1,17 @@
 // Notices from each sequencer's own view of the nodes (format/heartbeat/host-reports.ts). They show what a single probe
 // of this command would miss. The harm that follows has findings of its own, so they change no verdict. Pure.
-import { advice, redisAdmin } from '../../../errors/steps.js';
+import { advice, redisAdmin, seq } from '../../../errors/steps.js';
 import { QUIET_LINK, REPORT_WINDOW_MS, type NodeLink } from '../../../format/heartbeat/host-reports.js';
 import { isLockedOutReason } from '../../../format/heartbeat/unready-reasons.js';
 import type { NodeRow } from '../cluster-view.js';
 import { latencyText } from '../sequencers/lane-load.js';
 import { connectionProblem } from '../nodes/leader-view.js';
-import type { SequencerRow } from '../sequencers/presence.js';
+import { isRunning, type SequencerRow } from '../sequencers/presence.js';
 import { giveCredentials } from '../sequencers/why-unable.js';
 import { verb } from '../text/words.js';
 import { idsOf, isSilent, list, members, type Facts } from './facts.js';
-import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { handOverSteps, withHostReports } from './hand-over.js';
+import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
   NODE_BUSY: {
@@ -24,7 +25,9 @@ const FINDINGS = {
   NODE_UNSTABLE: {
     kind: 'notice',
     explanation: {
-      meaning: 'A sequencer has repeatedly failed to use a node, has lost connections to it, or has seen it restart.',
+      meaning:
+        'A sequencer has repeatedly failed to use a node, has waited long for it, has lost connections to it, or has ' +
+        'seen it restart.',
       causes: [
         'the network loses packets, or a proxy or firewall resets connections',
         'the server stalls for longer than --node-timeout, or keeps crashing',
@@ -40,8 +43,10 @@ const FINDINGS = {
 
 export const LINKS: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
-  rule: ({ facts }) =>
-    facts.sequencers.some(({ links }) => links) ? [...busyNodes(facts), ...unstableNodes(facts)] : [],
+  rule: ({ facts, options }) => [
+    ...(options.hosts?.some(({ links }) => links) ? lossyLink(withHostReports(facts, options)) : []),
+    ...(facts.sequencers.some(({ links }) => links) ? [...busyNodes(facts), ...unstableNodes(facts)] : []),
+  ],
 };
 
 const PERIOD = `in the last ${REPORT_WINDOW_MS / 1000}s`;
@@ -71,7 +76,8 @@ function groupReports({ sequencers }: Facts, nodes: readonly NodeRow[], counter:
     const [worst] = reporting.map((one) => linkOf(one, node)!).sort((a, b) => b[counter] - a[counter]);
     if (worst === undefined) continue;
     const reporters = list(reporting.map(({ id }) => id));
-    const key = counter === 'commandPercent' ? worst.command : `${reporters} ${worst.error.replace(/\d+/g, '')}`;
+    const error = counter === 'failures' ? worst.error.replace(/\d+/g, '') : '';
+    const key = counter === 'commandPercent' ? worst.command : `${reporters} ${error}`;
     const group = groups.get(key) ?? { nodes: [], reporting, reporters, worst };
     group.nodes.push(node);
     if (worst[counter] > group.worst[counter]) group.worst = worst;
@@ -100,7 +106,8 @@ function unstableNodes(facts: Facts): Observation[] {
       const step = isLockedOutReason(worst.error)
         ? giveCredentials(reporters, reporting)
         : advice(`unless you have fixed the cause, check the Redis log of ${names}, and the network from ${reporters}`);
-      return observed('NODE_UNSTABLE', describe(names, group), idsOf(group.nodes), [step]);
+      const found = observed('NODE_UNSTABLE', describe(names, group), idsOf(group.nodes), [step]);
+      return counter === 'restarts' ? found : { ...found, resultOf: { fault: `link ${reporters}` as const } };
     });
   // The other nodes already have a finding that quotes the error.
   const unexplained = members(facts).filter((node) => !isSilent(node) && !isCutOff(facts, node));
@@ -119,6 +126,42 @@ function unstableNodes(facts: Facts): Observation[] {
         `connections from ${reporters} to ${names} were lost ${worst.resets} times ${PERIOD}`,
     ),
   ];
+}
+
+/** Each lane of a fleet may have too few blocks for NODES_SLOW. A link that is always slow is merely a long one. */
+function lossyLink(facts: Facts): Observation[] {
+  const leader = facts.sequencers.find((one) => one.id === facts.leader?.id && one.lanes === 'many' && isRunning(one));
+  if (leader === undefined) return [];
+  const slow = members(facts).filter((node) => {
+    const { slowProbes = 0, probes } = linkOf(leader, node) ?? QUIET_LINK;
+    return slowProbes > 0 && slowProbes < probes;
+  });
+  const located = slow.length >= facts.quorum ? locateSlowness(facts, leader, slow) : undefined;
+  if (!located?.isNetwork) return [];
+  const names = list(idsOf(slow));
+  const reason = [`${names} often ${verb(slow, 'responds', 'respond')} late to ${leader.id}`, located.evidence];
+  return [
+    aboutSequencer(leader.id, {
+      ...observed('NODE_UNSTABLE', reason, idsOf(slow), []),
+      ...blameLink(leader, names, located.quickFor, facts),
+      resultOf: { fault: `link ${leader.id}` },
+    }),
+  ];
+}
+
+/** The steps and the effects of a fault of the leader's network. */
+export function blameLink(
+  leader: SequencerRow,
+  nodeNames: string,
+  quickFor: readonly SequencerRow[],
+  facts: Facts,
+): Pick<Observation, 'next' | 'explains' | 'describes'> {
+  const check = advice(`check the network between ${leader.id} and ${nodeNames}`);
+  return {
+    next: [...handOverSteps(leader, quickFor, facts), check, seq('doctor')],
+    explains: ['NODE_LAGGING', 'NODE_UNLEASED', 'LEASE_CLOSING', 'PENDING_BLOCK'],
+    describes: [`link ${leader.id}`],
+  };
 }
 
 function isCutOff(facts: Facts, node: NodeRow): boolean {

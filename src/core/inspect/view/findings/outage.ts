@@ -7,6 +7,7 @@ import { activeLeader } from '../nodes/leader-view.js';
 import { isRunning, type SequencerRow } from '../sequencers/presence.js';
 import { fact, time } from '../text/statements.js';
 import { idsOf, list } from './facts.js';
+import { failingRelay } from './host-settings.js';
 import { observed, type Declarations, type LaneContext, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
@@ -42,6 +43,7 @@ const CAUSES: readonly ReasonCode[] = [
   'CERTIFICATE_UNTRUSTED',
   'SAME_ADDRESS',
   'FORWARDING_DEGRADED',
+  'RELAY_FAILING',
   'LEADER_UNREACHED',
   'PRODUCER_FAILED',
   'PRODUCER_UNAVAILABLE',
@@ -64,10 +66,17 @@ function findOutage({ facts, options: { hosts = [] } }: LaneContext): Observatio
   if (leader === undefined || facts.freeze?.remainingMs || leader.load?.itemsPerSecond) return [];
   const ageMs = Math.max(...failing.map(({ forMs }) => forMs));
   const reason = [
-    fact`callers have had no receipt for ${time(ageMs, 'seconds')}`,
+    fact`callers have had no receipt for at least ${time(ageMs, 'seconds')}`,
     `submissions to ${list([...new Set(idsOf(failing))])} fail or hang, and the leader ${leader.id} commits no items`,
   ];
-  return [{ ...observed('OUTAGE', reason, [], [seq('explain', 'OUTAGE')]), ageMs }];
+  // A relay reports the groups that it cannot reach only in the default lane.
+  const ofRelays = hosts
+    .filter(({ id }) => idsOf(failing).includes(id))
+    .flatMap(({ unreachedGroups = [], ...relay }) => {
+      const ofLane = unreachedGroups.filter(({ id }) => idsOf(facts.sequencers).includes(id));
+      return failingRelay({ ...relay, unreachedGroups: ofLane });
+    });
+  return [{ ...observed('OUTAGE', reason, [], [seq('explain', 'OUTAGE')]), ageMs }, ...ofRelays];
 }
 
 /** An outage outranks its cause, so it must take over the cause's reason and steps. */

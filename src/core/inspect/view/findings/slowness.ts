@@ -4,14 +4,13 @@ import type { Bottleneck, LoadSummary } from '../../../ports/load.js';
 import { DEFAULT_LANE } from '../../../text/default-lane.js';
 import { advice, isSeq, seq, type NextStep } from '../../../errors/steps.js';
 import { formatSize } from '../../../text/units.js';
-import type { ReasonCode } from '../cluster-view.js';
 import { answerWaitMs, latencyText, rateText } from '../sequencers/lane-load.js';
 import { isRunning, type SequencerRow } from '../sequencers/presence.js';
 import { formatCount } from '../text/words.js';
 import { idsOf, list, members, type Facts } from './facts.js';
 import { deniedForwarding } from './credentials.js';
 import { handOverSteps, withHostReports } from './hand-over.js';
-import { locateSlowness } from './links.js';
+import { blameLink, locateSlowness } from './links.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { fact, time } from '../text/statements.js';
 
@@ -153,8 +152,6 @@ export const SLOWNESS: Topic<typeof FINDINGS> = {
 
 const MIN_FORWARDING_OVERHEAD_MS = 500;
 
-const RESULTS_OF_SLOW_LINK: readonly ReasonCode[] = ['NODE_LAGGING', 'NODE_UNLEASED', 'LEASE_CLOSING', 'PENDING_BLOCK'];
-
 const BOTTLENECKS: Record<Bottleneck, { reason: string; remedy: string }> = {
   'block-size': {
     reason: 'the blocks are full',
@@ -261,11 +258,11 @@ function slowNodes(leader: SequencerRow, facts: Facts): Observation[] {
       : fact`a commit on the nodes takes up to ${time(commitMs, 'peak')}`,
     located && located.evidence,
   ];
-  const steps = located?.isNetwork
-    ? [...handOverSteps(leader, located.quickFor, facts), advice(`check the network between ${id} and ${names}`)]
-    : [advice(`check the load and the disks of ${names}, and the network links from ${id}`)];
-  const found = observed('NODES_SLOW', reason, idsOf(slow), [...steps, seq('doctor')]);
-  if (located?.isNetwork) found.explains = RESULTS_OF_SLOW_LINK;
+  const check = advice(`check the load and the disks of ${names}, and the network links from ${id}`);
+  const found = {
+    ...observed('NODES_SLOW', reason, idsOf(slow), [check, seq('doctor')]),
+    ...(located?.isNetwork && blameLink(leader, names, located.quickFor, facts)),
+  };
   return [commitMs === undefined ? asMargin(found) : found];
 }
 
@@ -274,7 +271,7 @@ function slowChild(leader: SequencerRow, standbys: readonly SequencerRow[], fact
   const delayMs = load?.sustained.child?.delayMs;
   if (delayMs === undefined) return [];
   const share = lanes === 'many' ? `, and spends ${load!.childPercent} % of its time on this lane` : '';
-  const waits = fact`it causes waits of up to ${time(delayMs, 'peak')}${share}`;
+  const waits = fact`it delays a block or its results by up to ${time(delayMs, 'peak')}${share}`;
   const reason = [`the child process of the leader ${id} is slow`, waits];
   const faster = standbys.filter(
     (one) => one.child && !one.child.behind && one.load && one.load.childPercent < load!.childPercent / 2,

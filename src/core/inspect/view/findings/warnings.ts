@@ -268,7 +268,10 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
   const doctor = seq('doctor');
   const watch = seq('status', { watch: true });
   if (s.retentionWhy !== '' && s.id === leader?.id)
-    found.push(observed('RETENTION_NARROWED', `${s.id}: ${s.retentionWhy}`, [], [doctor]));
+    found.push({
+      ...observed('RETENTION_NARROWED', `${s.id}: ${s.retentionWhy}`, [], [doctor]),
+      sharedError: s.retentionWhy,
+    });
   if (s.storeDamaged !== '') {
     const damaged = [
       `the store of ${s.id} is damaged at height ${s.storeDamaged}`,

@@ -10,4 +10,4 @@ export type FaultId =
   | 'quorum'
   | 'child failure'
   | `${'node' | 'replacement' | 'absence' | 'child' | 'missing child' | 'state' | 'lag' | 'backup'} ${string}`
-  | `${'forwarding' | 'cause' | 'text'} ${string}`;
+  | `${'forwarding' | 'link' | 'cause' | 'text'} ${string}`;

@@ -44,3 +44,12 @@ test('an outage has the steps of its cause, which stays a warning', () => {
   ]);
   expect(stepLine(next[0]!).text).toContain('seq stepdown --to seq-b');
 });
+
+test.each([
+  ['seq-a', 'RELAY_FAILING'],
+  ['of-another-group', undefined],
+])('a relay that cannot reach %s → the cause is %s', (id, code) => {
+  const unreachedGroups = [{ group: 'two', id, url: 'http://a', why: 'refused' }];
+  const [outage] = withServiceFindings(viewOf(IDLE, IDLE, [{ ...relay('orders')[0], unreachedGroups }])).findings;
+  expect([outage!.code, outage!.cause?.code]).toEqual(['OUTAGE', code]);
+});

@@ -3,6 +3,7 @@ import { IDLE_LOAD, type LoadSummary, type Symptom } from '../../../../../src/co
 import { QUIET_LINK, type NodeLink } from '../../../../../src/core/format/heartbeat/host-reports.js';
 import { stepLine } from '../../../../../src/core/errors/step-lines.js';
 import type { Facts } from '../../../../../src/core/inspect/view/findings/facts.js';
+import { LINKS } from '../../../../../src/core/inspect/view/findings/links.js';
 import { SLOWNESS } from '../../../../../src/core/inspect/view/findings/slowness.js';
 import { fleetLoadText, laneLoad, loadText } from '../../../../../src/core/inspect/view/sequencers/lane-load.js';
 import type { SequencerRow } from '../../../../../src/core/inspect/view/sequencers/presence.js';
@@ -152,4 +153,18 @@ test.each<[string, Row, Row, string | undefined]>([
 ])('a node is slow for a leader that %s', (_, leader, standby, handOver) => {
   const [found] = evaluate({ ...reports(['nodes'], { slowNodes: ['r1'] }), ...leader }, { ...HEALTHY, ...standby });
   expect(/seq (stepdown|cordon).*/.exec(stepLine(plannedSteps(found!.next)[0]!).text)?.[0]).toBe(handOver);
+});
+
+const LOSSY = link({ slowProbes: 7, probes: 20 });
+
+test.each<[string, Row, Row, string | undefined]>([
+  ['loses packets', LOSSY, {}, 'seq cordon a'],
+  ['is always far from the nodes', link({ slowProbes: 20, probes: 20, rttMs: 150 }), {}, undefined],
+  ['waits as often as the standby', LOSSY, LOSSY, undefined],
+  ['is quick, unlike its standby', {}, LOSSY, undefined],
+])('a lane of a fleet has few blocks, and its leader %s', (_, leader, standby, step) => {
+  const member = { ...HEALTHY, lanes: 'many' } as const;
+  const facts = { ...factsOf(member, member), quorum: 1 };
+  const [found] = LINKS.rule!({ facts, options: { hosts: factsOf(leader, standby).sequencers }, blocker: undefined });
+  expect(found && stepLine(plannedSteps(found.next)[0]!).text).toBe(step);
 });
