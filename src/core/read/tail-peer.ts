@@ -2,6 +2,7 @@
 // is checked up to the nodes' floor.
 import type { SequencerError } from '../net/http-answer.js';
 import type { ClientTls } from '../net/http-call.js';
+import { AccessDenied, denialOf } from '../sequencer-api/access-denial.js';
 import { callRoute } from '../sequencer-api/call-route.js';
 import type { CommittedBlock } from '../ports/ports.js';
 import { BlockPending } from '../ports/store-backfill.js';
@@ -63,8 +64,11 @@ export function peerArchive(id: string, url: string, access: PeerAccess): Archiv
         signal,
       });
       if (first.outcome !== 'accepted') {
+        if ('untrusted' in first) throw new AccessDenied(first.why, 'untrusted');
         if (first.outcome !== 'refused') throw new Error(first.why);
         const { error } = first;
+        const denial = denialOf(error);
+        if (denial) throw new AccessDenied(error.message, denial);
         refuseTrimmed(url, from, error);
         const firstHeight = typeof error.facts['firstHeight'] === 'number' ? error.facts['firstHeight'] : undefined;
         if (error.code === 'BLOCK_PENDING') throw new BlockPending(from, `the store of ${id || url}`, firstHeight);

@@ -15,7 +15,7 @@ export interface Unreached extends Leader {
   wasReached: boolean;
 }
 
-export function rejectedCredential({ code }: Unreached): 'token' | 'certificate' | undefined {
+export function rejectedCredential({ code }: Pick<Unreached, 'code'>): 'token' | 'certificate' | undefined {
   if (code === 'TOKEN_NEEDED' || code === 'TOKEN_SCOPE') return 'token';
   return code === 'CERTIFICATE_NEEDED' ? 'certificate' : undefined;
 }

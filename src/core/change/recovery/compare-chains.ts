@@ -3,6 +3,7 @@
 import { advice } from '../../errors/steps.js';
 import { isEarlier, isNotLater, type Provenance } from '../../protocol/provenance.js';
 import type { Height, NodeView } from '../../protocol/types.js';
+import { stepsToGainAccess } from '../../sequencer-api/access-denial.js';
 import type { Candidate } from './choose-chain.js';
 import { doubt, passStore, startStore, type Doubt, type Holder } from './doubts.js';
 import { blockText, hashAt, topOf, type AnsweringNode, type Chain, type StoreEvidence } from './evidence.js';
@@ -118,7 +119,8 @@ export function compareStoreChain(
   yardstick: ReferenceChain,
 ): ChainComparison {
   const { chain, nodesHead } = yardstick;
-  const remedy = store.seat && (store.seat.isRunning ? passStore(store.seat) : startStore(store.seat));
+  const fromDisk = store.seat && (store.seat.isRunning ? passStore(store.seat) : startStore(store.seat));
+  const remedy = stepsToGainAccess([store])[0] ?? fromDisk;
   const name = store.seat ? `the store of ${store.seat.name}` : `the store of ${store.id}`;
   if (own === undefined) {
     const text = `could not be read (${store.why}), and may hold blocks that the nodes have lost`;

@@ -3,6 +3,7 @@ import type { AgreedSettings, Configuration } from '../../protocol/configuration
 import type { Provenance } from '../../protocol/provenance.js';
 import type { Fork, Seat } from '../../protocol/roster.js';
 import type { Epoch, Hash, Height, NodeView } from '../../protocol/types.js';
+import type { AccessDenial } from '../../sequencer-api/access-denial.js';
 import type { Limits } from '../../timings/config.js';
 
 export type Retention = Pick<Limits, 'retainBlocks' | 'retainBytes'>;
@@ -56,6 +57,8 @@ export interface StoreEvidence {
   cluster: string;
   chain: Chain | null;
   why: string;
+  /** Its sequencer runs, but the command lacks the credentials to read its blocks. */
+  denial?: AccessDenial | undefined;
   /** A quorum has just confirmed that its sequencer leads. */
   leads?: boolean;
   /** The configuration with the settings that its sequencer last worked by. Stores of release 0.1.0 have none. */
@@ -152,6 +155,12 @@ type Owned = Pick<StoreEvidence, 'owner'>;
 export function withoutStore(ids: readonly string[], read: readonly Owned[]): string[] {
   const unread = ids.filter((id) => !read.some(({ owner }) => owner === id)).sort();
   return unread.length > read.filter(({ owner }) => owner === undefined).length ? unread : [];
+}
+
+/** Whether this answer came from that sequencer, at its own address or that of one of its lanes. */
+export function isAt({ url }: StoreEvidence, sequencer: { url: string }): boolean {
+  const own = sequencer.url;
+  return own !== '' && (url === own || url.startsWith(`${own.replace(/\/+$/, '')}/lanes/`));
 }
 
 export function topOf(chain: Chain): Pick<Link, 'height' | 'hash' | 'epoch'> {

@@ -6,7 +6,7 @@ import { ProgressCounter, type BeginPhase } from '../../text/progress.js';
 import { memberOf, newest } from '../../protocol/configuration.js';
 import type { Presence } from '../../protocol/types.js';
 import { recoverySource, replaceDamagedBlocks } from './damaged-blocks.js';
-import { topOf, type Evidence, type NodeEvidence, type StoreEvidence } from './evidence.js';
+import { isAt, topOf, type Evidence, type NodeEvidence, type StoreEvidence } from './evidence.js';
 import { headEvidence, leastRetention, withAnnounced, type KnownStore, type ReadHere } from './known-stores.js';
 import { readNodes, runIdAt, type NodeReading } from './read-node.js';
 import {
@@ -63,7 +63,9 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
     const id = taken.has(name) ? `${name} (${dir})` : name;
     const evidence = shownBy(store, { id, lane, records, read });
     if (evidence) taken.add(id);
-    return evidence === undefined ? [] : { store, evidence };
+    // This evidence replaces the sequencer's answer, which must still explain why its blocks are missing.
+    const denial = evidence?.chain && !evidence.isHeadOnly ? undefined : asked.find((one) => isAt(one, store))?.denial;
+    return evidence === undefined ? [] : { store, evidence: evidence && { ...evidence, denial } };
   });
   const isOpen = (store: StoreEvidence): boolean => store.leads || !shown.some((one) => isAt(store, one.store));
   const stores = [
@@ -132,11 +134,6 @@ function urlsToAsk(
   // A sequencer that has given its lanes up announces itself no more.
   const posting = known.filter(({ seat, folder, posted }) => seat.isRunning && !folder && posted?.heads.has(lane));
   return [...new Set([...peers, ...[...announced, ...posting].map(({ url }) => url)])].filter((url) => url !== '');
-}
-
-/** Whether this answer came from the sequencer of that store, at its own address or that of one of its lanes. */
-function isAt({ url }: StoreEvidence, store: KnownStore): boolean {
-  return store.url !== '' && (url === store.url || url.startsWith(`${store.url.replace(/\/+$/, '')}/lanes/`));
 }
 
 /** What is known of a store that has not answered over HTTP. Null: it has no chain of the lane. */

@@ -3,6 +3,7 @@ import { advice } from '../../errors/steps.js';
 import { factOf } from '../../format/heartbeat/presence.js';
 import { forkText, describeRosterStore } from '../../nodes/records/roster-heartbeats.js';
 import type { Height } from '../../protocol/types.js';
+import { stepsToGainAccess } from '../../sequencer-api/access-denial.js';
 import { doubt, passStore, type Doubt } from './doubts.js';
 import { hashAt, type Chain } from './evidence.js';
 import { blocksText, type Gap } from './gap.js';
@@ -56,10 +57,11 @@ export function unasked({ ours, stores }: RecoveryContext, height: Height): Doub
     if (store?.chain) return [];
     const host = factOf(record, 'host');
     const dir = factOf(record, 'store');
-    const remedy =
+    const fromDisk =
       host && dir
         ? passStore({ name: id, host, dir })
         : advice(`run this command on the host of ${id}, and pass its store with --store`);
+    const remedy = stepsToGainAccess(store ? [store] : [])[0] ?? fromDisk;
     const text = `${id} is running and has ${own} blocks, but cannot be queried (${store?.why ?? 'it has no --http'})`;
     return doubt('unread', text, { holder: { name: `the store of ${id}` }, remedy });
   });

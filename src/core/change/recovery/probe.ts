@@ -14,6 +14,7 @@ import { haveAllRestarted } from '../../nodes/discovery/membership.js';
 import { commonCluster } from '../../nodes/discovery/cluster-name.js';
 import { deleteEpoch, forgetRecord, setStreamAside } from '../../inspect/view/nodes/epochs.js';
 import { reachCommand } from '../../inspect/view/nodes/reach-command.js';
+import { stepsToGainAccess } from '../../sequencer-api/access-denial.js';
 import { passStore, startStore } from './doubts.js';
 import type { AnsweringNode, Evidence } from './evidence.js';
 import { gather, type Gathered, type GatherOptions } from './gather.js';
@@ -160,6 +161,7 @@ function impossible(
   const mayHold = silent.map(({ id, url }) =>
     advice(`bring ${id} (${url}) back if you can, because it may hold the chain`),
   );
+  const access = stepsToGainAccess(evidence.stores);
   const sources = outdoneBy.length > 0 ? outdoneBy.map(passStore) : [...stores, ...mayHold, ...insteadOf(code, lane)];
   const steps: Partial<Record<Impossible['code'], NextStep[]>> = {
     STILL_LED: stoppingLeader
@@ -168,7 +170,8 @@ function impossible(
     NO_QUORUM: [...bringBack(silent), ...byLaterMembers(evidence, command), ...insteadOf(code, lane)],
     NOTHING_TO_RECOVER_FROM: replacedOn
       ? [...replacedOn.flatMap((node) => letGo(node, lane)), asDryRun(command)]
-      : sources,
+      : [...access, ...sources],
+    NOT_INITIALISED: [...access, ...insteadOf(code, lane)],
   };
   const usual = unsure.length > 0 ? confirmation : ((remedy && [remedy]) ?? steps[code] ?? insteadOf(code, lane));
   return new SeqError({

@@ -4,6 +4,7 @@ import type { TombstoneReader } from '../../ports/tombstones.js';
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { SeqError } from '../../errors/errors.js';
 import type { SequencerError } from '../../net/http-answer.js';
+import { denialOf, type AccessDenial } from '../../sequencer-api/access-denial.js';
 import { sendToRoute } from '../../sequencer-api/call-route.js';
 import type { CommittedBlock, RegistryCopy } from '../../ports/ports.js';
 import type { ProgressCounter } from '../../text/progress.js';
@@ -104,7 +105,7 @@ export async function storeEvidence(
   if (!answer.answered && answer.code === 'LANE_NOT_FOUND' && !url.endsWith(`/lanes/${lane}`))
     return lane === DEFAULT_LANE ? null : storeEvidence(laneAddress(url, lane), lowest, blocks, options);
   if (answer.answered && answer.status.lane !== lane) return null;
-  if (!answer.answered) return { id: url, url, cluster: '', chain: null, why: answer.why };
+  if (!answer.answered) return { id: url, url, cluster: '', chain: null, why: answer.why, denial: denialOf(answer) };
   const { id, cluster, height, hash, firstHeight = 1 } = answer.status;
   const config = typeof answer.status.config === 'string' ? answer.status.config : '';
   if (answer.status.role === 'leader' && (await confirmsHead(url, access, signal)))
@@ -113,10 +114,13 @@ export async function storeEvidence(
   const shown = { id, owner: id, url, cluster, config, provenance: parseProvenance(answer.status.provenance) };
   if (height === 0) return { ...shown, chain: { floor: 0, floorHash: hash, links: [] }, why: '' };
   const from = Math.max(firstHeight, height - depthFor(height - Math.min(lowest ?? height, height), options.retention));
+  // A token that may only submit gets the status, but no blocks.
+  let denial: AccessDenial | undefined;
+  const onRefusal = (error: SequencerError): void => void (denial = denialOf(error));
   try {
     const read = new StoreLinks(from, { height, hash });
     options.counter?.expect(height - from + 1);
-    for await (const block of fetchIntactBlocks(url, from, height, options)) {
+    for await (const block of fetchIntactBlocks(url, from, height, options, onRefusal)) {
       read.add(block);
       options.counter?.advance(1);
     }
@@ -129,6 +133,7 @@ export async function storeEvidence(
       cluster,
       chain: null,
       why: `its blocks could not be read: ${error instanceof Error ? error.message : String(error)}`,
+      denial,
     };
   }
 }
@@ -177,10 +182,14 @@ async function* fetchIntactBlocks(
   from: number,
   to: number,
   { http, signal }: StoreReading,
+  reportRefusal?: (error: SequencerError) => void,
 ): AsyncGenerator<CommittedBlock> {
   for (let next = from; next <= to; next++) {
     let isDamaged = false;
-    const onRefusal = ({ code }: SequencerError): void => void (isDamaged = code === 'STORE_DAMAGED');
+    const onRefusal = (error: SequencerError): void => {
+      isDamaged = error.code === 'STORE_DAMAGED';
+      reportRefusal?.(error);
+    };
     const after = { height: next - 1, hash: null };
     try {
       for await (const block of fetchFromPeer({ url, after, to, signal, onRefusal, isReplication: true, ...http })) {

@@ -1,12 +1,13 @@
 // Blocks that may exist although no node or store in the plan shows them (docs/PROTOCOL.md section 8). These rules
 // apply where the roster does not prove that every store was read. Pure.
 import { namesText } from '../../text/names-text.js';
-import { manual } from '../../errors/steps.js';
+import { manual, type NextStep } from '../../errors/steps.js';
 import { runsManyLanes } from '../../format/heartbeat/presence.js';
 import { beginningOf } from '../../protocol/provenance.js';
 import type { Height } from '../../protocol/types.js';
+import { stepsToGainAccess } from '../../sequencer-api/access-denial.js';
 import { doubt, READ_STORES, type Doubt } from './doubts.js';
-import { hashAt, topOf, withoutStore, type AnsweringNode } from './evidence.js';
+import { hashAt, isAt, topOf, withoutStore, type AnsweringNode } from './evidence.js';
 import type { ReferenceChain } from './compare-chains.js';
 import type { RecoveryContext } from './recovery-context.js';
 
@@ -30,11 +31,13 @@ export function knowsEveryRecovery({ nodes, ours, quorum }: RecoveryContext): bo
 }
 
 /** A recovery marks the nodes with the head of its chain, and empties them before it fills them. */
-export function interruptedRecovery({ newest, configuration }: RecoveryContext, top: Height): Doubt[] {
+export function interruptedRecovery(scene: RecoveryContext, top: Height): Doubt[] {
+  const { newest, configuration } = scene;
   const height = beginningOf(newest, configuration?.settings.began)?.height ?? 0;
   if (height <= top) return [];
   const text = `an earlier recovery reached block ${height}, which is on none of the nodes and stores that were read`;
-  return [doubt('unread', text, { holder: { name: 'a store that an earlier recovery used' }, remedy: READ_STORES })];
+  const holder = { name: 'a store that an earlier recovery used' };
+  return [doubt('unread', text, { holder, remedy: stepToReadStores(scene) })];
 }
 
 /** Dumps that were taken together agree with each other, however old they are. Only the stores have later blocks. */
@@ -43,7 +46,7 @@ export function afterDumps(scene: RecoveryContext, top: Height): Doubt[] {
   const unread = dumped.length === 0 ? undefined : describeUnread(scene, top);
   if (unread === undefined) return [];
   const text = `${namesText(dumped)} restarted from Redis dumps, which may lack later blocks, and ${unread}`;
-  return [doubt('unread', text, { remedy: READ_STORES })];
+  return [doubt('unread', text, { remedy: stepToReadStores(scene) })];
 }
 
 /**
@@ -58,19 +61,34 @@ export function unreadSequencers(scene: RecoveryContext, top: Height): Doubt[] {
   const ids = [...new Set([...withoutReadStore(scene, top), ...unreadProcesses])]
     .filter((id) => !answered.includes(id) || !announced.includes(id))
     .sort();
+  const silent = ids.filter((id) => stepToAccess(scene, id) === undefined);
   // Without a roster, a sequencer refuses to start on empty nodes.
   const remedy = areNodesEmpty(scene)
     ? manual(
         { type: 'pass-stores' },
-        `pass every store of ${namesText(ids)} with --store DIR; copy remote stores to this host first`,
+        `pass every store of ${namesText(silent)} with --store DIR; copy remote stores to this host first`,
       )
     : manual(
-        { type: 'read-stores', ids },
-        `start ${namesText(ids)}, or pass each store with --store DIR; then plan again`,
+        { type: 'read-stores', ids: silent },
+        `start ${namesText(silent)}, or pass each store with --store DIR; then plan again`,
       );
   return ids.map((id) =>
-    doubt('unread', `the store of ${id} was not read`, { holder: { name: `the store of ${id}` }, remedy }),
+    doubt('unread', `the store of ${id} was not read`, {
+      holder: { name: `the store of ${id}` },
+      remedy: stepToAccess(scene, id) ?? remedy,
+    }),
   );
+}
+
+/** Undefined unless this sequencer has denied access, at the address that it announces. */
+function stepToAccess({ ours, stores }: RecoveryContext, id: string): NextStep | undefined {
+  const records = ours.flatMap(({ view }) => view.sequencers).filter((record) => record.id === id);
+  const own = stores.filter((store) => store.id === id || records.some((record) => isAt(store, record)));
+  return stepsToGainAccess(own)[0];
+}
+
+function stepToReadStores({ stores }: RecoveryContext): NextStep {
+  return stepsToGainAccess(stores)[0] ?? READ_STORES;
 }
 
 /** Nothing but dumps was read. They may be older than a recovery, whose sequencers may still run. */

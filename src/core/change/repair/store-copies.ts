@@ -11,6 +11,7 @@ import type { AbsentSequencer, SequencerRow } from '../../inspect/view/sequencer
 import { inWords } from '../../inspect/view/sequencers/lease.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { NotReached } from '../../block-source/block-source.js';
+import { AccessDenied, stepsToGainAccess, type AccessDenial } from '../../sequencer-api/access-denial.js';
 import type { Archive } from '../../read/tail-archive.js';
 
 export interface StoreCopy {
@@ -25,6 +26,8 @@ export interface StoreCopy {
   answered: boolean;
   /** Its sequencer is not running, so the store was not asked. */
   isAbsent?: true;
+  /** Its sequencer runs, but the command lacks the credentials to read from it. */
+  denial?: AccessDenial;
 }
 
 /** The part of a repair's options that says what is known about silent stores. */
@@ -76,6 +79,7 @@ async function askStore(archive: Archive, height: Height, signal: AbortSignal | 
       : error instanceof Error
         ? error.message
         : String(error);
+    if (error instanceof AccessDenied) return { ...none, why, answered: false, denial: error.denial };
     return { ...none, why, answered: error instanceof NotReached };
   }
 }
@@ -91,6 +95,12 @@ export function refuseSilentStores(
   if (unknown.length === 0)
     return silent.map(({ store, why }) => `${store} could not be read (${why}), and was skipped with --without-store`);
   const ids = unknown.map(({ id }) => id);
+  const stoppedIds = unknown.flatMap(({ id, denial }) => (denial ? [] : id));
+  const start = manual(
+    { type: 'read-stores', ids: stoppedIds },
+    `start ${stoppedIds.length < ids.length ? stoppedIds.join(', ') : 'these sequencers'}, ` +
+      'or give their stores with --store or --peer, and try again',
+  );
   throw new SeqError({
     code: 'STORE_SILENT',
     message: `${what}; ${unknown.map(({ store, why }) => `${store} could not be read (${why})`).join('; ')}`,
@@ -99,10 +109,8 @@ export function refuseSilentStores(
       'block was acknowledged, and discarding it would fork the chain',
     changed: 'nothing',
     next: [
-      manual(
-        { type: 'read-stores', ids },
-        'start these sequencers, or give their stores with --store or --peer, and try again',
-      ),
+      ...stepsToGainAccess(unknown),
+      ...(stoppedIds.length > 0 ? [start] : []),
       command === undefined
         ? advice(ids.map((id) => `--without-store ${shellWord(id)}`).join(' '))
         : advice('only if these stores are lost for good', withFlags(command, { 'without-store': ids })),

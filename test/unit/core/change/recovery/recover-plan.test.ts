@@ -8,7 +8,7 @@ import { decideRecovery } from '../../../../../src/core/change/recovery/plan.js'
 import { evidenceOf } from '../../../../../src/core/change/recovery/roster-evidence.js';
 import { twoChainsText } from '../../../../../src/core/change/recovery/two-chains.js';
 import { EMPTY_ROSTER } from '../../../../../src/core/protocol/roster.js';
-import type { NodeView } from '../../../../../src/core/protocol/types.js';
+import type { NodeView, Presence } from '../../../../../src/core/protocol/types.js';
 
 const hash = (height: number, fork = ''): string =>
   `${height.toString(16).padStart(8, '0')}${fork === '' ? '0' : fork}`.padEnd(64, '0');
@@ -844,4 +844,25 @@ test.each([
   const roster = evidenceOf({ ...EMPTY_ROSTER, givenUp: new Map([['', 1]]) }, '', { isVouched: false, others: [] });
   const decision = decideRecovery({ nodes, stores, roster }, 'c.1');
   expect({ stoppingLeader: undefined, ...decision }).toMatchObject({ code: 'STILL_LED', stoppingLeader });
+});
+
+// prettier-ignore
+test.each<[StoreEvidence['denial'], StoreEvidence['denial'], string[], string[]]>([
+  ['token', 'token', ['--http-token-file'], []],
+  ['untrusted', 'certificate', ['--http-ca', '--http-cert'], []],
+  ['token', undefined, ['--http-token-file'], ['seq-1']],
+  [undefined, undefined, [], ['seq-0', 'seq-1']],
+])('two unread sequencers, with the denials %s and %s → add %j, and start %j', (first, second, flags, toStart) => {
+  const stores = [first, second].map((denial, at): StoreEvidence => {
+    const url = `http://s${at}`;
+    return { id: url, url, cluster: '', chain: null, why: '', denial };
+  });
+  const sequencers = stores.map(({ url }, at) => ({ id: `seq-${at}`, url, height: 5, extra: {} }) as Presence);
+  const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'r 5')).map((one) => ({ ...one, view: { ...one.view!, sequencers } }));
+  const decision = decideRecovery({ nodes, stores }, 'c.1');
+  if (decision.outcome !== 'plan') throw new Error(decision.outcome);
+  const { doubts, unproven } = decision.plan;
+  const steps = [...unproven, ...doubts].flatMap(({ remedy }) => (remedy?.kind === 'advice' ? remedy : []));
+  expect([...new Set(steps.flatMap(({ text }) => /--http-[a-z-]+/.exec(text) ?? []))]).toEqual(flags);
+  expect([...new Set(steps.flatMap(({ action }) => (action?.type === 'read-stores' ? action.ids : [])))]).toEqual(toStart);
 });
