@@ -2,16 +2,23 @@
 // callers are all locked out looks idle.
 import type { FastifyInstance } from 'fastify';
 import type { LaneDirectory } from '../../../core/host/directory.js';
-import { failureFrom } from '../../../core/routing/envelope.js';
+import { failureFrom, type HttpFailure } from '../../../core/routing/envelope.js';
+import { HOP_HEADER, RELAY_HEADER } from '../../../core/routing/leader-port.js';
 import { laneInPath } from '../lanes.js';
 import { routeOf } from '../route-lookup.js';
 
+export function isDenial({ status }: HttpFailure): boolean {
+  return status === 401 || status === 403;
+}
+
 export function countDeniedSubmissions(app: FastifyInstance, directory: LaneDirectory): void {
   app.addHook('onError', (request, _reply, error, done) => {
-    const { status, code } = failureFrom(error);
-    if ((status === 401 || status === 403) && routeOf(request)?.id.startsWith('submit')) {
+    const failure = failureFrom(error);
+    // No caller sees this answer to another sequencer, which answers FORWARD_DENIED and reports that itself.
+    const isFromSequencer = HOP_HEADER in request.headers || RELAY_HEADER in request.headers;
+    if (isDenial(failure) && !isFromSequencer && routeOf(request)?.id.startsWith('submit')) {
       const lane = laneInPath(request);
-      (lane === undefined ? directory.only : directory.get(lane))?.load?.recordFailure(code, 1);
+      (lane === undefined ? directory.only : directory.get(lane))?.load?.recordFailure(failure.code, 1);
     }
     done();
   });

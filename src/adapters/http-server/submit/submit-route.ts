@@ -14,6 +14,7 @@ import type { BatchOrder, Item, SequencerApi, SubmitOutcome } from '../../../cor
 import { NDJSON } from '../../../core/format/http/routes.js';
 import type { BodyReader } from '../limits/body.js';
 import type { CallerMeter } from '../callers/caller-meter.js';
+import { isDenial } from '../callers/denied-submissions.js';
 import { callerHeaders, callerName, UNKNOWN_CALLER } from '../callers/identity.js';
 import {
   envelope,
@@ -105,6 +106,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
     if (isLarge(request)) refuseInVain(api.status(), hopped);
     // A request that is refused before its body is read counts as one item.
     let count = 1;
+    let canFollowerRetry = false;
     const handle = async (sent: Buffer): Promise<unknown> => {
       // A slow body may have outlived its token.
       options.authorize(request);
@@ -122,6 +124,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       const parsing = parseBody(request, sent, batch, limits, api);
       const { items, body, keysInHeader } =
         count > LINES_AT_ONCE ? await bodyPace.inSteps(parsing) : runToCompletion(parsing);
+      canFollowerRetry = hopped && !keysInHeader && items.every(({ key }) => key !== undefined);
       refuseOtherChain(parameters.get('chain'), api);
       if (!submissions.shares.hasRoom(routing.lane, 1, submissions.mostOfLane))
         throw unavailable(
@@ -149,7 +152,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         if (turn !== undefined) await turn;
         const answered =
           routed.by === 'self'
-            ? answer(reply, items, routed.outcomes, batch, { metrics, load: api.load })
+            ? answer(reply, items, routed.outcomes, batch, { metrics, load: api.load, canFollowerRetry })
             : handBack(reply, routed, api.status().id);
         const refusedAt = routed.by === 'self' ? startedAt : performance.now();
         const text =
@@ -172,12 +175,24 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
     try {
       return await bodies.hold(request.raw, routing, handle);
     } catch (error) {
-      const { code } = failureFrom(error);
+      const failure = failureFrom(error);
+      const { code } = failure;
       // A caller that has disconnected gets no answer, and a follower tries the next leader before it gives one.
-      if (!reply.raw.destroyed && !(hopped && NOT_TAKEN.includes(code))) api.load?.recordFailure(code, count);
+      const isUnseen = reply.raw.destroyed || (hopped && NOT_TAKEN.includes(code));
+      // `countDeniedSubmissions` counts the denials.
+      if (!isUnseen && !isDenial(failure))
+        api.load?.recordFailure(code, canFollowerRetry && isRetryableUnknown(failure) ? 0 : count);
       throw error;
     }
   }
+}
+
+/**
+ * A follower offers items with keys again after this answer, and counts them itself if their outcome stays unknown.
+ * The leader records the failure with 0 items, because it is still a symptom of the leader.
+ */
+function isRetryableUnknown({ code, retryable }: HttpFailure): boolean {
+  return code === 'OUTCOME_UNKNOWN' && retryable;
 }
 
 class HttpCaller implements Caller {
@@ -214,7 +229,11 @@ function answer(
   items: Item[],
   outcomes: SubmitOutcome[],
   batch: boolean,
-  { metrics, load }: { metrics: ProcessMetrics; load: LoadApi | undefined },
+  {
+    metrics,
+    load,
+    canFollowerRetry,
+  }: { metrics: ProcessMetrics; load: LoadApi | undefined; canFollowerRetry: boolean },
 ): string {
   let committed = 0;
   let duplicates = 0;
@@ -244,7 +263,8 @@ function answer(
   if (duplicates > 0) metrics.submitted('duplicate', duplicates);
   failed?.forEach((count, code) => metrics.submitted(code, count));
   if (!batch && first) throw new HttpError(first);
-  failed?.forEach((count, code) => load?.recordFailure(code, count));
+  if (canFollowerRetry && committed === 0 && first && isRetryableUnknown(first)) load?.recordFailure(first.code, 0);
+  else failed?.forEach((count, code) => load?.recordFailure(code, count));
   reply.header('seq-duplicates', duplicates);
   if (first && (committed === 0 || first.code === 'BUSY' || first.code === 'LANE_FROZEN')) {
     const wait = retryAfter(first);

@@ -1,6 +1,8 @@
 // @module-tag slow
 // Who calls, who is rejected and who lags: the counters alone, and two HTTP servers with fake sequencers.
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { request, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { Gauge, Registry } from 'prom-client';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -12,6 +14,7 @@ import { callerMetrics } from '../../../../src/adapters/http-server/metrics/call
 import { readTokenNames } from '../../../../src/adapters/http-server/auth/token-names.js';
 import { TokenFile } from '../../../../src/adapters/http-server/auth/tokens.js';
 import { IDLE_LOAD } from '../../../../src/core/ports/load.js';
+import { RELAY_HEADER } from '../../../../src/core/routing/leader-port.js';
 import { readHttpErrors, type CallerRow } from '../../../../src/core/format/heartbeat/host-reports.js';
 import { summarizeCallers } from '../../../../src/core/inspect/view/sequencers/callers.js';
 import type { SequencerRow } from '../../../../src/core/inspect/view/sequencers/presence.js';
@@ -130,10 +133,10 @@ test("a client finds its lane's address in a fleet → no rejection, unlike a la
 describe('a leader and a follower', () => {
   const file = join(newHome(), 'tokens');
 
-  async function startOne(id: string) {
+  async function startOne(id: string, tokenPath = file) {
     const load = { summary: () => IDLE_LOAD, recordFailure: vi.fn(), beginSubmission: vi.fn(), recordWait() {} };
     const api = Object.assign(new FakeSequencer(id), { load });
-    const tokens = new TokenFile(file);
+    const tokens = new TokenFile(tokenPath);
     const facts: CallerFacts = {};
     const listen = { host: '127.0.0.1', port: 0 };
     const server = await startHttpServer({
@@ -215,6 +218,41 @@ describe('a leader and a follower', () => {
     const forwarded = { authorization: 'Bearer secret-peers', 'seq-hop': '1', 'seq-caller': 'shop' };
     expect(await follower.submit(lines(['k', 'x']), forwarded)).toBe(503);
     expect(follower.load.recordFailure).not.toHaveBeenCalled();
+  });
+
+  test("the leader rejects the follower's token → one refusal, with the code that the caller got", async () => {
+    const { follower } = await start();
+    writeFileSync(`${file}-new`, 'secret-rotated\n');
+    const leader = await startOne('a', `${file}-new`);
+    follower.api.state = { role: 'follower', leader: { id: 'a', epoch: 7, url: leader.url } };
+    expect(await follower.submit(lines(['k', 'x'], ['l', 'x']))).toBe(503);
+    expect(await leader.submit(lines(['k', 'x']), { [RELAY_HEADER]: 'test' })).toBe(401);
+    expect([leader, follower].map(({ load }) => load.recordFailure.mock.calls)).toEqual([[], [['FORWARD_DENIED', 2]]]);
+  });
+
+  // prettier-ignore
+  test.each<[string, string, Record<string, string>, number]>([
+    ['a batch with keys', lines(['k', 'x'], ['l', 'x']), { 'seq-hop': '1' }, 0],
+    ['an item with a key', 'x', { 'seq-hop': '1', 'content-type': 'text/plain', 'idempotency-key': 'k' }, 0],
+    ['an item without a key', 'x', { 'seq-hop': '1', 'content-type': 'text/plain' }, 1],
+    ['a batch that was not forwarded', lines(['k', 'x'], ['l', 'x']), {}, 2],
+  ])('the outcome of %s is unknown → the leader counts it unless a follower retries it', async (_, body, headers, items) => {
+    const { leader } = await start();
+    leader.api.intercept = (sent) => sent.map(() => ({ outcome: 'unknown', why: '' }));
+    expect(await leader.submit(body, headers)).toBe(504);
+    expect(leader.load.recordFailure.mock.calls).toEqual([['OUTCOME_UNKNOWN', items]]);
+  });
+
+  test('a token is removed while the body arrives → one refusal', async () => {
+    const { leader } = await start();
+    const headers = { authorization: 'Bearer secret-shop', expect: '100-continue', 'content-length': 1 };
+    const sending = request(`${leader.url}/v1/submit`, { method: 'POST', headers, agent: false });
+    await once(sending, 'continue');
+    writeFileSync(file, 'secret-peers\n');
+    vi.advanceTimersByTime(PERIOD_MS);
+    const [response] = (await once(sending.end('x'), 'response')) as [IncomingMessage];
+    expect(response.resume().statusCode).toBe(401);
+    expect(leader.load.recordFailure.mock.calls).toEqual([['TOKEN_NEEDED', 1]]);
   });
 
   test('a consumer that does not read is listed with its lag', async () => {
