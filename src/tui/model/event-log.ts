@@ -11,6 +11,7 @@ import { isMinCommitted } from '../../core/inspect/view/nodes/write-refusal.js';
 import { laneName } from '../text.js';
 import { EVENT_LIMIT, levelOf, type WatchEvent } from './lane-events.js';
 import type { LaneData } from './lane-state.js';
+import { outageText, type Outage } from './progress.js';
 
 export interface EventRow extends Omit<WatchEvent, 'seq' | 'at' | 'kind'> {
   id: string;
@@ -50,6 +51,8 @@ interface Moment {
 
 /** Within this time, a repeated event is counted, and a recorded event is the same as an observed one. */
 const SAME_EVENT_MS = 60_000;
+/** A term is dated by the clock of its leader, and an outage by that of the watch. */
+const MAX_CLOCK_SKEW_MS = 1000;
 
 export function trackFindings(log: EventLog | undefined, now: Moment): EventLog {
   const open = new Map<string, OpenFinding>();
@@ -168,6 +171,24 @@ function recordedRows(entries: readonly TimelineEntry[]): EventRow[] {
     count: 1,
     facts: [],
   }));
+}
+
+/**
+ * The records of a fleet cannot tell a failover from idle time, so the start of a term gets the time without commits
+ * only if the watch has measured it. `outages` is by lane.
+ */
+export function withOutageTimes(
+  entries: readonly TimelineEntry[],
+  outages: ReadonlyMap<string, readonly Outage[]>,
+): TimelineEntry[] {
+  return entries.map((entry) => {
+    const { kind, phase, lane = DEFAULT_LANE, subject, at, text } = entry;
+    if (kind !== 'term' || phase !== 'began') return entry;
+    const isEndedByTerm = ({ leader, endWall, stoppedMs }: Outage): boolean =>
+      leader === subject && at > endWall - stoppedMs - MAX_CLOCK_SKEW_MS && at < endWall + MAX_CLOCK_SKEW_MS;
+    const outage = outages.get(lane)?.find(isEndedByTerm);
+    return outage ? { ...entry, text: text + outageText(outage.stoppedMs) } : entry;
+  });
 }
 
 export function withTimeline(log: EventLog, entries: readonly TimelineEntry[]): EventLog {

@@ -7,6 +7,7 @@ import { pendingText } from '../../core/inspect/view/nodes/pending-text.js';
 import { serverOf } from '../../core/protocol/types.js';
 import type { ClusterView, Finding, NodeRow } from '../../core/inspect/view/cluster-view.js';
 import { age } from '../text.js';
+import { outageText } from './progress.js';
 
 type EventLevel = 'ok' | 'info' | 'warn' | 'crit';
 type EventKind = 'verdict' | 'leader' | 'fence' | 'node' | 'admission' | 'chain' | 'sequencer' | 'hold' | 'membership';
@@ -87,7 +88,7 @@ function leadership(before: ClusterView, after: ClusterView, stoppedMs: number):
           },
     ];
   }
-  const gap = stoppedMs === 0 ? '' : `, after about ${age(stoppedMs)} without commits`;
+  const gap = outageText(stoppedMs);
   if (was !== null && was.id === is.id)
     return [
       {

@@ -14,7 +14,7 @@ import { addSample, type Sample } from './chart.js';
 import { trackFindings, withAges, type EventLog } from './event-log.js';
 import type { LaneData, LaneState } from './lane-state.js';
 import { loadSample } from './load.js';
-import { nextProgress, type Progress } from './progress.js';
+import { nextProgress, type Outage, type Progress } from './progress.js';
 import { slope } from './series.js';
 
 export interface Reading extends Assessment {
@@ -47,9 +47,12 @@ interface FleetData extends Overview {
   /** The last leader that was seen in each lane. */
   leaders: ReadonlyMap<string, string>;
   progress: ReadonlyMap<string, Progress | undefined>;
+  /** The latest outages of each open lane, oldest first. */
+  outages: ReadonlyMap<string, readonly Outage[]>;
 }
 
 const RATE_WINDOW_MS = 5000;
+const MAX_OUTAGES_PER_LANE = 20;
 
 /** Undefined until the probes allow a verdict. */
 export function nextLaneReading(
@@ -102,7 +105,15 @@ export function nextFleetReading(
   const progress = new Map(
     open.map((row) => [row.name, nextProgress(before?.fleet?.progress.get(row.name), row, context.at)]),
   );
-  const fleet = { ...overview, lanes, leaders, progress };
+  const outages = new Map(
+    open.map(({ name, leader }) => {
+      const earlier = before?.fleet?.outages.get(name) ?? [];
+      const { isStopped, stoppedMs = 0 } = progress.get(name) ?? {};
+      if (isStopped || stoppedMs === 0 || leader === null) return [name, earlier];
+      return [name, [...earlier, { leader, endWall: context.wall, stoppedMs }].slice(-MAX_OUTAGES_PER_LANE)];
+    }),
+  );
+  const fleet = { ...overview, lanes, leaders, progress, outages };
   const polls = (before?.polls ?? 0) + 1;
   const loads = open.map(({ load }) => load);
   const rates = lanes.flatMap(({ rate }) => rate ?? []);

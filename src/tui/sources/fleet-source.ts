@@ -7,7 +7,7 @@ import type { Redact } from '../../core/inspect/history/history.js';
 import { overviewOf } from '../../core/inspect/survey/overview.js';
 import type { LaneReader } from '../../core/inspect/survey/reader.js';
 import { reportForPattern } from '../../core/inspect/survey/scoped-report.js';
-import { withTimeline } from '../model/event-log.js';
+import { withOutageTimes, withTimeline } from '../model/event-log.js';
 import { nextFleetReading, type Reading } from '../model/reading.js';
 import { FleetTimeline, openEntry } from './fleet-timeline.js';
 import { DEFAULT_INTERVAL_MS, LANES_AT_ONCE, type ReadRequest, type Source } from './source.js';
@@ -52,7 +52,12 @@ export class FleetSource implements Source {
     if (this.timeline && !this.reading) await addRecordedAges(findings, own, reader.options);
     const report = { ...overview.report, findings, notices, unfinished };
     const reading = nextFleetReading(this.reading, { ...overview, report }, context);
-    if (this.timeline) reading.log = withTimeline(reading.log, await this.timeline.read(overview));
+    if (this.timeline) {
+      const entries = await this.timeline.read(overview);
+      // Without a fleet, each term already states the time since the previous block.
+      const timed = overview.hasFleet ? withOutageTimes(entries, reading.fleet!.outages) : entries;
+      reading.log = withTimeline(reading.log, timed);
+    }
     this.reading = reading;
     return reading;
   }

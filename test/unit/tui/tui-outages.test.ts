@@ -2,9 +2,11 @@
 import { expect, test } from 'vitest';
 import type { Verdict } from '../../../src/core/errors/verdicts.js';
 import { foldAgreement, type AgreementRow } from '../../../src/tui/model/agreement.js';
+import { withOutageTimes } from '../../../src/tui/model/event-log.js';
 import { mainFigures, NO_COMMITS, peakOf } from '../../../src/tui/model/figures.js';
 import { nextProgress, type Progress } from '../../../src/tui/model/progress.js';
-import { nextLaneReading, type Reading } from '../../../src/tui/model/reading.js';
+import { nextFleetReading, nextLaneReading, type Reading } from '../../../src/tui/model/reading.js';
+import { fleet } from '../../support/states/fleet-overview.js';
 import { probe, start } from '../../support/terminal/watch-states.js';
 
 /** A reading is `VERDICT HEIGHT`, and the seconds since the last renewal if the lane has a leader. */
@@ -41,6 +43,27 @@ test.each([
   expect(peakOf(NO_COMMITS, reading!.samples)).toBe(peakMs);
   expect(mainFigures(reading!.samples).includes(NO_COMMITS)).toBe(peakMs > 0);
   expect(state.data.events.map((event) => event.text)).toContain(text);
+});
+
+/** A reading is the leader of an idle lane, and the seconds since its last renewal. */
+// prettier-ignore
+test.each<[string, string[], leader: string, second: number, string]>([
+  ['a crash', ['a 0', 'a 1', 'a 2', 'a 3', 'b 0', 'b 0'], 'b', 3.5, ', after about 4.0s without commits'],
+  ['the term that crashed', ['a 0', 'a 1', 'a 2', 'a 3', 'b 0'], 'a', 0, ''],
+  ['a later term of the new leader', ['a 0', 'a 1', 'a 2', 'a 3', 'b 0'], 'b', 9, ''],
+  ['a handover', ['a 0', 'a 1', 'a 0', 'a 1', 'b 0'], 'b', 3.5, ''],
+  ['a takeover before the watch', ['b 0', 'b 1'], 'b', -5, ''],
+])('the start of a term in a fleet: %s', (_, readings, leader, second, expected) => {
+  const cluster = probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3').data.view!;
+  const last = readings.reduce<Reading | undefined>((before, words, at) => {
+    const [id, age] = words.split(' ');
+    const overview = fleet(2, { 0: { leader: id!, renewal: { ageMs: 1000 * Number(age), intervalMs: 1000 } } });
+    return nextFleetReading(before, overview, { at: 1000 * at, wall: 1000 * at, intervalMs: 1000, aim: {}, cluster });
+  }, undefined);
+  const { lanes, outages } = last!.fleet!;
+  const began = { kind: 'term', phase: 'began', severity: 'OK', code: '', by: '', text: '' } as const;
+  const entries = lanes.map(({ name }) => ({ ...began, lane: name, subject: leader, at: 1000 * second }));
+  expect(withOutageTimes(entries, outages).map(({ text }) => text)).toEqual([expected, '']);
 });
 
 // prettier-ignore
