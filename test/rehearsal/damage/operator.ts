@@ -10,6 +10,7 @@ const MAX_RETRIES = 8;
 const RETRY_MS = 1500;
 /** These end by themselves, for example when the locks of a killed command expire. */
 const TRANSIENT = ['LOCKS_HELD', 'PLAN_STALE', 'REPAIR_LOST', 'REPAIR_UNDER_WAY', 'LEADER_UNKNOWN'];
+const WAITS = /^seq wait /;
 const ONLY_SHOWS = /^seq (explain|wait|watch|stream (inspect|diff|tail))|--watch/;
 
 export class RepairOperator {
@@ -50,7 +51,10 @@ export class RepairOperator {
       if (hasRepaired && answer.exit === 0) throw new Failure(2, 'repair exits with 0, and damage remains', detail);
       if (isRepairable) throw new Failure(2, `one repair is not enough, and ends with ${answer.code}`, detail);
       if (steps === MAX_STEPS) throw new Failure(2, `the steps go on and on at ${answer.code}`, detail);
-      const step = answer.steps.find((one) => this.canTake(one, answer));
+      // Just after a stop, no command knows whether the sequencers still run, so it can only advise a wait.
+      const step =
+        answer.steps.find((one) => this.canTake(one, answer)) ??
+        answer.steps.find(({ text }) => WAITS.test(text) && !this.taken.has(`${answer.code} ${text}`));
       if (step === undefined && hasRepaired) throw new Failure(2, `the steps lead nowhere at ${answer.code}`, detail);
       const next = step && (await this.take(step, answer));
       hasRepaired = next === undefined;
@@ -134,7 +138,7 @@ export class RepairOperator {
       return shown;
     }
     this.taken.add(`${shown.code} ${step.text}`);
-    const words = this.wordsOf(step)!;
+    const words = this.wordsOf(step) ?? wordsOf(step.text).slice(1);
     if (words.join(' ') === ['repair', ...this.inLane].join(' ')) return undefined;
     const answer = await site.type(words);
     if (answer.exit === 0 && words.includes('--confirm')) await site.stage.sleep(site.isServing ? 3 * RETRY_MS : 0);
