@@ -252,7 +252,7 @@ function people(result: AnyResult, style: TextStyle, allWarnings: readonly strin
   const fits = (shown: readonly string[], rest = body): boolean =>
     rowsOf([...head, ...shown.flatMap((one) => wrap('warning: ', flat(one))), ...rest], style.width) < height;
   if (fits(warnings)) return { head, warnings, body };
-  const canShorten = result.tables?.some(({ isRoutine, shorter }) => isRoutine === true || shorter !== undefined);
+  const canShorten = result.tables?.some(({ shorter }) => shorter);
   const spare = canShorten ? SPARE_FACTS : [...SPARE_FACTS, LAST_SPARE_FACT];
   for (let count = 1; result.isSummary && count <= spare.length; count += 1) {
     const facts = result.facts?.filter(([name]) => !spare.slice(0, count).includes(name)) ?? [];
