@@ -52,11 +52,11 @@ afterEach(({ task }) => {
       process.stderr.write(`--- ${name} (${lab.state(name)})\n${lab.log(name, 25).join('\n')}\n`);
 });
 
-/** The ledger process of a sequencer. */
+/** The ledger process of a sequencer, which has other children too. */
 function childOf(name: string): number {
-  const table = execFileSync('ps', ['-A', '-o', 'pid=,ppid='], { encoding: 'utf8' })
-    .trim()
+  const table = execFileSync('ps', ['-Aww', '-o', 'pid=,ppid=,args='], { encoding: 'utf8' })
     .split('\n')
+    .filter((line) => line.includes(LEDGER))
     .map((line) => line.trim().split(/\s+/).map(Number));
   const child = table.find(([, parent]) => parent === lab.pid(name));
   if (child === undefined) throw new Error(`${name} has no child`);
