@@ -2,6 +2,7 @@
 // admit, verify. Marks come first, on every node of the plan. So of two recoveries at most one goes on. Once a quorum
 // is marked, no term of the old generation can commit. After an interruption the next run plans from what it finds, and
 // goes on to a generation of its own. A node that fails after the marks is left to the leader, while a quorum remains.
+// A node that has left the generation stops the run, because a later recovery may be about to take the other nodes.
 import { asDryRun } from '../../errors/given-step.js';
 import type { GivenStep } from '../../errors/steps.js';
 import { EXIT, SeqError } from '../../errors/errors.js';
@@ -101,7 +102,7 @@ export async function carryOut(
     step(`filling ${one.id}`);
     const target = { one, node, by: { ...by, ...challenges.get(one.id) } };
     const failure = await fill(target, { plan, source, options }, filled);
-    if (failure !== undefined) remaining.leaveOut([{ id: one.id, reason: failure }], []);
+    if (failure !== undefined) remaining.leaveOut([failure], []);
   }
   step('admitting every node');
   const { height: head, hash: headHash } = plan.top;
@@ -125,6 +126,8 @@ export async function carryOut(
     const reply = await again(node, { script: 'inspect' }, options);
     if (reply.outcome !== 'accepted') return reply;
     const view: NodeView = reply.value;
+    if (view.cluster !== '' && view.cluster !== plan.cluster)
+      return { outcome: 'refused', reason: 'WRONG_CLUSTER', detail: { why: 'cluster', actual: view.cluster } };
     const good =
       view.admission === 'admitted' &&
       view.cluster === plan.cluster &&
@@ -180,7 +183,6 @@ export async function handToLeader(
   return decision.rejoin.map((one) => one.id);
 }
 
-/** Resolves with the reason if the node fails. */
 async function fill(
   {
     one,
@@ -189,12 +191,12 @@ async function fill(
   }: { one: NodePlan; node: NodePort; by: { owner: string; epoch: number; nonce: string; challenge?: string } },
   { plan, source, options }: { plan: RecoveryPlan; source: BlockSource; options: RecoverOptions },
   filled: ProgressCounter,
-): Promise<string | undefined> {
+): Promise<NodeFailure | undefined> {
   for (let from = one.fillFrom; from <= plan.top.height;) {
     const blocks = await blocksFrom(from, plan, source, options);
     const replies = await node.backfill({ ...by, ttlMs: LOCK_MS, mode: 'repair', blocks }, 10_000);
     const bad = replies.find((reply) => reply.outcome !== 'accepted');
-    if (bad) return `${one.id} could not be backfilled at height ${from}: ${describeReply(bad)}`;
+    if (bad) return failureOf(one.id, `could not be backfilled at height ${from}`, bad);
     from += blocks.length;
     filled.advance(blocks.length);
   }
@@ -238,6 +240,13 @@ type NodeAction<W> = (each: W) => Promise<NodeReply<unknown>>;
 interface NodeFailure {
   id: string;
   reason: string;
+  /** No leader of this generation could re-admit the node. */
+  isInOtherGeneration: boolean;
+}
+
+function failureOf(id: string, what: string, reply: NodeReply<unknown>): NodeFailure {
+  const isInOtherGeneration = reply.outcome === 'refused' && reply.reason === 'WRONG_CLUSTER';
+  return { id, reason: `${id} ${what}: ${describeReply(reply)}`, isInOtherGeneration };
 }
 
 async function runOnAll<W extends { node: NodePort }>(
@@ -250,7 +259,7 @@ async function runOnAll<W extends { node: NodePort }>(
     replies: answers.map(({ reply }) => reply),
     done: answers.flatMap(({ id, reply }) => (reply.outcome === 'accepted' ? id : [])),
     failed: answers.flatMap(({ id, reply }) =>
-      reply.outcome === 'accepted' ? [] : { id, reason: `${id} was not ${what}: ${describeReply(reply)}` },
+      reply.outcome === 'accepted' ? [] : failureOf(id, `was not ${what}`, reply),
     ),
   };
 }
@@ -293,7 +302,8 @@ class RemainingNodes<W extends { node: NodePort }> {
   leaveOut(failed: readonly NodeFailure[], done: string[]): void {
     this.failures.push(...failed.map(({ reason }) => reason));
     this.work = this.work.filter(({ node }) => !failed.some(({ id }) => id === node.id));
-    if (this.work.length < this.quorum) throw brokenOff(this.options, this.failures, false, done);
+    if (this.work.length < this.quorum || failed.some(({ isInOtherGeneration }) => isInOtherGeneration))
+      throw brokenOff(this.options, this.failures, false, done);
   }
 }
 

@@ -26,8 +26,9 @@ async function plan(servers: MemoryServer[], stores: LocalStoreChain[] = []) {
   const evidence = await gather({ ...access, nodes: access.readers, peers: [], stores });
   const decision = decideRecovery({ ...evidence, oldGone: NODES }, servers[0]!.state.record?.cluster ?? CLUSTER);
   if (decision.outcome !== 'plan') throw new Error(JSON.stringify(decision));
-  const quiet = { command: given('cluster recover'), random: systemRandom, step() {}, changed() {} };
-  const apply = () => carryOut(decision.plan, evidence, { ...access, ...quiet, nodes: open(decision.plan.cluster) });
+  const quiet = { command: given('cluster recover'), random: systemRandom, changed() {} };
+  const apply = (step = (_doing: string) => {}) =>
+    carryOut(decision.plan, evidence, { ...access, ...quiet, step, nodes: open(decision.plan.cluster) });
   return { actions: decision.plan.nodes.map(({ action }) => action).join(), apply };
 }
 
@@ -102,6 +103,18 @@ test('a quorum fails after the marks → RECOVERY_BROKEN_OFF, and the next recov
   await expect((await plan(servers)).apply()).rejects.toMatchObject({ code: 'RECOVERY_BROKEN_OFF' });
   expect((await (await plan(servers)).apply()).admitted).toEqual(NODES);
 });
+
+test.each(['filling r1', 'admitting every node', 'verifying every node'])(
+  'a later recovery marks a node before "%s" → RECOVERY_BROKEN_OFF',
+  async (moment) => {
+    const servers = await damagedServers([hole(20)]);
+    const { apply } = await plan(servers);
+    const overtake = (doing: string) => {
+      if (doing === moment) servers[0]!.state.record!.cluster = 'c0ffee00c0ffee00.9';
+    };
+    await expect(apply(overtake)).rejects.toMatchObject({ code: 'RECOVERY_BROKEN_OFF' });
+  },
+);
 
 test('a node refuses its mark → no node is admitted', async () => {
   const servers = await damagedServers([]);
