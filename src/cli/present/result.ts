@@ -75,6 +75,8 @@ export interface Display {
   terminalVerdict?: Verdict;
   /** `name: value` lines below the verdict. */
   facts?: Fact[];
+  /** The names of the facts that a summary leaves out, in this order, before it loses a table. */
+  routineFacts?: readonly string[];
   /** Further facts, which only `-o wide` shows. */
   wideFacts?: Display['facts'];
   /** The first table is the main one: csv prints only that one, and --fields picks its columns. */

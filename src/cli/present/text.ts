@@ -6,6 +6,7 @@ import { stepsOfFindings } from './finding-steps.js';
 import type { drawTable as DrawTable } from './draw-table.js';
 import { csvCell, printable, printableLines } from '../../core/text/printable.js';
 import type { AnyResult, Cell, Column, Display, ListedFinding, Table } from './result.js';
+import { shorterSummaries } from './shorter-summaries.js';
 import type { Wrap } from './wrap.js';
 import { stepLines, type Aim, type StepLine } from '../../core/errors/step-lines.js';
 
@@ -249,8 +250,8 @@ function people(result: AnyResult, style: TextStyle, allWarnings: readonly strin
   const head = [...verdict, ...(result.isSummary ? findingLines(result, style) : [])];
   const body = bodyLines(result, style, true);
   // The prompt takes a line of its own.
-  const fits = (shown: readonly string[], rest = body): boolean =>
-    rowsOf([...head, ...shown.flatMap((one) => wrap('warning: ', flat(one))), ...rest], style.width) < height;
+  const fits = (shown: readonly string[], rest = body, top = head): boolean =>
+    rowsOf([...top, ...shown.flatMap((one) => wrap('warning: ', flat(one))), ...rest], style.width) < height;
   if (fits(warnings)) return { head, warnings, body };
   const canShorten = result.tables?.some(({ shorter }) => shorter);
   const spare = canShorten ? SPARE_FACTS : [...SPARE_FACTS, LAST_SPARE_FACT];
@@ -267,13 +268,9 @@ function people(result: AnyResult, style: TextStyle, allWarnings: readonly strin
     const shown = [...warnings.slice(0, kept), `${warnings.length - kept} more (-o wide shows all)`];
     if (fits(shown)) return { head, warnings: shown, body };
   }
-  // The findings already name the rows that need attention.
-  for (let kept = (result.tables?.length ?? 0) - 1; result.isSummary && kept >= 0; kept -= 1) {
-    const rest = [
-      ...bodyLines({ ...result, tables: result.tables!.slice(0, kept) }, style, true),
-      '(-o wide shows all tables)',
-    ];
-    if (fits(warnings, rest)) return { head, warnings, body: rest };
+  for (const { shown, hint } of result.isSummary ? shorterSummaries(result, SPARE_FACTS) : []) {
+    const [top, rest] = [[...verdict, ...findingLines(shown, style)], [...bodyLines(shown, style, true), ...hint]];
+    if (fits(warnings, rest, top)) return { head: top, warnings, body: rest };
   }
   if (result.isSummary && result.findings?.length) return findingsOnly(result, style, verdict, warnings);
   return { head, warnings, body: verdict.length + 1 < height ? [...body, '', ...verdict] : body };

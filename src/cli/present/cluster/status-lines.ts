@@ -73,6 +73,14 @@ export function statusLines(status: Status, summary: FindingSummary | undefined)
   return [...lines, ...loadLines(status, !isBrief || view.leader !== null), ...otherLaneLines(status)];
 }
 
+/** The lines that say less than the tables of an incident. A finding repeats the load or a delay that does harm. */
+export function routineLineNames({ own, others }: Status): string[] {
+  const areNodesHealthy = others?.survey
+    ? others.survey.nodes.every(({ states }) => Object.keys(states).join() === 'OK')
+    : own.view.nodes.every(({ state }) => state === 'OK');
+  return ['load', 'delays', ...(areNodesHealthy ? ['nodes', 'margin'] : [])];
+}
+
 /** Only a terminal and `-o wide` have these lines. */
 export function backgroundLines(status: Status): Fact[] {
   return [...recentLines(status.recent ?? [], status.own.name), ...copiesLines(status)];

@@ -22,7 +22,14 @@ import {
   reportData,
   selectFindings,
 } from './report.js';
-import { autoRecoveryOutlookOf, backgroundLines, restartSafetyOf, statusLines, UNREAD_LANES } from './status-lines.js';
+import {
+  autoRecoveryOutlookOf,
+  backgroundLines,
+  restartSafetyOf,
+  routineLineNames,
+  statusLines,
+  UNREAD_LANES,
+} from './status-lines.js';
 
 interface StatusDisplay {
   /** For a terminal, which shows only what needs attention. */
@@ -100,6 +107,7 @@ function withReport<Details, Row>(
       ...statusLines(status, summary),
       ...listed.filter(({ verdict }) => verdict === 'NOTICE').map(({ text }): Fact => ['notice', text, null]),
     ],
+    routineFacts: routineLineNames(status),
     wideFacts: [
       ...(details.wideFacts ?? []),
       ...backgroundLines(status),

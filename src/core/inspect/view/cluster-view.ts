@@ -53,9 +53,9 @@ export interface FindingDetails {
   describes?: readonly FaultId[] | undefined;
   /**
    * Below the line that describes this fault, a terminal replaces the finding by `text`, or by nothing. `lane` is set
-   * if the fault is in another lane.
+   * if the fault is in another lane, and is null if it may be in any lane.
    */
-  resultOf?: { fault: FaultId; text?: string; lane?: string } | undefined;
+  resultOf?: { fault: FaultId; text?: string; lane?: string | null } | undefined;
   /** The default is that of the declaration, or else `callers` for CRIT and `margin` for the rest. */
   impact?: Impact;
   /** How long ago it began, by a fact on the nodes. Never the time for which the observer has seen it. */

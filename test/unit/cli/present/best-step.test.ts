@@ -88,3 +88,25 @@ test.each([
   const { body } = renderParts(asSummary({ ...status('OK'), facts, tables }), { ...STYLE, height }, []);
   expect([body.match(/lane-/g)!.length, body.includes('recent')]).toEqual([lanes, isShown]);
 });
+
+test.each([
+  [17, 'load margin one two three r1 seq-a'],
+  [14, 'margin one two three r1 seq-a'],
+  [13, 'margin one 2 more r1 seq-a'],
+  [12, 'margin one two three r1 all tables'],
+  [10, 'margin one r1 all tables 2 more'],
+])('a summary on %i rows gives up routine facts, then further notices, and then tables', (height, shown) => {
+  const result = asSummary({
+    ...status('NO_LEADER'),
+    facts: [
+      ['load', 1],
+      ['margin', 0],
+    ],
+    routineFacts: ['load'],
+    findings: ['one', 'two', 'three'].map((text) => ({ verdict: 'NOTICE' as const, code: 'X', text, next: [] })),
+    tables: ['r1', 'seq-a'].map((name) => ({ columns: [{ key: 'name' }], rows: [{ name }] })),
+  });
+  const { head, body } = renderParts(result, { ...STYLE, height }, []);
+  const words = `${head}${body}`.match(/load|margin|one|two|three|r1|seq-a|all tables|\d more(?= notice)/g)!;
+  expect(words.toSorted()).toEqual(shown.match(/all tables|\d more|\S+/g)!.toSorted());
+});

@@ -8,6 +8,7 @@ import { serverOf } from '../../../protocol/types.js';
 import { addIfNew, INIT_IF_NEW, unknownLaneSteps } from '../../../nodes/discovery/unknown-lane.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { isHeld } from '../standstill.js';
+import type { FaultId } from '../text/fault-id.js';
 import { idsOf, isSilent, list, members, type Facts } from './facts.js';
 import { leaderFindings } from './leader.js';
 import { noQuorum } from './quorum.js';
@@ -155,7 +156,8 @@ export function clusterFindings(facts: Facts, options: SummarizeOptions): Observ
   return [...broken, ...symptoms].map((symptom) => {
     const found = { subject, ...(recoveryFinding(symptom, facts, options) ?? symptom) };
     const hasNoQuorum = found.code === 'NO_QUORUM' || found.code === 'NOT_INITIALISED';
-    return hasNoQuorum ? { ...found, describes: [...(found.describes ?? []), 'quorum'] } : found;
+    const faults: FaultId[] = hasNoQuorum ? ['quorum', 'outage'] : found.code === 'NO_LEADER' ? ['outage'] : [];
+    return faults.length > 0 ? { ...found, describes: [...(found.describes ?? []), ...faults] } : found;
   });
 }
 

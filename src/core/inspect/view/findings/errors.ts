@@ -3,7 +3,8 @@ import { groupBy } from '../../../base/group-by.js';
 import { seq } from '../../../errors/steps.js';
 import { REPORT_WINDOW_MS } from '../../../format/heartbeat/host-reports.js';
 import type { SequencerRow } from '../sequencers/presence.js';
-import { list } from './facts.js';
+import { list, type Facts } from './facts.js';
+import { nodesFailingOnlyFor } from './links.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
@@ -33,11 +34,13 @@ export const ERRORS: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
   rule: ({ facts }) => {
     const reporting = facts.sequencers.filter((one) => one.alive && (one.httpErrors ?? one.backupFailure));
-    return [...rejectedRequests(reporting, facts.sequencers), ...reporting.flatMap(failedBackup)];
+    return [...rejectedRequests(reporting, facts), ...reporting.flatMap(failedBackup)];
   },
 };
 
-function rejectedRequests(sequencers: readonly SequencerRow[], all: readonly SequencerRow[]): Observation[] {
+const PERIOD = `in the last ${REPORT_WINDOW_MS / 1000}s`;
+
+function rejectedRequests(sequencers: readonly SequencerRow[], facts: Facts): Observation[] {
   const errors = sequencers.flatMap(({ id, httpErrors = [], load }) =>
     httpErrors
       // SUBMISSIONS_FAILING reports these.
@@ -50,13 +53,18 @@ function rejectedRequests(sequencers: readonly SequencerRow[], all: readonly Seq
     const requests = same.reduce((sum, one) => sum + one.requests, 0);
     const reason =
       `${names('id')} rejected ${requests} requests (${names('route')})${callers ? ` from ${callers}` : ''} ` +
-      `with ${code} in the last ${REPORT_WINDOW_MS / 1000}s`;
+      `with ${code} ${PERIOD}`;
     const found = observed('REQUESTS_REJECTED', reason, [], [seq('explain', code)]);
     // A follower checks its leader with this route.
-    const denied = all.find(({ tokenDeniedBy }) =>
+    const denied = facts.sequencers.find(({ tokenDeniedBy }) =>
       same.every(({ id, route }) => route === 'getStatus' && tokenDeniedBy?.includes(id)),
     );
     if (denied && code === 'TOKEN_NEEDED') found.resultOf = { fault: `forwarding ${denied.id}` };
+    if (code === 'NO_LEADER') {
+      const cutOff = sequencers.find((one) => one.id === names('id') && nodesFailingOnlyFor(one, facts).length > 0);
+      const text = `${requests} requests${callers ? ` from ${callers}` : ''} were rejected ${PERIOD}`;
+      found.resultOf = { fault: cutOff ? `link ${cutOff.id}` : 'outage', text, lane: null };
+    }
     return caller === undefined ? found : { ...found, subject: { kind: 'caller', id: caller } };
   });
 }

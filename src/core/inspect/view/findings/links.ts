@@ -45,7 +45,9 @@ export const LINKS: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
   rule: ({ facts, options }) => [
     ...(options.hosts?.some(({ links }) => links) ? lossyLink(withHostReports(facts, options)) : []),
-    ...(facts.sequencers.some(({ links }) => links) ? [...busyNodes(facts), ...unstableNodes(facts)] : []),
+    ...(facts.sequencers.some(({ links }) => links)
+      ? [...busyNodes(facts), ...lossyStandbys(facts), ...unstableNodes(facts)]
+      : []),
   ],
 };
 
@@ -147,6 +149,36 @@ function lossyLink(facts: Facts): Observation[] {
       resultOf: { fault: `link ${leader.id}` },
     }),
   ];
+}
+
+function lossyStandbys(facts: Facts): Observation[] {
+  return facts.sequencers.flatMap((standby) => {
+    const { id, ready } = standby;
+    const nodes = idsOf(nodesFailingOnlyFor(standby, facts));
+    if (nodes.length === 0) return [];
+    const reason = [
+      `requests from ${id} to ${list(nodes)} often fail`,
+      `those of the leader succeed, so suspect the network of ${id}`,
+    ];
+    const next = [advice(`check the network between ${id} and ${list(nodes)}`)];
+    return aboutSequencer(id, {
+      ...observed('NODE_UNSTABLE', reason, nodes, next),
+      describes: [`link ${id}`],
+      ...(!ready && { explains: ['NO_STANDBY'] }),
+    });
+  });
+}
+
+/** The nodes that a standby often fails to use, while the leader uses them. Empty unless they are a quorum. */
+export function nodesFailingOnlyFor(standby: SequencerRow, facts: Facts): NodeRow[] {
+  const leader = facts.sequencers.find((one) => one.id === facts.leader?.id && isRunning(one));
+  // The requests of a starved process time out on any network.
+  if (leader?.load === undefined || standby === leader || !isRunning(standby) || standby.load?.sustained.cpu) return [];
+  const failing = members(facts).filter((node) => {
+    const link = linkOf(standby, node) ?? QUIET_LINK;
+    return link.failures > 0 && !isLockedOutReason(link.error) && isBetter(linkOf(leader, node), link);
+  });
+  return failing.length >= facts.quorum ? failing : [];
 }
 
 /** The steps and the effects of a fault of the leader's network. */

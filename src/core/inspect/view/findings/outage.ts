@@ -76,7 +76,8 @@ function findOutage({ facts, options: { hosts = [] } }: LaneContext): Observatio
       const ofLane = unreachedGroups.filter(({ id }) => idsOf(facts.sequencers).includes(id));
       return failingRelay({ ...relay, unreachedGroups: ofLane });
     });
-  return [{ ...observed('OUTAGE', reason, [], [seq('explain', 'OUTAGE')]), ageMs }, ...ofRelays];
+  const outage = observed('OUTAGE', reason, [], [seq('explain', 'OUTAGE')]);
+  return [{ ...outage, ageMs, describes: ['outage'] }, ...ofRelays];
 }
 
 /** An outage outranks its cause, so it must take over the cause's reason and steps. */

@@ -85,12 +85,15 @@ export class FindingSummary {
     this.#unplaced.delete(found);
     this.#record(errorOf(found), found, entry);
     if (resultOf) this.#addCauses([resultOf.fault], lanesOfCauses(found), entry);
+    // The statements of a root cause come first, and they stay or go together.
+    let isCauseDescribed: boolean | undefined;
     const texts = found.texts.flatMap((one, at) => {
       if (one.mention === undefined) return one;
       const { faults, remainder } = one.mention;
       // Other lanes may have the same statement. A headline stays, because it has the names of its lanes.
       const text: FaultId = `text ${factKey(statements![at]!)}`;
-      const isDescribed = this.#addCauses(faults, lanesOfCauses(found, one.isShared), entry);
+      const addCauses = (): boolean => this.#addCauses(faults, lanesOfCauses(found, one.isShared), entry);
+      const isDescribed = at < (found.cause?.statements.length ?? 0) ? (isCauseDescribed ??= addCauses()) : addCauses();
       if (isDescribed) return remainder === '' ? [] : { ...one, text: remainder };
       const isRepeat = at > 0 && this.describes(text);
       this.#record([...faults, text], found, entry);
@@ -136,7 +139,7 @@ function errorOf({ sharedError }: Found): FaultId[] {
  * process reports on its host in the default lane. `isShared`: the statement holds in all lanes of the finding.
  */
 function lanesOfCauses({ subject, resultOf, lane, lanes }: Found, isShared = true): readonly string[] {
-  if (resultOf?.lane !== undefined) return [resultOf.lane];
+  if (resultOf?.lane !== undefined) return resultOf.lane === null ? [] : [resultOf.lane];
   if (subject.kind !== 'lane' && subject.kind !== 'group') return [];
   return isShared ? lanes : [lane!];
 }

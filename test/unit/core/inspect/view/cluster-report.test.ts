@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { statusResult } from '../../../../../src/cli/present/cluster/status.js';
 import { renderParts } from '../../../../../src/cli/present/text.js';
+import { QUIET_LINK } from '../../../../../src/core/format/heartbeat/host-reports.js';
 import { IDLE_LOAD } from '../../../../../src/core/ports/load.js';
 import { stepLines, stepTexts } from '../../../../../src/core/errors/step-lines.js';
 import { seq } from '../../../../../src/core/errors/steps.js';
@@ -85,7 +86,7 @@ const R3_DOWN: Partial<Facts> = {
 };
 const NO_LEADER: Partial<Facts> = { leader: null, nodes: HEALTHY.nodes.map((one) => ({ ...one, holder: null })) };
 const KEEPS = { summary: { settings: { keep: '9' }, lost: [], changes: [], intended: [] } } as unknown as Row;
-const LOST_R3 = { links: [{ node: 'r3', failures: 9 }] } as unknown as Row;
+const LOST_R3 = { links: [{ node: 'r3', failures: 9, error: '' }] } as unknown as Row;
 
 test.each<[string, ClusterView, string[], string]>([
   [
@@ -388,6 +389,39 @@ test.each([
     expect([head.includes('rejects the token'), head.includes('TOKEN_NEEDED')]).toEqual([true, isShown]);
   },
 );
+
+const REJECTING: Row = { httpErrors: [{ route: 'submit', code: 'NO_LEADER', requests: 40 }] };
+const failingOn = (nodes: string[], error = 'no response'): Row => ({
+  links: nodes.map((node) => ({ ...QUIET_LINK, node, probes: 16, failures: 13, error: `${error} from ${node}` })),
+});
+const LOSSY = failingOn(['r1', 'r2', 'r3']);
+const UNREADY: Row = { ready: false, why: 'it reaches 1 admitted node' };
+const WITHOUT_RECEIPTS: Row = { load: { ...IDLE_LOAD, failingForMs: 20_000 } };
+
+test.each<[string, ClusterView, string[]]>([
+  ['nobody leads', viewOf(REJECTING, REJECTING, NO_LEADER), []],
+  ['callers have an outage', viewOf({}, { ...REJECTING, ...WITHOUT_RECEIPTS }), []],
+  ['the standby is cut off by its link', viewOf({}, { ...REJECTING, ...LOSSY, ...UNREADY }), []],
+  ['the standby is ready on such a link', viewOf({}, { ...REJECTING, ...LOSSY }), ['NODE_UNSTABLE']],
+  ['the failover is over', viewOf({}, REJECTING), ['REQUESTS_REJECTED']],
+])('requests were rejected, and %s → a terminal counts them below their cause', (_, view, notices) => {
+  const { findings = [], data } = statusResultOf(view, true);
+  expect(findings.map(({ code }) => code)).toEqual(notices);
+  expect(headOf(view).match(/\b[48]0 requests/g)).toHaveLength(1);
+  expect(data.report!.notices.map(({ code }) => code)).toContain('REQUESTS_REJECTED');
+});
+
+test.each<[string, Row, Row, boolean]>([
+  ['on every node', {}, LOSSY, true],
+  ['on one node', {}, failingOn(['r1']), false],
+  ['like those of the leader', LOSSY, LOSSY, false],
+  ['for a password', {}, failingOn(['r1', 'r2', 'r3'], 'NOAUTH'), false],
+  ['while it is starved', {}, { ...LOSSY, load: { ...IDLE_LOAD, sustained: { cpu: { forMs: 1, delayMs: 1 } } } }, false],
+])("a standby's requests fail %s → whether its network is blamed", (_, leader, standby, isBlamed) => {
+  const view = viewOf(leader, { ...standby, ...UNREADY });
+  expect(view.findings.find(({ code }) => code === 'NO_STANDBY')!.cause?.code === 'NODE_UNSTABLE').toBe(isBlamed);
+  expect(headOf(view).includes('suspect the network of seq-b')).toBe(isBlamed);
+});
 
 test('every node has restarted → a terminal states it once, and programs get a finding for each node', async () => {
   const made: Made = { ...MADE, nodes: MADE.nodes.map((one) => ({ ...one, memory: 'restarted' })) };

@@ -1,0 +1,34 @@
+// The forms of a summary that is too long for the terminal. Its tables outlast routine facts and further notices. Pure.
+import { formatCount } from '../../core/inspect/view/text/words.js';
+import type { AnyResult } from './result.js';
+
+/** The first notice may be the only sign of a fault. */
+const MIN_NOTICES = 1;
+
+interface ShorterSummary {
+  shown: AnyResult;
+  /** The line that says what is left out, if that is more than facts. */
+  hint: string[];
+}
+
+/** The most complete form comes first. `spareFacts` are left out before the routine facts of the result. */
+export function* shorterSummaries(result: AnyResult, spareFacts: readonly string[]): Generator<ShorterSummary> {
+  const { tables = [], facts = [], findings = [], routineFacts = [] } = result;
+  const spare = [...spareFacts, ...routineFacts];
+  const notices = findings.filter(({ verdict, isWork, isPinned }) => verdict === 'NOTICE' && !isWork && !isPinned);
+  // The findings already name the rows that need attention, so the tables go at last.
+  for (let tableCount = tables.length; tableCount >= 0; tableCount -= 1)
+    for (let noticeCount = notices.length; noticeCount >= Math.min(MIN_NOTICES, notices.length); noticeCount -= 1) {
+      const hidden = notices.slice(noticeCount);
+      const omitted = [
+        ...(tableCount < tables.length ? ['all tables'] : []),
+        ...(hidden.length > 0 ? [formatCount(hidden.length, 'more notice')] : []),
+      ];
+      const hint = omitted.length > 0 ? [`(-o wide shows ${omitted.join(' and ')})`] : [];
+      const kept = { tables: tables.slice(0, tableCount), findings: findings.filter((one) => !hidden.includes(one)) };
+      for (let count = 0; count <= spare.length; count += 1) {
+        const keptFacts = facts.filter(([name]) => !spare.slice(0, count).includes(name));
+        yield { shown: { ...result, ...kept, facts: keptFacts }, hint };
+      }
+    }
+}
