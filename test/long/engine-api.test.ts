@@ -12,11 +12,13 @@ import { withLab, type Lab } from '../support/lab.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { scaled, scaledTimeout } from '../support/scale.js';
 import { root } from '../support/spawn-seq.js';
+import { handOverUnderLoad } from '../support/stories/handover-under-load.js';
 
 const EXAMPLE = join(root, 'examples/engine-api.mjs');
 const NAME = `examples/engine-api.mjs (needs ${PACKAGE} and unshare): 20 kills, a restart of each client → one chain`;
 const KILLS = scaled(20, 2);
 const TRANSFERS_PER_KILL = 5;
+const LOAD = { transfers: 200, perSecond: 10 };
 const ALONE = ['-rn', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
 const isAlone = Object.keys(networkInterfaces()).join() === 'lo';
 const canRun = (isAlone || spawnSync('unshare', [...ALONE, 'true']).status === 0) && installClient();
@@ -84,6 +86,11 @@ async function story(lab: Lab, clients: ExecutionClient[]): Promise<void> {
     await send(TRANSFERS_PER_KILL);
     await client.start();
   }
+
+  const load = Array.from({ length: LOAD.transfers }, () => transfer(nonce++));
+  const raws = load.map(({ raw }) => raw);
+  await handOverUnderLoad(lab, raws, LOAD.perSecond);
+  accepted.push(...load.map(({ hash }) => hash));
 
   const { answer } = await seq.query({ method: 'eth_getBalance', params: [BOB, 'latest'] });
   expect(answer).toMatchObject({ result: `0x${nonce.toString(16)}` });

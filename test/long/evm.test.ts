@@ -10,6 +10,7 @@ import { childDataOf, SequencerClient } from '../../src/index.js';
 import { withLab, type Lab } from '../support/lab.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { newHome, root } from '../support/spawn-seq.js';
+import { handOverUnderLoad } from '../support/stories/handover-under-load.js';
 
 const PACKAGE = '@foundry-rs/anvil@1.7.1';
 const EXAMPLE = join(root, 'examples/evm.mjs');
@@ -149,5 +150,17 @@ withAnvil(`examples/evm.mjs (needs ${PACKAGE}): refusals, receipts, reads, and a
     expect(await signerOf(receipt!.height)).toBe(lab.sequencers.find(({ name }) => name !== leader)!.name);
     expect((await client.query(BALANCE)).answer).toEqual({ result: '0xa' });
     client.close();
+  });
+});
+
+withAnvil(`examples/evm.mjs (needs ${PACKAGE}): 50 transfers a second and a handover → each runs once`, async () => {
+  const transfers = await signedTransfers(anvil!, [...Array(1000).keys()], 1);
+  await withLab({ ttlMs: 5000, blockTimeMs: 1000, eager: true, bootstrap: false }, async (lab) => {
+    await lab.ask(['cluster', 'init', '--producer', 'exec']);
+    await startWithSigners(lab, newHome());
+    await handOverUnderLoad(lab, transfers, 50);
+    const client = new SequencerClient({ urls: lab.sequencers.map(({ name }) => lab.url(name)) });
+    const { answer } = await client.query(BALANCE).finally(() => client.close());
+    expect(answer).toEqual({ result: `0x${transfers.length.toString(16)}` });
   });
 });

@@ -269,7 +269,8 @@ function people(result: AnyResult, style: TextStyle, allWarnings: readonly strin
     if (fits(shown)) return { head, warnings: shown, body };
   }
   for (const { shown, hint } of result.isSummary ? shorterSummaries(result, SPARE_FACTS) : []) {
-    const [top, rest] = [[...verdict, ...findingLines(shown, style)], [...bodyLines(shown, style, true), ...hint]];
+    const top = [...verdict, ...findingLines(shown, style)];
+    const rest = [...bodyLines(shown, style, true), ...hint];
     if (fits(warnings, rest, top)) return { head: top, warnings, body: rest };
   }
   if (result.isSummary && result.findings?.length) return findingsOnly(result, style, verdict, warnings);
