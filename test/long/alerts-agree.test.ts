@@ -2,7 +2,7 @@
 // scrape adds its own label `cluster`. alerts.test.ts follows the runbooks of one lane.
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { withLab, type Lab, type LabOptions } from '../support/lab.js';
+import { advertiseProxies, withLab, type Lab, type LabOptions } from '../support/lab.js';
 import { eventually } from '../support/patience.js';
 import { panelQueries, startPrometheus, type Prometheus } from '../support/servers/prometheus.js';
 import { startRedis } from '../support/servers/redis-server.js';
@@ -67,6 +67,21 @@ test.each(SHAPES)('faults in $name', { timeout: TIMEOUT_MS }, ({ options, path, 
     await Promise.all([lab.pause('r2'), lab.pause('r3')]);
     await expectAgreement(lab, prometheus, '', 'CRIT', ['SeqNoQuorum']);
     for (const node of ['r2', 'r3']) lab.unpause(node);
+    await expectAgreement(lab, prometheus, scope, 'OK', []);
+  }),
+);
+
+test.each(SHAPES)('an outage with a leader in $name', { timeout: TIMEOUT_MS }, ({ options, path, scope }) =>
+  withLab({ ...LAB, ...options }, async (lab) => {
+    const proxies = await advertiseProxies(lab);
+    onTestFinished(async () => void (await Promise.all([...proxies.values()].map((proxy) => proxy.close()))));
+    await healthy(lab, scope);
+    // The callers use seq-a, which must forward their items.
+    await seq(lab, 'cordon seq-a --yes');
+    const prometheus = await monitor(lab, path);
+    proxies.get('seq-b')!.set('up', { drop: true });
+    await expectAgreement(lab, prometheus, scope, 'CRIT', ['SeqOutage']);
+    proxies.get('seq-b')!.set('up', {});
     await expectAgreement(lab, prometheus, scope, 'OK', []);
   }),
 );

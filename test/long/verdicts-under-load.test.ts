@@ -7,8 +7,8 @@ import { describe, expect, test } from 'vitest';
 import { CHECKS } from '../../src/core/inspect/view/check-answer.js';
 import { DEFAULT_TIMING } from '../../src/core/timings/config.js';
 import { laneNames } from '../../src/lab/plan.js';
-import { SlowLink, startTcpProxy, type TcpProxy } from '../../src/lab/tcp-proxy.js';
-import { withLab, type Lab, type LabOptions } from '../support/lab.js';
+import { SlowLink, type TcpProxy } from '../../src/lab/tcp-proxy.js';
+import { advertiseProxies, withLab, type Lab, type LabOptions } from '../support/lab.js';
 import { eventually, until } from '../support/patience.js';
 import { scaled, scaledTimeout } from '../support/scale.js';
 import { startOpenLoad, type OpenLoad } from '../support/states/slowness.js';
@@ -105,17 +105,6 @@ function withSite(options: LabOptions, body: (site: Site) => Promise<void>): Pro
 
 function delayLinks(proxies: readonly TcpProxy[], delayMs: number): void {
   for (const proxy of proxies) for (const direction of ['up', 'down'] as const) proxy.set(direction, { delayMs });
-}
-
-/** Makes every sequencer advertise a proxy, so that a test can cut the way to its HTTP address. */
-async function advertiseProxies(lab: Lab): Promise<Map<string, TcpProxy>> {
-  const proxies = new Map<string, TcpProxy>();
-  for (const { name, port } of lab.sequencers) {
-    proxies.set(name, await startTcpProxy(port));
-    lab.edit(name, { args: ['--advertise', `http://127.0.0.1:${proxies.get(name)!.port}`] });
-    await lab.restart(name, 'SIGTERM');
-  }
-  return proxies;
 }
 
 /** Redis cannot change an entry, so the stream is written again. */

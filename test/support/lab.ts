@@ -6,6 +6,7 @@ import { RedisNode } from '../../src/adapters/redis/node.js';
 import { isPortTaken } from '../../src/lab/answering.js';
 import { PrivateCluster, type PrivateClusterOptions } from '../../src/lab/private-cluster.js';
 import { runSelf, type RunCommand } from '../../src/lab/self.js';
+import { startTcpProxy, type TcpProxy } from '../../src/lab/tcp-proxy.js';
 import { aclLines, readAclLog, watchAclLog } from './servers/acl-rule.js';
 import { canReuseProcess, runInReusedProcess } from './command-pool.js';
 import { StagingError } from './staging.js';
@@ -54,6 +55,17 @@ export async function withLab<T>(options: LabOptions, body: (lab: Lab) => Promis
     for (const { port } of lab.nodes) readAclLog(port);
     await lab.close();
   }
+}
+
+/** Makes every sequencer advertise a proxy, so that a test can cut the way to its HTTP address. */
+export async function advertiseProxies(lab: Lab): Promise<Map<string, TcpProxy>> {
+  const proxies = new Map<string, TcpProxy>();
+  for (const { name, port } of lab.sequencers) {
+    proxies.set(name, await startTcpProxy(port));
+    lab.edit(name, { args: ['--advertise', `http://127.0.0.1:${proxies.get(name)!.port}`] });
+    await lab.restart(name, 'SIGTERM');
+  }
+  return proxies;
 }
 
 /**
