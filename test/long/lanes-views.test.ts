@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { childDataOf, SequencerClient } from '../../src/index.js';
+import { shellWords } from '../support/manual/command-lines.js';
 import { eventually } from '../support/patience.js';
 import { schemaProblems } from '../support/schemas.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
@@ -144,7 +145,7 @@ test('a changed block in one lane → verify and plan find that lane, and its ne
   await says('stream verify --lanes tile-*', { code: 1, lanes: [{ name: 'tile-0002' }, { exit: 0 }, { exit: 0 }] });
   await eventually(async () => {
     const [apply = ''] = (await seq('repair plan --lanes tile-*')).next;
-    if (apply.startsWith('seq repair apply --lane tile-0002 ')) await runSeq(home, apply.split(' ').slice(1), { env });
+    if (/^seq repair apply .*--lane tile-0002 /.test(apply)) await runSeq(home, shellWords(apply).slice(1), { env });
     expect(await seq('stream verify --lanes tile-*')).toMatchObject({ code: 0 });
   });
 });
