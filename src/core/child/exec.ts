@@ -8,6 +8,7 @@ import type { Epoch, Height } from '../protocol/types.js';
 import type { FailureKind } from './child-host.js';
 import { ChildMachine, type MachineOptions } from './child-machine.js';
 import type { LaneMessage } from './child-messages.js';
+import { READ_GRACE_MS } from './pending-requests.js';
 import { Suspects } from './suspects.js';
 
 export interface ExecOptions extends MachineOptions {
@@ -72,6 +73,7 @@ class ExecProducer implements Producer {
     return new Promise((resolve, reject) => {
       const { clock, host } = this.options;
       const { items, deadlineMs } = request;
+      this.suspects.recordDeadline(deadlineMs);
       const build = { request, offered: this.fitting(items), sent: false, resolve, reject, cancelDeadline() {} };
       const wasIdle = host.isIdle;
       this.build = build;
@@ -80,10 +82,13 @@ class ExecProducer implements Producer {
       const isWaiting = !wasIdle || !build.sent;
       if (!isWaiting && !this.suspects.isTrial(build.offered)) return;
       const why = `block ${request.height} was not built by the child process within ${Math.floor(deadlineMs)} ms`;
-      // A trial is decided before the term ends. Otherwise its item would be passed on, and stall the next leader too.
-      build.cancelDeadline = clock.after(deadlineMs, () =>
-        isWaiting ? this.machine.delayed(why) : this.blame(build, why, true),
-      );
+      const dueAt = clock.now() + deadlineMs;
+      build.cancelDeadline = clock.after(deadlineMs, () => {
+        if (isWaiting) return this.machine.delayed(why);
+        // A trial is decided before the term ends. Otherwise its item would be passed on, and stall the next leader
+        // too. But after a pause of this process, the answer may be unread, so the host's timeout decides.
+        if (clock.now() - dueAt <= READ_GRACE_MS) this.blame(build, why, true);
+      });
     });
   }
 

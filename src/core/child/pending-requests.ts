@@ -44,7 +44,7 @@ export interface PendingEvents {
 }
 
 /** After a pause of this process, timers run before the pipe is read. */
-const READ_GRACE_MS = 50;
+export const READ_GRACE_MS = 50;
 /** A serial child hangs as a whole when another request has waited this long behind one that timed out. */
 const STALL_MS = 5000;
 /** A concurrent child that was silent this long and then answers a younger request may have been blocked by it. */

@@ -13,6 +13,8 @@ const SUSPECT = 2;
 const FEW_ITEMS = 16;
 const MOST_SUSPECTS = 50_000;
 const MOST_SET_ASIDE = 1000;
+/** A trial waits for a longer deadline for fewer blocks than this, because the lease may have become shorter. */
+const RECENT_DEADLINES = 5;
 const TRIAL_PAUSE = { firstMs: 30_000, mostMs: 3_600_000 };
 
 export class Suspects {
@@ -23,8 +25,15 @@ export class Suspects {
   private child: 'working' | 'failed' | 'down' = 'working';
   /** The lane's budget: after a failed trial, no item gets one until then. */
   private nextTrialAt = -Infinity;
+  /** The deadlines of the last requests for a block. The last one is that of the current request. */
+  private readonly deadlinesMs: number[] = [];
 
   constructor(private readonly clock: Clock) {}
+
+  /** The leader asks for a block, and waits this long for it. */
+  recordDeadline(deadlineMs: number): void {
+    if (this.deadlinesMs.push(deadlineMs) > RECENT_DEADLINES) this.deadlinesMs.shift();
+  }
 
   /** How many items, from the front, may be offered now. */
   offerable(items: readonly Item[]): number {
@@ -33,7 +42,7 @@ export class Suspects {
     const first = items.findIndex((item) => this.isSuspect(nameOf(item)));
     if (first < 0) return items.length;
     if (first > 0) return first;
-    return this.child === 'working' ? 1 : 0;
+    return this.child === 'working' && !this.isDeadlineShort ? 1 : 0;
   }
 
   /** A failure at this offer sets its only item aside. */
@@ -90,6 +99,11 @@ export class Suspects {
 
   private get isEmpty(): boolean {
     return this.failures.size + this.aside.size === 0;
+  }
+
+  /** The leader has used up much of its lease, so a timeout would say little about the item. */
+  private get isDeadlineShort(): boolean {
+    return (this.deadlinesMs.at(-1) ?? Infinity) < Math.max(...this.deadlinesMs) / 2;
   }
 
   private isSuspect(name: string): boolean {
