@@ -1,10 +1,9 @@
 // Notices about errors that a sequencer reports and that need not be a fault of the cluster. Pure.
 import { groupBy } from '../../../base/group-by.js';
 import { seq } from '../../../errors/steps.js';
-import { REPORT_WINDOW_MS } from '../../../format/heartbeat/host-reports.js';
 import type { SequencerRow } from '../sequencers/presence.js';
 import { list, type Facts } from './facts.js';
-import { nodesFailingOnlyFor } from './links.js';
+import { nodesFailingOnlyFor, REPORT_PERIOD } from './links.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
@@ -38,8 +37,6 @@ export const ERRORS: Topic<typeof FINDINGS> = {
   },
 };
 
-const PERIOD = `in the last ${REPORT_WINDOW_MS / 1000}s`;
-
 function rejectedRequests(sequencers: readonly SequencerRow[], facts: Facts): Observation[] {
   const errors = sequencers.flatMap(({ id, httpErrors = [], load }) =>
     httpErrors
@@ -53,7 +50,7 @@ function rejectedRequests(sequencers: readonly SequencerRow[], facts: Facts): Ob
     const requests = same.reduce((sum, one) => sum + one.requests, 0);
     const reason =
       `${names('id')} rejected ${requests} requests (${names('route')})${callers ? ` from ${callers}` : ''} ` +
-      `with ${code} ${PERIOD}`;
+      `with ${code} ${REPORT_PERIOD}`;
     const found = observed('REQUESTS_REJECTED', reason, [], [seq('explain', code)]);
     // A follower checks its leader with this route.
     const denied = facts.sequencers.find(({ tokenDeniedBy }) =>
@@ -62,7 +59,7 @@ function rejectedRequests(sequencers: readonly SequencerRow[], facts: Facts): Ob
     if (denied && code === 'TOKEN_NEEDED') found.resultOf = { fault: `forwarding ${denied.id}` };
     if (code === 'NO_LEADER') {
       const cutOff = sequencers.find((one) => one.id === names('id') && nodesFailingOnlyFor(one, facts).length > 0);
-      const text = `${requests} requests${callers ? ` from ${callers}` : ''} were rejected ${PERIOD}`;
+      const text = `${requests} requests${callers ? ` from ${callers}` : ''} were rejected ${REPORT_PERIOD}`;
       found.resultOf = { fault: cutOff ? `link ${cutOff.id}` : 'outage', text, lane: null };
     }
     return caller === undefined ? found : { ...found, subject: { kind: 'caller', id: caller } };

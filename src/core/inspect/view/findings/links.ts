@@ -51,7 +51,7 @@ export const LINKS: Topic<typeof FINDINGS> = {
   ],
 };
 
-const PERIOD = `in the last ${REPORT_WINDOW_MS / 1000}s`;
+export const REPORT_PERIOD = `in the last ${REPORT_WINDOW_MS / 1000}s`;
 /** A command that takes less of a server's time is mentioned, but is not given as the cause of its slowness. */
 const MIN_CAUSE_PERCENT = 30;
 const SATURATED_CPU_PERCENT = 80;
@@ -114,7 +114,7 @@ function unstableNodes(facts: Facts): Observation[] {
   // The other nodes already have a finding that quotes the error.
   const unexplained = members(facts).filter((node) => !isSilent(node) && !isCutOff(facts, node));
   return [
-    ...notices(members(facts), 'restarts', (names) => `${names} restarted repeatedly ${PERIOD}`),
+    ...notices(members(facts), 'restarts', (names) => `${names} restarted repeatedly ${REPORT_PERIOD}`),
     ...notices(
       unexplained,
       'failures',
@@ -125,7 +125,7 @@ function unstableNodes(facts: Facts): Observation[] {
       members(facts),
       'resets',
       (names, { reporters, worst }) =>
-        `connections from ${reporters} to ${names} were lost ${worst.resets} times ${PERIOD}`,
+        `connections from ${reporters} to ${names} were lost ${worst.resets} times ${REPORT_PERIOD}`,
     ),
   ];
 }
