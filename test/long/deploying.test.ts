@@ -157,7 +157,8 @@ describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and SECURITY.md', () => {
     targets = [urlOf(11), urlOf(12)];
     client.token = secret('token');
     agents = new ConnectionPool({ ca: readFileSync(nodeCa) });
-    expect((await statusData())['reasonCode']).toBe('OK');
+    // A standby listens before it has caught up.
+    await eventually(async () => expect((await statusData())['reasonCode']).toBe('OK'));
     load.push(...[0, 1].map(submitAll));
     await more();
     expect(failures).toEqual([]);
