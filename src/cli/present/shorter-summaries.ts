@@ -1,9 +1,9 @@
-// The forms of a summary that is too long for the terminal. Its tables outlast routine facts and further notices. Pure.
+// The forms of a summary that is too long for the terminal. Its tables outlast routine facts, and during an incident
+// also further notices. Pure.
 import { formatCount } from '../../core/inspect/view/text/words.js';
 import type { AnyResult } from './result.js';
 
-/** The first notice may be the only sign of a fault. */
-const MIN_NOTICES = 1;
+const MIN_NOTICES_IN_INCIDENT = 1;
 
 interface ShorterSummary {
   shown: AnyResult;
@@ -16,9 +16,12 @@ export function* shorterSummaries(result: AnyResult, spareFacts: readonly string
   const { tables = [], facts = [], findings = [], routineFacts = [] } = result;
   const spare = [...spareFacts, ...routineFacts];
   const notices = findings.filter(({ verdict, isWork, isPinned }) => verdict === 'NOTICE' && !isWork && !isPinned);
+  // Below OK, any notice may be the only sign of a fault.
+  const isOk = (result.terminalVerdict ?? result.verdict?.verdict) === 'OK';
+  const minNotices = isOk ? notices.length : Math.min(MIN_NOTICES_IN_INCIDENT, notices.length);
   // The findings already name the rows that need attention, so the tables go at last.
   for (let tableCount = tables.length; tableCount >= 0; tableCount -= 1)
-    for (let noticeCount = notices.length; noticeCount >= Math.min(MIN_NOTICES, notices.length); noticeCount -= 1) {
+    for (let noticeCount = notices.length; noticeCount >= minNotices; noticeCount -= 1) {
       const hidden = notices.slice(noticeCount);
       const omitted = [
         ...(tableCount < tables.length ? ['all tables'] : []),

@@ -90,14 +90,17 @@ test.each([
 });
 
 test.each([
-  [17, 'load margin one two three r1 seq-a'],
-  [14, 'margin one two three r1 seq-a'],
-  [13, 'margin one 2 more r1 seq-a'],
-  [12, 'margin one two three r1 all tables'],
-  [10, 'margin one r1 all tables 2 more'],
-])('a summary on %i rows gives up routine facts, then further notices, and then tables', (height, shown) => {
+  ['CRIT', 17, 'load margin one two three r1 seq-a'],
+  ['CRIT', 14, 'margin one two three r1 seq-a'],
+  ['CRIT', 13, 'margin one 2 more r1 seq-a'],
+  ['CRIT', 12, 'margin one two three r1 all tables'],
+  ['CRIT', 10, 'margin one r1 all tables 2 more'],
+  ['OK', 13, 'load margin one two three r1 all tables'],
+  ['OK', 10, 'load margin one two three all tables'],
+] as const)('a summary of %s on %i rows → %s', (terminalVerdict, height, shown) => {
   const result = asSummary({
     ...status('NO_LEADER'),
+    terminalVerdict,
     facts: [
       ['load', 1],
       ['margin', 0],
