@@ -16,7 +16,7 @@ export function* shorterSummaries(result: AnyResult, spareFacts: readonly string
   const { tables = [], facts = [], findings = [], routineFacts = [] } = result;
   const spare = [...spareFacts, ...routineFacts];
   const notices = findings.filter(({ verdict, isWork, isPinned }) => verdict === 'NOTICE' && !isWork && !isPinned);
-  // Below OK, any notice may be the only sign of a fault.
+  // If the verdict is OK, any notice may be the only sign of a fault.
   const isOk = (result.terminalVerdict ?? result.verdict?.verdict) === 'OK';
   const minNotices = isOk ? notices.length : Math.min(MIN_NOTICES_IN_INCIDENT, notices.length);
   // The findings already name the rows that need attention, so the tables go at last.

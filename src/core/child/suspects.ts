@@ -13,7 +13,7 @@ const SUSPECT = 2;
 const FEW_ITEMS = 16;
 const MOST_SUSPECTS = 50_000;
 const MOST_SET_ASIDE = 1000;
-/** A trial waits for a longer deadline for fewer blocks than this, because the lease may have become shorter. */
+/** Only the last deadlines are compared, so that a lease that has become shorter does not postpone a trial for good. */
 const RECENT_DEADLINES = 5;
 const TRIAL_PAUSE = { firstMs: 30_000, mostMs: 3_600_000 };
 
