@@ -14,8 +14,9 @@ export const SIXTH = '313d3c07';
 export const SEVENTH = '2cca595c';
 export const EIGHTH = 'bec69701';
 export const NINTH = '2ba016ed';
+export const TENTH = '5eda3815';
 /** Oldest first. A new release is added here, and then recorded: `node scripts/record-release.mjs COMMIT`. */
-export const RELEASES = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH];
+export const RELEASES = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH, TENTH];
 
 /**
  * The folder of a release. The first call builds it, which takes about half a minute.
