@@ -9,7 +9,7 @@ import { newHome, root } from '../support/spawn-seq.js';
 
 const ROWS: [file: string, only: string, kind: string, from: string, to: string, says: RegExp][] = [
   ['surface', 'declared', 'rename', '"give-up"', '"patience"', /command submit \| --give-up=/],
-  ['live-surface', 'live', 'field', '"lagBlocks"', '"blocksBehind"', /seq status \| \.data\.sequencers\[\]\.lagBlocks/],
+  ['live-surface', 'live', 'field', 'leaderKnown', 'isLeaderKnown', /seq status \| \.data\.leaderKnown/],
   ['live-surface', 'live', 'format', '.isString?String(', '.isString?Number(', /seq submit .*\.height: string/],
   ['data', 'default-lane.*as it was left', 'rename', '"chain.mdb"', '"chain.db"', /STORE_NOT_FOUND/],
   ['data', 'default-lane.*bundle', 'field', '.looks', '.glances', /BUNDLE_DAMAGED/],

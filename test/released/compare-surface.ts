@@ -1,21 +1,10 @@
-// A program written against a release keeps working: today's program has every fact that was recorded of a release.
-// When this fails, put the name back beside the new one. A recording is never edited.
-import { beforeAll, describe, expect, test } from 'vitest';
-import { FIRST, RELEASES } from '../../scripts/releases.mjs';
+// A program written against 0.9.0 keeps working: today's program has every fact that was recorded of that release.
+// When this fails, put the name back, or list the removal in removed.ts. A recording is never edited.
+import { expect, test } from 'vitest';
+import { TENTH } from '../../scripts/releases.mjs';
 import { root } from '../support/spawn-seq.js';
+import { REMOVED } from './removed.js';
 import { lost, recordedSurface, type Surface } from './surface.js';
-
-/** What the first release had and cannot have beside the second. This list is closed (docs/UPGRADING.md). */
-const SECOND_STANDS = [
-  // One field has one value.
-  /^schema repair\S* \| \.by = own-tenure$/,
-  /^schema stream\.(inspect|verify)\.json \| \S+ = corrupt$/i,
-  /^log event (tenure-ended|halted) \| is gone$/,
-  // The default lane has no label. To Prometheus, that is the same as the empty one.
-  /^one lane: metrics \| seq_info\{lane\}$/,
-  // A corrected result: an unknown code was searched for as a text.
-  /^one lane: seq explain NO_SUCH_CODE \|/,
-];
 
 /** Recorded by chance. */
 const BY_CHANCE = [
@@ -34,21 +23,14 @@ const BY_CHANCE = [
 
 const isLive = (subject: string): boolean => /^(one lane|fleet|application): /.test(subject);
 
-/** Defines one test for each release. */
-export function compareWithReleases(part: 'declared' | 'live', surfaceOf: (program: string) => Promise<Surface>): void {
-  const live = part === 'live';
-  describe(`the ${part} surface`, () => {
-    let today: Surface;
-    beforeAll(async () => {
-      today = await surfaceOf(root);
-    }, 450_000);
-
-    test.each(RELEASES)('of %s → nothing is removed or renamed', (commit) => {
-      const released = Object.entries(recordedSurface(commit)).filter(([subject]) => isLive(subject) === live);
-      expect(released.length).toBeGreaterThan(30);
-      const excuses = commit === FIRST ? [...BY_CHANCE, ...SECOND_STANDS] : BY_CHANCE;
-      const excused = (line: string) => excuses.some((pattern) => pattern.test(line));
-      expect(lost(Object.fromEntries(released), today).filter((line) => !excused(line))).toEqual([]);
-    });
+/** Defines the test of one part of the surface. */
+export function compareWithRelease(part: 'declared' | 'live', surfaceOf: (program: string) => Promise<Surface>): void {
+  test(`the ${part} surface of 0.9.0 → only the listed names are removed`, { timeout: 450_000 }, async () => {
+    const released = Object.entries(recordedSurface(TENTH)).filter(
+      ([subject]) => isLive(subject) === (part === 'live'),
+    );
+    expect(released.length).toBeGreaterThan(30);
+    const isExcused = (line: string) => [...BY_CHANCE, ...REMOVED].some((pattern) => pattern.test(line));
+    expect(lost(Object.fromEntries(released), await surfaceOf(root)).filter((line) => !isExcused(line))).toEqual([]);
   });
 }

@@ -1,7 +1,7 @@
 // What a built program declares: commands, settings, codes, schemas, log events and exports. Declarations are found by
 // their names, wherever their files lie.
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';
@@ -87,7 +87,7 @@ async function settingsAndCodes(program: string): Promise<Surface> {
   const ask = async <T>(args: string[], env = {}): Promise<{ data: T; warnings: string[] }> =>
     JSON.parse((await runSeq(newHome(), [...args, '-o', 'json'], { bin, env })).stdout);
   const { settings } = (await ask<{ settings: { name: string }[] }>(['config', 'show'])).data;
-  // A program that warns of variables which it does not know tells, by its silence, which flags have one.
+  // The program warns of unknown variables, so its silence tells which flags have one.
   const flags = ['no-such-flag', ...Object.keys(commandsOf(program)['run']!.flags)];
   const variables = flags.map((flag) => `SEQ_${flag.toUpperCase().replaceAll('-', '_')}`);
   const { data, warnings } = await ask<{ codes: { code: string }[] }>(
@@ -101,7 +101,7 @@ async function settingsAndCodes(program: string): Promise<Surface> {
   return {
     'settings of the config file': /known: ([\w, ]+)/.exec(refusal.stderr)![1]!.split(', '),
     settings: settings.map(({ name }) => name),
-    'variables of flags': unknown.size === 0 ? [] : variables.filter((name) => !unknown.has(name)),
+    'variables of flags': variables.filter((name) => !unknown.has(name)),
     'error codes': data.codes.map(({ code }) => code),
   };
 }
@@ -189,8 +189,7 @@ function exported(program: string): Surface {
   const files = ['package.json', ...readdirSync(join(program, 'schemas')).map((file) => `schemas/${file}`)];
   const script = `
     const found = { 'importable files': [] };
-    for (const name of ['seqctl', 'seqctl/dist/index.js'])
-      await import(name).then((module) => (found['import ' + name] = Object.keys(module)), () => {});
+    found['import seqctl'] = Object.keys(await import('seqctl'));
     const { createRequire } = await import('node:module');
     for (const file of ${JSON.stringify(files)})
       try { createRequire(process.cwd() + '/')('seqctl/' + file); found['importable files'].push(file); } catch {}
@@ -198,15 +197,11 @@ function exported(program: string): Surface {
   const surface = JSON.parse(
     execFileSync(process.execPath, ['--input-type=module', '-e', script], { cwd: user, encoding: 'utf8' }),
   ) as Surface;
-  for (const name of ['seqctl', 'seqctl/dist/index.js'].filter((one) => `import ${one}` in surface)) {
-    // The first release has no declaration files: its types are those of its source.
-    const from = existsSync(join(program, 'dist', 'types')) ? name : join(program, 'src', 'index.js');
-    writeFileSync(join(user, 'user.mts'), `export * from ${JSON.stringify(from)};`);
-    surface[`types of ${name}`] = [...typesOf(join(user, 'user.mts')).types].flatMap(([type, declared]) => [
-      type,
-      ...(declared.isClassOrInterface() ? publicMembers(declared).map((member) => `${type}.${member}`) : []),
-    ]);
-  }
+  writeFileSync(join(user, 'user.mts'), "export * from 'seqctl';");
+  surface['types of seqctl'] = [...typesOf(join(user, 'user.mts')).types].flatMap(([type, declared]) => [
+    type,
+    ...(declared.isClassOrInterface() ? publicMembers(declared).map((member) => `${type}.${member}`) : []),
+  ]);
   return surface;
 }
 

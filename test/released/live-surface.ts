@@ -5,13 +5,12 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect } from 'vitest';
 import type { SequencerProcess } from '../support/sequencer-process.js';
-import { commandsOf } from './declared-surface.js';
 import { answerOf, ndjson, onStage, PATIENT, routesOf, TALLY, type Stage } from './stage.js';
 import type { Surface } from './surface.js';
 
 const SEQUENCER = ['--ttl', '10s', '--node-timeout', '2s', '--eager', '--log-level', 'debug'];
 
-/** Commands that change the cluster or wait for it run in this order. A release is asked those that it has. */
+/** Commands that change the cluster or wait for it run in this order. */
 const CHANGES = {
   'one lane': [
     'wait --for follower=seq-b',
@@ -96,19 +95,16 @@ const OF_AN_APPLICATION = [
   'backup ls backup',
   'backup verify backup',
   'backup restore backup --store restored',
-  'store downgrade --store restored',
 ];
 const AT_A_TIME = 3;
 const OF_A_LANE = ['/head', '/status', '/blocks/1', '/blocks?from=1&to=1', '/blocks/999999', '/trace?key=order-1'];
 const OF_A_PROCESS = ['/livez', '/readyz', '/leader', '/v1/lanes', '/no-such-route'];
 
 export async function liveSurface(program: string): Promise<Surface> {
-  const hasFleet = 'lane:add' in commandsOf(program);
-  const hasApplications = 'snapshot' in commandsOf(program);
   const [one, fleet, application] = await Promise.all([
     onStage((stage) => observe(stage, program, null)),
-    hasFleet ? onStage((stage) => observe(stage, program, 'orders')) : {},
-    hasApplications ? onStage((stage) => observeApplication(stage, program)) : {},
+    onStage((stage) => observe(stage, program, 'orders')),
+    onStage((stage) => observeApplication(stage, program)),
   ]);
   const named = (mode: string, surface: Surface) =>
     Object.entries(surface).map(([subject, facts]) => [`${mode}: ${subject}`, facts] as const);
@@ -124,7 +120,6 @@ function observerOf(stage: Stage, program: string) {
   const surface: Surface = {};
   const ask = async (line: string): Promise<void> => {
     const words = line.split(' ');
-    if (![words[0]!, words.slice(0, 2).join(':')].some((id) => id in commandsOf(program))) return;
     const format = words.includes('-o') ? [] : ['-o', 'json'];
     const { code, stdout } = await stage.run(program, [...words, ...format, ...PATIENT]);
     const documents = format.length === 0 ? ndjson(stdout) : [JSON.parse(stdout)];
@@ -133,8 +128,6 @@ function observerOf(stage: Stage, program: string) {
   const call = async (name: string, url: string, request: RequestInit = {}): Promise<void> => {
     const response = await fetch(url, request);
     const facts = ndjson(await response.text()).flatMap(factsOfAnswer);
-    // A route that a release does not have yet is no promise that it stays absent.
-    if (facts.includes('code NO_ROUTE') && !url.endsWith('/no-such-route')) return;
     surface[name] = [`status ${response.status}`, ...[...response.headers.keys()].filter(isOurs), ...facts];
   };
   return { surface, ask, call };

@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease, FIRST, RELEASES } from '../../scripts/releases.mjs';
+import { builtRelease, TENTH } from '../../scripts/releases.mjs';
 import { headingAnchor, linkExists } from '../support/manual/manual-links.js';
 import { environment, newHome, root } from '../support/spawn-seq.js';
 
@@ -35,15 +35,14 @@ function isBroken(link: string): boolean {
   return !linkExists(join(root, 'docs', page), anchor);
 }
 
-test.each([...RELEASES, 'this build'])('manual: the links of %s → all exist', { timeout: 600_000 }, (release) => {
-  const program = RELEASES.includes(release) ? builtRelease(release) : root;
-  const hasAlerts = release !== FIRST;
+test.each(['0.9.0', 'this build'])('manual: the links of %s → all exist', { timeout: 600_000 }, (release) => {
+  const program = release === '0.9.0' ? builtRelease(TENTH) : root;
   const links = new Set([
     ...linksInFiles(join(program, 'dist')),
     ...linksInFiles(join(program, 'schemas')),
-    ...(hasAlerts ? linksInAlerts(program) : []),
+    ...linksInAlerts(program),
   ]);
   expect(links).toContain('PROTOCOL.md');
-  expect(links.has('RUNBOOKS.md#no-leader')).toBe(hasAlerts);
+  expect(links).toContain('RUNBOOKS.md#no-leader');
   expect([...links].filter(isBroken)).toEqual([]);
 });

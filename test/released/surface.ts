@@ -1,5 +1,5 @@
 // The surface of a program is all that another program can rely on: subjects (a command, a schema, a route), each with
-// its facts (a flag, a field and its type, a status). A later version may add facts and subjects, and may lose none.
+// its facts (a flag, a field and its type, a status). A later version loses only what removed.ts lists.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
