@@ -106,9 +106,6 @@ async function exportedNames(): Promise<Set<string | undefined>> {
 /** Every metric that an expression names. */
 const named = (expr: string) => [...new Set(expr.match(/\bseq_[a-z_]+\b/g) ?? [])];
 
-/** Names of the first release. They are still exported, and stand in no table. */
-const DEPRECATED = ['seq_lease_ms', 'seq_loop_age_ms'];
-
 describe('metrics', () => {
   test('metrics: what the nodes answered stands there; what they did not answer has no sample', async () => {
     const text = await scrape(async () => reading);
@@ -158,15 +155,14 @@ describe('metrics', () => {
     const exported = [...(await exportedNames())];
     const page = readFileSync(join(root, 'docs/MONITORING.md'), 'utf8').split('\n## Metrics')[1] ?? '';
     const explained = [...page.matchAll(/^\| (`seq_.+?) \|/gm)].flatMap(([, cell]) => named(cell ?? ''));
-    expect([...explained, ...DEPRECATED].sort()).toEqual(exported.sort());
+    expect(explained.sort()).toEqual(exported.sort());
   });
 
-  test('metrics: all but the deprecated names keep the conventions of Prometheus', async () => {
+  test('metrics: all keep the conventions of Prometheus', async () => {
     const file = join(home, 'metrics.txt');
     writeFileSync(file, await scrape(async () => reading));
     const checked = spawnSync('promtool', ['check', 'metrics'], { input: readFileSync(file), encoding: 'utf8' });
-    const complaints = DEPRECATED.map((name) => `${name} metric names should not contain abbreviated units\n`);
-    expect([checked.stdout, checked.stderr]).toEqual(['', complaints.join('')]);
+    expect([checked.stdout, checked.stderr]).toEqual(['', '']);
   });
 });
 
@@ -246,7 +242,11 @@ function ruleTest({ series, alert }: RuleTest, rule: AlertRule) {
 describe('alerts in virtual time', () => {
   const findings: RuleTest[] = Object.entries(FINDING_ALERTS).map(([code, { severity }]) => ({
     alert: rules.find(({ labels }) => labels.code === code)?.alert ?? '',
-    series: [[`seq_finding{${OWN},code="${code}",verdict="${severity === 'warning' ? 'WARN' : 'CRIT'}"}`, '_', '1']],
+    series: ['seq_finding', 'seq_finding_harm'].map((metric) => [
+      `${metric}{${OWN},code="${code}",verdict="${severity === 'warning' ? 'WARN' : 'CRIT'}"}`,
+      '_',
+      '1',
+    ]),
   }));
   const level: RuleTest[] = [
     { alert: 'SeqUnknown', series: [[`seq_reading_failed{${OWN}}`, '0', '1']] },
@@ -339,7 +339,7 @@ describe('alerts in virtual time', () => {
     ['out of memory', 'SeqOutOfMemory', alarm('OOM'), 135, 420],
     ['a damaged entry', 'SeqDamagedEntry', alarm('DAMAGED_ENTRY'), 135, 420],
     ['a producer that fails', 'SeqTermEnded', [stamp('seq_stepdown_timestamp_seconds', 'PRODUCER_FAILED')], 135, 420],
-    ['three promotions', 'SeqFlapping', [[`seq_elections_total{${OWN},result="won"}`, '0x3 1 2 3x80']], 120, 1500],
+    ['three failovers', 'SeqFlapping', [[`seq_recent_failovers{${OWN}}`, '0x3 1 2 3x40 0x60']], 120, 1500],
   ];
   test.each(steps)('alerts: %s → %s', (_what, alert, series, firesAt, quietAt) => {
     const file = join(home, `${alert}.yml`);
@@ -368,14 +368,7 @@ describe('alerts in virtual time', () => {
 
   const calm: [what: string, series: [string, string][]][] = [
     ['a stop for maintenance', [stamp('seq_stepdown_timestamp_seconds', 'SIGTERM')]],
-    ['one change of leadership', [[`seq_elections_total{${OWN},result="won"}`, '0x3 1x40']]],
-    [
-      'a process takes over 333 of 1,000 lanes',
-      [
-        [`seq_elections_total{${OWN},result="won"}`, '0x3 333x40'],
-        [`seq_lanes_wanted{${OWN}}`, '1000x44'],
-      ],
-    ],
+    ['two failovers', [[`seq_recent_failovers{${OWN}}`, '0x3 1 2x40']]],
     ['a takeover that one scrape saw', [[`seq_finding{${OWN},code="NO_LEADER",verdict="CRIT"}`, '_x7 1 stale _x40']]],
     // Whoever begins to watch later is not told of it.
     ['an alarm of long ago', [[`seq_alarm_timestamp_seconds{${OWN},code="OOM"}`, '-400x40']]],

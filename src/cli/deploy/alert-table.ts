@@ -34,8 +34,6 @@ interface FindingAlert {
   runbook: string | null;
   /** The flags of the cluster are added. */
   next: SeqStep;
-  /** Assumed for a sequencer of a release before 0.6.0, which does not export `seq_finding_harm`. */
-  harmsCallers: boolean;
 }
 
 /** Prometheus fills in the code. */
@@ -47,7 +45,7 @@ export const FINDING_ALERTS: Record<string, FindingAlert> = Object.fromEntries(
     if (!isFault(declared)) return [];
     const { runbook = null, next = seq('status'), perSeverity } = declared.alert ?? {};
     const severity = perSeverity ? 'either' : declared.severity === 'WARN' ? 'warning' : 'critical';
-    return [[code, { severity, runbook, next, harmsCallers: declared.impact === 'callers' }]];
+    return [[code, { severity, runbook, next }]];
   }),
 );
 
@@ -73,13 +71,6 @@ const happened = (timestamp: string, labels: string) =>
 
 /** A term that ends for one of these reasons ends as it should. */
 const GOOD_ENDS = ['STOPPED', 'SIGTERM', 'SIGINT', 'SIGHUP', 'INTERRUPTED', 'REQUESTED', 'REPAIRED', 'RECONFIGURED'];
-
-const WON = 'increase(seq_elections_total{JOB,result="won"}[10m])';
-const WON_A_LANE = `${WON} / ignoring (result) group_left () clamp_min(seq_lanes_wanted{JOB}, 1)`;
-/** Older releases export no failovers, so every election counts, and in a fleet those of the average lane. */
-const ELECTIONS_BEFORE_0_6 =
-  `sum by (${LANE}) ((${WON_A_LANE} or ${WON}) ` +
-  'unless on (instance) last_over_time(seq_recent_failovers{JOB}[10m]))';
 
 /** A target that is down has no label of its cluster, so that label comes from its earlier samples. */
 const MEMBERS = 'max_over_time(seq_reading_failed{JOB}[1d])';
@@ -132,7 +123,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     runbook: 'Flapping',
     next: seq('history', { limit: 10 }),
     summary: 'A lane had three or more unplanned failovers within ten minutes.',
-    expr: `max by (${LANE}) (seq_recent_failovers{JOB}) > 2 or ${ELECTIONS_BEFORE_0_6} > 2.5`,
+    expr: `max by (${LANE}) (seq_recent_failovers{JOB}) > 2`,
     for: '0s',
   },
   {

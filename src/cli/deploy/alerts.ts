@@ -49,7 +49,7 @@ export function alertRules(options: AlertOptions, codes: ReadonlyMap<string, Exp
       const name = `Seq${nameOf(code)}`;
       const paging = pagingOf(name, severity);
       const found = `seq_finding{${labels}}`;
-      const harm = `seq_finding_harm{${labels}} or ${Number(alert.harmsCallers)} * ${found}`;
+      const harm = `seq_finding_harm{${labels}}`;
       return {
         alert: name,
         expr: `max by (${LANE}) (${unlessCutOff(paging === 'now' ? found : harm, job)})`,
