@@ -91,7 +91,7 @@ describe('a project that uses the package', () => {
   });
 
   test('client: the shipped types check without the types of Node or the DOM', () => {
-    const entries = ['seqctl', 'seqctl/app', 'seqctl/dist/index.js'];
+    const entries = ['seqctl', 'seqctl/app'];
     writeFileSync(join(project, 'bare.ts'), entries.map((name, at) => `export * as e${at} from '${name}';`).join('\n'));
     const compilerOptions = { strict: true, module: 'node16', lib: ['es2022'], types: [], noEmit: true };
     writeFileSync(join(project, 'bare.json'), JSON.stringify({ compilerOptions, files: ['bare.ts'] }));

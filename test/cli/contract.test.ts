@@ -46,7 +46,6 @@ const KINDS: [args: string[], kind: string][] = [
   [['explain', 'FENCING_ERROR'], 'explain'],
   [['explain'], 'explain'],
   [['completion', 'bash'], 'completion'],
-  [['completion', 'ids', 'contexts'], 'completion.ids'],
 ];
 
 describe('formats', () => {

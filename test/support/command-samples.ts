@@ -44,7 +44,6 @@ export const SAMPLES: [id: string, sample: Sample][] = [
   ['completion:bash', { args: [], probe: true }],
   ['completion:fish', { args: [], probe: true }],
   ['completion:zsh', { args: [], probe: true }],
-  ['completion:ids', { args: ['nodes', ...LAB], probe: true }],
   ['completion:line', { args: ['bash'], probe: true }],
   ['explain', { args: ['FENCING_ERROR'], probe: true }],
   ['alerts:print', { args: [], probe: true }],

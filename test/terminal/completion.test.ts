@@ -138,8 +138,3 @@ describe.each(Object.entries(SHELLS))('%s', (shell, start) => {
     expect(await run('SEQ_CONFIG=other.yaml seq status -c o\t')).toBe('<status><-c><other>');
   });
 });
-
-test('completion ids gives the scripts of earlier releases no name that their shell would expand', async () => {
-  const { stdout } = await runSeq(home, ['completion', 'ids', 'sequencers', '--timeout', '1m', '-o', 'plain', '-q']);
-  expect(stdout).toBe('seq-a\n');
-});

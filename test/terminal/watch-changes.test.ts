@@ -22,7 +22,6 @@ interface Status {
   verdict: string;
   cluster: string;
   leader: { id: string };
-  configured: number;
   quorum: number;
   margin: number;
   nodes: { id: string; state: string }[];
@@ -55,8 +54,8 @@ function picture(screen: string[]): string {
   return [/ (OK|WARN|CRIT|UNKNOWN) /.exec(first)?.[1], /\S+ can vote/.exec(first)?.[0], ...nodes.sort()].join(', ');
 }
 
-function pictureOf({ verdict, configured, quorum, margin, nodes }: Status): string {
-  const votes = `${Math.max(0, margin + quorum)}/${configured} can vote`;
+function pictureOf({ verdict, quorum, margin, nodes }: Status): string {
+  const votes = `${Math.max(0, margin + quorum)}/${nodes.length} can vote`;
   return [verdict, votes, ...nodes.map(({ id, state }) => `${id} ${state}`).sort()].join(', ');
 }
 

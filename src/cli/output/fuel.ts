@@ -3,7 +3,6 @@ import { z } from 'zod';
 import {
   boolean,
   code,
-  deprecated,
   dictionary,
   fields,
   integer,
@@ -115,52 +114,46 @@ export const FUEL_OUTPUTS = {
   'fuel.status': {
     draft: 7,
     title: 'data of `seq status --dialect fuel`',
-    data: fields(
-      {
-        ...codedResultVerdict,
-        dialect: z.literal('fuel'),
-        leaseKey: text,
-        quorum: integer,
-        quorumBudget: integer,
-        margin: integer,
-        leader: fields({ owner: text, epoch: uint64.nullable(), ttlMs: integer, nodes: texts }).nullable(),
-        leaderKnown: boolean,
-        committed: fields({ height: uint64, digest: shortDigest, epoch: uint64, nodes: texts }).nullable(),
-        open: list(
-          fields({
-            height: uint64,
-            class: oneOf(
-              'committed',
-              'repairable',
-              'winnable-conflict',
-              'unwinnable-conflict',
-              'shadowed',
-              'duplicate',
-              'index-mismatch',
-              'trimmed',
-              'unknown',
-            ),
-            blocks: list(
-              fields({
-                digest: shortDigest,
-                nodes: texts,
-                epoch: uint64.describe('The highest epoch among the copies.'),
-                canWin: boolean.describe(
-                  'True when a quorum holds it, or when the empty nodes that answered can complete a quorum.',
-                ),
-              }),
-            ),
-          }),
-        ),
-        findings: list(fields({ verdict: problemVerdict, code: text, reason: text, nodes: texts, next: steps })),
-        next: steps,
-        nodes: list(fuelNode),
-      },
-      {
-        configured: deprecated(number, 'Internal. The number of nodes.'),
-        answered: deprecated(number, 'Internal. The number of nodes that responded.'),
-      },
-    ),
+    data: fields({
+      ...codedResultVerdict,
+      dialect: z.literal('fuel'),
+      leaseKey: text,
+      quorum: integer,
+      quorumBudget: integer,
+      margin: integer,
+      leader: fields({ owner: text, epoch: uint64.nullable(), ttlMs: integer, nodes: texts }).nullable(),
+      leaderKnown: boolean,
+      committed: fields({ height: uint64, digest: shortDigest, epoch: uint64, nodes: texts }).nullable(),
+      open: list(
+        fields({
+          height: uint64,
+          class: oneOf(
+            'committed',
+            'repairable',
+            'winnable-conflict',
+            'unwinnable-conflict',
+            'shadowed',
+            'duplicate',
+            'index-mismatch',
+            'trimmed',
+            'unknown',
+          ),
+          blocks: list(
+            fields({
+              digest: shortDigest,
+              nodes: texts,
+              epoch: uint64.describe('The highest epoch among the copies.'),
+              canWin: boolean.describe(
+                'True when a quorum holds it, or when the empty nodes that answered can complete a quorum.',
+              ),
+            }),
+          ),
+        }),
+      ),
+      findings: list(fields({ verdict: problemVerdict, code: text, reason: text, nodes: texts, next: steps })),
+      next: steps,
+      nodes: list(fuelNode),
+    }),
   },
   'fuel.inspect': {
     draft: 7,

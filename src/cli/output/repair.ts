@@ -2,7 +2,6 @@
 import {
   adviceField,
   boolean,
-  deprecated,
   derived,
   fields,
   integer,
@@ -66,7 +65,6 @@ const obstacle = optionalFields({
 const repairStepLine = repairStep.extend({
   from: integer,
   to: integer,
-  incarnation: deprecated(text, 'Internal. The incarnation of the node when the plan was made.').optional(),
 });
 
 const plan = {

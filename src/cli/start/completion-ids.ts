@@ -7,22 +7,18 @@ import type { NameKind } from '../support/flags/completes.js';
 const GIVE_UP_AT_MS = 800;
 
 /** A machine that has used up that time for the start alone also needs longer to read the replies of healthy nodes. */
-export function waitForNodesMs(): number {
+function waitForNodesMs(): number {
   const startMs = performance.now();
   return Math.max(GIVE_UP_AT_MS - startMs, Math.min(startMs / 2, GIVE_UP_AT_MS));
 }
 
 /** Never fails, because a shell that completes must not show an error. The result is sorted. */
-export async function lookUpNames(
-  kinds: readonly NameKind[],
-  around: Surroundings,
-  waitMs: () => number = waitForNodesMs,
-): Promise<string[]> {
-  const lists = await Promise.all(kinds.map((kind) => namesOf(kind, around, waitMs).catch(() => [])));
+export async function lookUpNames(kinds: readonly NameKind[], around: Surroundings): Promise<string[]> {
+  const lists = await Promise.all(kinds.map((kind) => namesOf(kind, around).catch(() => [])));
   return [...new Set(lists.flat())].sort();
 }
 
-async function namesOf(kind: NameKind, around: Surroundings, waitMs: () => number): Promise<string[]> {
+async function namesOf(kind: NameKind, around: Surroundings): Promise<string[]> {
   if (kind === 'codes') return [...(await import('../codes/codes.js')).allCodes().keys()];
   if (kind === 'contexts') return Object.keys(around.sources.config?.contexts ?? {});
   if (kind === 'processes' || kind === 'lab nodes') {
@@ -33,5 +29,5 @@ async function namesOf(kind: NameKind, around: Surroundings, waitMs: () => numbe
   const ids = settings.nodes.flatMap(({ id }) => id ?? []);
   if (kind === 'nodes' && ids.length === settings.nodes.length) return ids;
   const { namesOnNodes } = await import('./completion-nodes.js');
-  return namesOnNodes(kind, { settings, env: around.sources.env, waitMs });
+  return namesOnNodes(kind, { settings, env: around.sources.env, waitMs: waitForNodesMs });
 }

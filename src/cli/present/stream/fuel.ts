@@ -32,8 +32,6 @@ export function fuelStatusResult(
       findings: view.findings,
       next: view.next,
       leaseKey: view.leaseKey,
-      configured: view.configured,
-      answered: view.answered,
       quorum: view.quorum,
       margin: view.margin,
       leader,

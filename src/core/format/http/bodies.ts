@@ -5,9 +5,9 @@ import {
   anyJson,
   boolean,
   count,
-  deprecated,
   dictionary,
   fields,
+  internal,
   list,
   number,
   optionalFields,
@@ -31,9 +31,9 @@ const nodeState = words(
   ...(['admitted', 'pristine', 'bootstrap', 'admitting', 'wiped', 'restarted', 'damaged', 'foreign'] as const),
 );
 const seenLeader = fields({ id: text, epoch: long, url: text }).nullable();
-const provenance = deprecated(
+const provenance = internal(
   fields({ generation: count }, { timeUs: text }),
-  "Internal. The generation of the store's head, by which a recovery ranks chains.",
+  "The generation of the store's head, by which a recovery ranks chains.",
 );
 const snapshot = { id: text, height: long, digest: text };
 const childVersion = text.describe('The version of the child process that wrote the snapshot.');
@@ -104,8 +104,8 @@ const status = fields(
     relayedFrom: text.describe(
       'This process only relays the lane. The heights and limits are those of this sequencer.',
     ),
-    config: deprecated(text, "Internal. The lane's configuration as it is stored on the nodes. Use `seq status`."),
-    lossless: deprecated(text, 'Internal. The range of generations whose recoveries have lost no acknowledged item.'),
+    config: internal(text, "The lane's configuration as it is stored on the nodes. Use `seq status`."),
+    lossless: internal(text, 'The range of generations whose recoveries have lost no acknowledged item.'),
     provenance,
   },
 );
@@ -286,8 +286,8 @@ export const BODIES = {
     },
     {
       version: childVersion,
-      state: deprecated(text, "Internal. The child process's digest of the state, if it gave one."),
-      trustedFrom: deprecated(long, 'Internal. The height at which `--trust-state` let another build begin.'),
+      state: internal(text, "The child process's digest of the state, if it gave one."),
+      trustedFrom: internal(long, 'The height at which `--trust-state` let another build begin.'),
     },
   ),
   AddedLane: fields({ lane: text, created: boolean.describe('False if the lane already existed.'), warnings: texts }),

@@ -92,7 +92,7 @@ export function optionalFields<Fields extends Shape>(optional: Fields): z.ZodObj
   return fields({}, optional) as never;
 }
 
-/** A field that no presenter supplies. The envelope copies it from the verdict, the steps or a newer field. */
+/** A field that no presenter supplies. The envelope copies it from the verdict or the steps. */
 export function derived(field: z.ZodType): z.ZodType<unknown, never> {
   return suppliedAs<never>(field);
 }
@@ -100,7 +100,7 @@ export function derived(field: z.ZodType): z.ZodType<unknown, never> {
 /** The optional `advice` of an output that has no `next`. */
 export const adviceField = { advice: derived(advice) };
 
-/** A field that is kept for released programs. Its description says what to use instead. */
-export function deprecated<Field extends z.ZodType>(field: Field, description: string): Field {
-  return field.meta({ deprecated: true, description });
+/** A field that only other `seq` processes should read. The mark `deprecated` keeps generated clients away from it. */
+export function internal<Field extends z.ZodType>(field: Field, description: string): Field {
+  return field.meta({ deprecated: true, description: `Internal. ${description}` });
 }

@@ -49,7 +49,7 @@ function timeless(value: unknown): unknown {
         ([name]) =>
           !/^(ttlMs|renewedMs|rttMs|ageMs|pttlMs|seenMs|leaseMs|expiresMs|uptimeSeconds|metrics|roundTripMs|clockMs|usedBytes)$/.test(
             name,
-          ) && !(name === 'verdict' && 'nodesExamined' in value),
+          ) && !(name === 'verdict' && 'nodesChecked' in value),
       )
       .map(([name, each]) => [name, timeless(each)]),
   );

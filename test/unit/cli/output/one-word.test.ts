@@ -33,13 +33,10 @@ const ONLY_IN: Record<string, RegExp> = {
 const OTHER_MEANINGS =
   /^((status|watch\.snapshot): (producer|lagBlocks|behind)|lane\.ls: lagBlocks|cluster\.(set|resize): producer)$/;
 
-/** Without the deprecated names, which are kept for old scripts alone. */
 function namesOf(schema: unknown, found = new Set<string>()): Set<string> {
-  if (schema === null || typeof schema !== 'object' || 'deprecated' in schema) return found;
+  if (schema === null || typeof schema !== 'object') return found;
   for (const [name, each] of Object.entries(schema)) {
-    if (name === 'properties')
-      for (const [property, field] of Object.entries(each as Record<string, { deprecated?: boolean }>))
-        if (!field.deprecated) found.add(property);
+    if (name === 'properties') for (const property of Object.keys(each as object)) found.add(property);
     if (name === 'enum') for (const value of each as unknown[]) if (typeof value === 'string') found.add(value);
     namesOf(each, found);
   }

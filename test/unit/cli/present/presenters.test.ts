@@ -55,8 +55,8 @@ describe('what is printed', () => {
     expect(wireData(kind, supplied)).toStrictEqual(printed);
   });
 
-  test('a line has a declaration of its own, and the old names', () => {
-    expect(wireLine('doctor', { fix: 'x', added: 1 })).toStrictEqual({ fix: 'x', mend: 'x' });
+  test('a line has a declaration of its own', () => {
+    expect(wireLine('doctor', { fix: 'x', added: 1 })).toStrictEqual({ fix: 'x' });
   });
 
   test('the envelope takes only three fields from the verdict', () => {

@@ -261,7 +261,6 @@ describe('shapes', () => {
     const found = { data: { terms: [] }, verdict, next: [seq('status', { c: 'lab' })] };
     expect(envelope('history', meta, { result: found }).data).toEqual({
       ...verdict,
-      tenures: [],
       next: ['seq status -c lab'],
       terms: [],
     });

@@ -107,7 +107,7 @@ describe('seq cluster resize', () => {
         }
         expect(await resized(lab, '--add', `r5=${r5!.url}`)).toMatchObject({ alreadyDone: true });
         const { document } = await seq(lab, 'status');
-        expect(document.data).toMatchObject({ configured: 5, quorum: 3 });
+        expect(document.data).toMatchObject({ nodes: { length: 5 }, quorum: 3 });
         // One that starts with the old list counts the same nodes as those that followed the change.
         const leader = await lab.waitForLeader();
         await lab.restart(leader === 'seq-a' ? 'seq-b' : 'seq-a');
@@ -124,7 +124,7 @@ describe('seq cluster resize', () => {
           expect(await resized(lab, '--remove', id)).toMatchObject({ retired: 'retired' });
           await clients[1]!.more(9);
         }
-        expect((await seq(lab, 'status')).document.data).toMatchObject({ configured: 3, quorum: 2 });
+        expect((await seq(lab, 'status')).document.data).toMatchObject({ nodes: { length: 3 }, quorum: 2 });
         await Promise.all(clients.map((client) => client.stop()));
         const chain = await checkAll(lab, clients, { nodes: THREE });
         await lab.waitFor('the tail that ran meanwhile', 60_000, () =>
