@@ -75,7 +75,7 @@ async function announce(): Promise<void> {
       id: sequencerAt(at),
       role: at === 2 ? ('leader' as const) : ('follower' as const),
       height: 3,
-      version: '0.1.0',
+      version: '1.0.0',
       url: 'http://127.0.0.1:1',
       pid,
       configDigest: 'd',

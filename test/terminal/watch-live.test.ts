@@ -58,7 +58,7 @@ async function announce(node: RedisNode): Promise<void> {
           id,
           role,
           height: 3,
-          version: '0.1.0',
+          version: '1.0.0',
           url: `http://127.0.0.1:${role === 'leader' ? 1 : 2}`,
           pid: 1,
           configDigest: 'd',

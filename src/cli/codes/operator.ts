@@ -68,14 +68,16 @@ export const OPERATOR = {
     todo: ['run `seq cluster upgrade --dry-run` to see what would change', 'then run `seq cluster upgrade`'],
   },
   OLDER_SEQUENCER: {
-    meaning: 'A running sequencer is too old to support the new format level, or a cordon.',
+    meaning:
+      'A running sequencer has a release older than 0.9.0. A sequencer of this release does not start beside it. ' +
+      'Those that already run continue.',
     causes: [
       'a host has not been upgraded yet',
       'the sequencer stopped a few seconds ago, and its heartbeat has not expired yet',
     ],
     todo: [
-      'upgrade or stop the sequencer that runs the older release',
-      'run `seq cluster upgrade --dry-run` to see the release of each sequencer',
+      'upgrade every sequencer to 0.9.0 first, or stop them all and start them with this release (docs/UPGRADING.md)',
+      'if the other sequencers already run this release, upgrade or stop the older one',
     ],
   },
   OLD_SERVER_SILENT: {

@@ -24,6 +24,7 @@ const TRANSIENT: Partial<Record<ErrorCode, number>> = {
   SAME_SERVER: 0,
   // The presence record of a stopped sequencer has not expired yet.
   CONFIG_DRIFT: 0,
+  OLDER_SEQUENCER: 5000,
   STORE_NO_ROOM: 0,
 };
 /** At boot, the address of `--http` or the name server may come after the service. */

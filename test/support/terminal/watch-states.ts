@@ -30,7 +30,7 @@ export function observe(word: string, index: number, name = `r${index + 1}`, seq
     id: `seq-${String.fromCharCode(97 + i)}`,
     role: i === 0 ? 'leader' : 'follower',
     height: Number(height),
-    version: '0.1.0',
+    version: '1.0.0',
     url: `http://127.0.0.1:${i + 1}`,
     pid: 10 + i,
     configDigest: 'd',

@@ -91,6 +91,7 @@ test.each<[string, Error, waitedMs: number | 'never']>([
   ['the store is locked', errorOf('STORE_LOCKED'), 10_000],
   ['the password command fails', errorOf('SECRET_UNREADABLE'), 10_000],
   ['the nodes are replicas', errorOf('REPLICA'), 0],
+  ['an older sequencer has just been killed', errorOf('OLDER_SEQUENCER'), 5000],
   ['a stale presence record differs', errorOf('CONFIG_DRIFT'), 0],
   ['descriptors are short', Object.assign(new Error('EMFILE'), { code: 'EMFILE' }), 0],
   ['the port is privileged', ofListen('EACCES'), 'never'],

@@ -5,6 +5,7 @@ import { CLUSTER } from './cluster.js';
 import { COPIES } from './copies.js';
 import { CORDON } from './cordon.js';
 import { CREDENTIALS } from './credentials.js';
+import { OLDER_SEQUENCERS } from './older-sequencers.js';
 import { OPTIONAL_PARTS } from './optional-parts.js';
 import { OUTAGE } from './outage.js';
 import { DELETED_STORE } from './deleted-store.js';
@@ -55,6 +56,7 @@ export const TOPICS = [
   SHORT_WINDOW,
   DELETED_STORE,
   OUTAGE,
+  OLDER_SEQUENCERS,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 
