@@ -87,6 +87,17 @@ export interface BackfillingStoreData {
   nodes: NodeDump[];
 }
 
+export interface KitRun {
+  replies: unknown[];
+  /** The SHA-256 of each file of the snapshot at the end, by its name. */
+  files: Record<string, string>;
+}
+
+export interface KitData {
+  home: string;
+  runs: { name: string; fromStart: KitRun; fromSnapshot: KitRun }[];
+}
+
 export interface LabData {
   home: string;
   ports: number[];
@@ -117,7 +128,14 @@ export function writeData(
   commit: string,
   name: string,
   data:
-    ClusterData | ApplicationData | RecoveredFleetData | GroupedFleetData | BackfillingStoreData | LabData | ConfigData,
+    | ClusterData
+    | ApplicationData
+    | RecoveredFleetData
+    | GroupedFleetData
+    | BackfillingStoreData
+    | KitData
+    | LabData
+    | ConfigData,
 ): void {
   execFileSync('tar', ['-czf', fileOf(commit, `${name}.tar.gz`), '--exclude=.cache', '-C', data.home, '.']);
   writeFileSync(fileOf(commit, `${name}.json`), `${JSON.stringify(data, null, 1)}\n`);

@@ -3,12 +3,14 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease, FIRST, NINTH, RELEASES, SEVENTH, SIXTH } from '../../scripts/releases.mjs';
+import { builtRelease } from '../../scripts/releases.mjs';
+import { newHome } from '../support/spawn-seq.js';
 import { APPLICATIONS, writeApplication } from './application.js';
 import { BACKFILLING_STORE, writeBackfillingStore } from './backfilling-store.js';
 import { blocksOf, CLUSTERS, receiptsOf, writeData, type Block, type ClusterData } from './data.js';
-import { commandsOf, declaredSurface } from './declared-surface.js';
+import { declaredSurface } from './declared-surface.js';
 import { GROUPED_FLEET, writeGroupedFleet } from './grouped-fleet.js';
+import { KIT, runKit } from './kit.js';
 import { liveSurface } from './live-surface.js';
 import { dumpNode } from './node-dump.js';
 import { RECOVERED_FLEET, writeRecoveredFleet } from './recovered-fleet.js';
@@ -35,7 +37,7 @@ test('surface', async () => {
   writeFileSync(surfaceFile(commit), `{\n${lines.join(',\n')}\n}\n`);
 });
 
-test.each(CLUSTERS.filter((name) => name !== 'fleet' || 'lane:add' in commandsOf(program)))('data: %s', (name) =>
+test.each(CLUSTERS)('data: %s', (name) =>
   onStage(async (stage) => writeData(commit, name, await writeCluster(stage, name))),
 );
 
@@ -47,7 +49,7 @@ async function writeCluster(stage: Stage, name: (typeof CLUSTERS)[number]): Prom
   const flags = [...CENTURY, '--retain-blocks', '4', '--eager', '--node-timeout', '2s', '--ttl', '10s'];
   flags.push(...{ 'default-lane': [], 'named-lane': [...inLane, '--store', 'store'], fleet: ['--lanes', '*'] }[name]);
   await stage.succeed(program, ['context', 'set', 'test', '--use', ...stage.nodeFlags]);
-  await seq('cluster', 'init', ...(name === 'fleet' ? [] : inLane), ...(commit === FIRST ? [] : CENTURY));
+  await seq('cluster', 'init', ...(name === 'fleet' ? [] : inLane), ...CENTURY);
   if (name === 'fleet') await seq('lane', 'add', ...names);
   const lanes: ClusterData['lanes'] = names.map((lane) => ({
     name: lane,
@@ -83,21 +85,20 @@ async function writeCluster(stage: Stage, name: (typeof CLUSTERS)[number]): Prom
   return { home: stage.home, flags, store: dirname(store), lanes, bundle: ndjson(bundle), nodes };
 }
 
-test.each('snapshot' in commandsOf(program) ? APPLICATIONS : [])('data: %s', (name) =>
+test.each(APPLICATIONS)('data: %s', (name) =>
   onStage(async (stage) => writeData(commit, name, await writeApplication(stage, program, name !== 'application'))),
 );
 
-test.runIf(RELEASES.indexOf(commit) >= RELEASES.indexOf(SIXTH))(`data: ${RECOVERED_FLEET}`, () =>
-  onStage(async (stage) => writeData(commit, RECOVERED_FLEET, await writeRecoveredFleet(stage, program))),
-);
+test(`data: ${RECOVERED_FLEET}`, () =>
+  onStage(async (stage) => writeData(commit, RECOVERED_FLEET, await writeRecoveredFleet(stage, program))));
 
-test.runIf(RELEASES.indexOf(commit) >= RELEASES.indexOf(SEVENTH))(`data: ${GROUPED_FLEET}`, () =>
-  onStage(async (stage) => writeData(commit, GROUPED_FLEET, await writeGroupedFleet(stage, program))),
-);
+test(`data: ${GROUPED_FLEET}`, () =>
+  onStage(async (stage) => writeData(commit, GROUPED_FLEET, await writeGroupedFleet(stage, program))));
 
-test.runIf(RELEASES.indexOf(commit) >= RELEASES.indexOf(NINTH))(`data: ${BACKFILLING_STORE}`, () =>
-  onStage(async (stage) => writeData(commit, BACKFILLING_STORE, await writeBackfillingStore(stage, program))),
-);
+test(`data: ${BACKFILLING_STORE}`, () =>
+  onStage(async (stage) => writeData(commit, BACKFILLING_STORE, await writeBackfillingStore(stage, program))));
+
+test(`data: ${KIT}`, () => writeData(commit, KIT, runKit(program, newHome())));
 
 test('data: lab', () =>
   onStage(async (stage) => {
