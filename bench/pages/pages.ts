@@ -10,7 +10,7 @@ import { HISTORY_TABLES } from './history-tables.js';
 import { drawPeersChart } from './peers-chart.js';
 import { STORE_TABLES } from './store-tables.js';
 
-const PAGES = ['README.md', 'docs/BENCHMARKS.md', 'docs/UPGRADING.md'];
+const PAGES = ['README.md', 'docs/BENCHMARKS.md'];
 /** The benches behind the tables of the README. */
 const HEADLINE_BENCHES = ['client', 'scale-out', 'many-lanes', 'failover', 'startup'];
 const BLOCK = /^(<!-- bench: (.+) -->)\n[^]*?^(<!-- end -->)/gm;

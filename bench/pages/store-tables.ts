@@ -41,15 +41,6 @@ export const STORE_TABLES: Record<string, TableBuilder> = {
     ['Rate of one lane ÷ that with a million keys', bench.figure('one lane: rate')],
   ]),
 
-  rollback: fromBench('key-scale', (bench) => [
-    [
-      `a rollback to 0.7.0, with ${bench.figure('rollback: blocks')} blocks of one key each`,
-      'until the sequencer runs',
-    ],
-    ['with `store downgrade`', bench.figure('rollback with store')],
-    ['without it', bench.figure('rollback without store')],
-  ]),
-
   'second copies': fromBench('copies', (bench) => [
     ['while the standby is stopped', 'measured'],
     ['Receipts lost with the leader, after four minutes at 200 blocks/s', bench.figure('receipts that its store')],

@@ -82,11 +82,9 @@ export const SESSIONS: Session[] = [
       { page: 'docs/BACKUP.md', block: '$ seq backup create', replace: { ...BACKUP, [STORE]: LAB_STORE } },
       { page: 'docs/BACKUP.md', block: 'seq backup prune', replace: BACKUP },
       { page: 'docs/RESTORE.md', block: '$ seq backup restore', replace: { ...BACKUP, [STORE]: 'restored' } },
-      // test/released runs these four between real releases. A lab is already at the current format level.
+      // test/released runs the upgrade between real releases. A lab is already at the current format level.
       { page: 'docs/UPGRADING.md', block: 'seq cluster upgrade' },
       { page: 'docs/UPGRADING.md', block: 'seq cluster set --auto-recover' },
-      { page: 'docs/UPGRADING.md', block: '--to 0.2.0', replace: { DIR: 'restored' } },
-      { page: 'docs/UPGRADING.md', block: 'add --lane for a lane', replace: { DIR: 'restored' } },
       'seq lab kill seq-b',
       retry('seq store forget --dry-run | grep absent'),
       { page: 'docs/RECOVERY.md', block: 'seq store forget seq-c', replace: { ...LAB, 'seq-c': 'seq-b' } },
