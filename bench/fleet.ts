@@ -2,12 +2,9 @@
 // cost at rest and at work, and what do they notice when something comes or goes? The full form has 1,000 lanes.
 // BENCH_SECONDS sets how long the idle fleet is observed.
 import { readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
 import { emptied, joined, killed, stopped } from './fleet/changes.js';
 import { RunningFleet } from './fleet/running-fleet.js';
-import { interleave } from './harness/rounds.js';
 import { median } from './harness/statistics.js';
 import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';
 import { itemsBody, load, submitClient, type Client } from './support/load.js';
@@ -16,7 +13,7 @@ import { runSeq, type Run } from './support/program.js';
 
 const IDS = ['seq-a', 'seq-b', 'seq-c'];
 const CLIENTS = 16;
-const LISTINGS = { ls: 'lane ls', status: 'status --lanes tile-*' };
+const LISTINGS = ['lane ls', 'status --lanes tile-*'];
 /** For 10,000 lanes, which one process leads. Three processes with the default lease would need more than two cores. */
 const LONG_LEASE = ['--ttl', '15s', '--block-time', '5s'];
 
@@ -40,8 +37,6 @@ export const bench: Bench = {
   title: 'many lanes in three processes: at rest, at work, and when a process or a server goes',
   limitS: 180,
   async run(on) {
-    const lists = on.wants('rest: listing');
-    if (lists) await listing(on);
     const wanted = Object.entries(CASES).filter(([name]) => on.wants(name));
     if (wanted.length > 0)
       await withFleet(on, on.pick(1000, 100), async (fleet) => {
@@ -52,21 +47,15 @@ export const bench: Bench = {
         }
       });
     // It takes as long as all the rest, so it runs only when `--only` names it.
-    if (!lists && wanted.length === 0 && on.wants('10,000 quiet lanes'))
-      await withFleet(on, 10_000, (fleet) => idle(on, fleet));
+    if (wanted.length === 0 && on.wants('10,000 quiet lanes')) await withFleet(on, 10_000, (fleet) => idle(on, fleet));
   },
 };
 
-async function withFleet(
-  on: Measuring,
-  lanes: number,
-  use: (fleet: RunningFleet) => Promise<void>,
-  creator?: string,
-): Promise<void> {
+async function withFleet(on: Measuring, lanes: number, use: (fleet: RunningFleet) => Promise<void>): Promise<void> {
   const at = Date.now();
   const fleet = await (lanes > 1000
     ? RunningFleet.start(lanes, ['seq-a'], LONG_LEASE)
-    : RunningFleet.start(lanes, IDS, [], creator));
+    : RunningFleet.start(lanes, IDS, []));
   on.say(`${lanes} lanes made, started and balanced in ${Math.round((Date.now() - at) / 1000)} s`);
   await use(fleet).finally(() => fleet.stop());
 }
@@ -107,41 +96,12 @@ async function idle(on: Measuring, fleet: RunningFleet): Promise<void> {
 }
 
 async function timeListings(on: Measuring, fleet: RunningFleet): Promise<void> {
-  for (const command of Object.values(LISTINGS)) {
+  for (const command of LISTINGS) {
     const runs: Run[] = [];
     while (runs.length < 3) runs.push(await runSeq([...command.split(' '), ...fleet.flags], { watchMemory: true }));
     const peakMb = Math.max(...runs.map((run) => run.peakMb));
     on.figure({ what: `seq ${command}, p50`, value: median(runs.map(({ ms }) => ms)), unit: 'ms', goal: atMost(1500) });
     on.figure({ what: `seq ${command}: memory`, value: peakMb, unit: 'MB', goal: atMost(150) });
-  }
-}
-
-/** 0.3.0 creates this fleet, because it cannot read the format level at which this build starts a cluster. */
-async function listing(on: Measuring): Promise<void> {
-  const script = pathToFileURL(resolve('scripts/releases.mjs')).href;
-  const { releasedBin, FOURTH } = (await import(script)) as typeof import('../scripts/releases.mjs');
-  const released = releasedBin(FOURTH);
-  await withFleet(on, on.pick(1000, 100), (fleet) => compareListings(on, fleet, released), released);
-}
-
-async function compareListings(on: Measuring, fleet: RunningFleet, released: string): Promise<void> {
-  for (const [id, command] of Object.entries(LISTINGS)) {
-    const args = [...command.split(' '), ...fleet.flags];
-    const measured = await interleave(
-      [
-        { name: '0.3.0', work: async () => void (await runSeq(args, { bin: released })) },
-        { name: 'this build', work: async () => void (await runSeq(args)) },
-      ],
-      { rounds: on.pick(6, 4), perRound: 1, warm: 0 },
-    );
-    on.ratio({
-      id: `fleet.${id}.${fleet.lanes.length}`,
-      what: `time of seq ${command} with ${fleet.lanes.length} lanes, this build over 0.3.0`,
-      ...measured.ratio('0.3.0', 'this build'),
-      // With few lanes, most of the time is the start of the program.
-      goal: id === 'status' && !on.short ? atMost(0.5) : null,
-      fullOnly: !on.short,
-    });
   }
 }
 

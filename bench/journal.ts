@@ -1,16 +1,13 @@
-// What does the journal gain? This build in turns with release 0.2.0, whose blocks go straight to LMDB, and with etcd on
-// a slow disk. It gives figures and no ratios, so `--check` does not have to build a release.
+// How often does the journal sync, and how does it compare with etcd on a slow disk?
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { mayHang } from '../src/lab/chaos/faults/hung-disk.js';
 import { startEtcdPeer } from './client/etcd.js';
-import { sharingSide, type Product } from './client/product.js';
+import { sharingSide, using, type Product } from './client/product.js';
 import { warmAll } from './client/rows.js';
-import { digits } from './harness/report.js';
 import { atLeast, type Bench, type Measuring } from './harness/words.js';
 import { startBuild, type Build } from './journal/build.js';
 import { findEtcd } from './support/etcd.js';
@@ -19,13 +16,6 @@ import { SEQ } from './support/program.js';
 
 const ADDED_US = 2000;
 const LANES = 100;
-const OLD = '0.2.0';
-const NEW = 'this build';
-const CALLERS = [
-  { what: '1 caller', callers: 1, goal: atLeast(1.6) },
-  { what: '64 callers', callers: 64, goal: atLeast(1) },
-  { what: '1,024 callers', callers: 1024, goal: atLeast(1) },
-];
 
 /** The rate of the second product over that of the first. */
 async function inTurns(on: Measuring, title: string, callers: number, products: [Product, Product]): Promise<number> {
@@ -51,53 +41,16 @@ async function countSyncs(build: Build, callers: number): Promise<{ syncs: numbe
   return { syncs, items: n, seconds: n / perSecond! };
 }
 
-async function withBoth(lanes: number, measure: (builds: [Build, Build]) => Promise<void>): Promise<void> {
-  // Not bundled, because it finds the repository by its own path.
-  const script = pathToFileURL(resolve('scripts/releases.mjs')).href;
-  const { releasedBin, THIRD } = (await import(script)) as typeof import('../scripts/releases.mjs');
-  const old = await startBuild({ name: OLD, bin: releasedBin(THIRD), lanes });
-  try {
-    const now = await startBuild({ name: NEW, bin: SEQ, lanes });
-    await measure([old, now]).finally(() => now.stop());
-  } finally {
-    await old.stop();
-  }
+async function oneLane(on: Measuring, build: Build): Promise<void> {
+  await warmAll(on, [build]);
+  const { syncs, items } = await countSyncs(build, 1);
+  on.figure({ what: "1 caller: the leader's syncs for a receipt", value: syncs / items, unit: '' });
 }
 
-/** Returns the function that notes the processor time for an item from now on. */
-function countProcessorTime(on: Measuring, what: string, build: Build): () => void {
-  const before = build.spent();
-  return () => {
-    const { calls, cpuMs } = build.spent();
-    const parts = Object.entries(cpuMs).map(
-      ([part, ms]) => `${part} ${digits((1000 * (ms - before.cpuMs[part]!)) / (calls - before.calls))}`,
-    );
-    on.note(`${what}, ${build.name}, µs of processor time for an item: ${parts.join(', ')}.`);
-  };
-}
-
-async function oneLane(on: Measuring, builds: [Build, Build]): Promise<void> {
-  await warmAll(on, builds);
-  for (const { what, callers, goal } of CALLERS) {
-    const notes = builds.map((build) => countProcessorTime(on, what, build));
-    const value = await inTurns(on, what, callers, builds);
-    on.figure({ what: `${what}: items/s over ${OLD}`, value, unit: '×', goal });
-    for (const note of notes) note();
-  }
-  for (const build of builds) {
-    const { syncs, items } = await countSyncs(build, 1);
-    on.figure({ what: `1 caller, ${build.name}: the leader's syncs for a receipt`, value: syncs / items, unit: '' });
-  }
-}
-
-async function busyLanes(on: Measuring, builds: [Build, Build]): Promise<void> {
-  const what = `${LANES} lanes with a caller each`;
-  const value = await inTurns(on, what, LANES, builds);
-  on.figure({ what: `${what}: items/s over ${OLD}`, value, unit: '×', goal: atLeast(1) });
-  for (const build of builds) {
-    const { syncs, seconds } = await countSyncs(build, LANES);
-    on.figure({ what: `${what}, ${build.name}: the leader's syncs`, value: syncs / seconds, unit: '1/s' });
-  }
+async function busyLanes(on: Measuring, build: Build): Promise<void> {
+  await load([sharingSide(build, LANES)], { rounds: 1, windowMs: 2000, warm: 1 });
+  const { syncs, seconds } = await countSyncs(build, LANES);
+  on.figure({ what: `${LANES} lanes with a caller each: the leader's syncs`, value: syncs / seconds, unit: '1/s' });
 }
 
 /** A filter in the kernel stops a program only at its syncs. With `-D` it stays the child, and can be ended. */
@@ -129,12 +82,13 @@ async function slowSyncs(on: Measuring): Promise<void> {
 }
 
 export const bench: Bench = {
-  title: 'one sync for a receipt, against release 0.2.0 and against etcd on a slow disk',
+  title: 'one sync for a receipt, and the rate against etcd on a slow disk',
   limitS: 400,
   async run(on) {
     if (!mayHang()) return on.skip('strace is missing, or may not trace');
-    if (on.wants('callers')) await withBoth(0, (builds) => oneLane(on, builds));
-    if (on.wants('lanes')) await withBoth(LANES, (builds) => busyLanes(on, builds));
+    if (on.wants('callers')) await using(startBuild({ name: 'seq', bin: SEQ }), (build) => oneLane(on, build));
+    if (on.wants('lanes'))
+      await using(startBuild({ name: 'seq', bin: SEQ, lanes: LANES }), (build) => busyLanes(on, build));
     if (on.wants('slow-syncs')) await slowSyncs(on);
   },
 };

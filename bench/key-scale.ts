@@ -1,10 +1,9 @@
-// What does the key index cost with ten million keys, and how long do a rollback and an upgrade take? Release 0.7.0
-// is the last one with the earlier index. It runs on the same store, after `seq store downgrade`.
+// What does the key index cost with ten million keys? The previous release runs on the same store, as the reference.
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { waitUntil } from '../src/lab/processes.js';
 import { nextKey, sharingSide, using, windowKeys } from './client/product.js';
-import { buildRelease } from './harness/previous-release.js';
+import { buildPreviousRelease } from './harness/previous-release.js';
 import { timed } from './harness/rounds.js';
 import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';
 import type { Build } from './journal/build.js';
@@ -23,9 +22,6 @@ interface Previous {
 
 const readAnonymousMb = (pid: number): number =>
   Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024;
-
-const downgrade = (build: Build, { version }: Previous): Promise<unknown> =>
-  build.command('store', 'downgrade', '--store', build.storeOf(0), '--to', version);
 
 /** A fleet is ready before all its lanes are open. The wait for the old lease is not part of a start. */
 async function startAllLanes(build: Build, bin: string, lanes: number): Promise<void> {
@@ -59,13 +55,10 @@ async function measureLargeWindow(on: Measuring, previous: Previous, what: strin
   const options = { processes: 1, lanes, ...(lanes > 0 && FLEET_TIMING) };
   await using(startWithWindow(what, resolve(), keys, options), async (build) => {
     on.say(`${what}: putting in ${keys.toLocaleString('en-US')} keys`);
-    // Fingerprints make all keys alike. Counters give release 0.7.0 its smallest table.
     await build.fill(keys, counterKeys(), TINY_ITEM);
     if (lanes === 0) await compareWithDefaultWindow(on, build);
     const current = await measureRestart(build, SEQ, lanes);
     await build.stopSequencer(0, 'SIGTERM');
-    on.say(`${what}: downgrading the store`);
-    await downgrade(build, previous);
     await startAllLanes(build, previous.bin, lanes);
     const old = await measureRestart(build, previous.bin, lanes);
     on.figure({ what: `${what}: restart, this build`, value: current.ms, unit: 'ms', goal: atMost(2 * old.ms) });
@@ -78,34 +71,13 @@ async function measureLargeWindow(on: Measuring, previous: Previous, what: strin
   });
 }
 
-async function measureRollback(on: Measuring, previous: Previous): Promise<void> {
-  const blocks = on.pick(20_000, 300);
-  await using(startWithWindow('rollback', resolve(), blocks, { processes: 1 }), async (build) => {
-    const submit = build.caller(1);
-    for (let at = 0; at < blocks; at++) await submit();
-    on.figure({ what: 'rollback: blocks with one key each', value: blocks, unit: '' });
-    for (const how of ['with', 'without']) {
-      await build.stopSequencer(0, 'SIGTERM');
-      const value = await timed(async () => {
-        if (how === 'with') await downgrade(build, previous);
-        await build.startSequencer(0, previous.bin);
-      });
-      on.figure({ what: `rollback ${how} store downgrade`, value, unit: 'ms' });
-      await build.stopSequencer(0, 'SIGTERM');
-      await build.startSequencer(0);
-      await submit();
-    }
-  });
-}
-
 export const bench: Bench = {
-  title: 'ten million keys, and a rollback of the key index',
+  title: 'ten million keys',
   limitS: 600,
   fullLimitS: 3000,
   async run(on) {
-    const { version, folder } = await buildRelease(({ EIGHTH }) => EIGHTH);
+    const { version, folder } = await buildPreviousRelease();
     const previous = { version, bin: join(folder, 'bin/run.js') };
-    if (on.wants('rollback')) await measureRollback(on, previous);
     if (on.wants('one lane')) await measureLargeWindow(on, previous, 'one lane', 0);
     if (on.wants('many lanes')) await measureLargeWindow(on, previous, 'many lanes', on.pick(1000, 10));
   },

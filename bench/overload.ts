@@ -2,9 +2,9 @@
 // `failover`, `throughput`, or one row such as `throughput slow eager`. BENCH_SECONDS sets the length of a load or of
 // one round of throughput, and BENCH_ITEMS the size of the submitted file.
 import { writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
+import { buildPreviousRelease } from './harness/previous-release.js';
 import { quantile, spread } from './harness/statistics.js';
 import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';
 import { startBuild, type Build, type BuildOptions } from './journal/build.js';
@@ -134,9 +134,7 @@ async function closedLoop(url: string, items: number, seconds: number): Promise<
 }
 
 async function compareThroughput(on: Measuring, child: string, mode: string): Promise<void> {
-  // Not bundled, because it finds the repository by its own path.
-  const script = pathToFileURL(resolve('scripts/releases.mjs')).href;
-  const { releasedBin, FIFTH } = (await import(script)) as typeof import('../scripts/releases.mjs');
+  const { version, folder } = await buildPreviousRelease();
   const flags = mode === 'eager' ? ['--eager'] : [];
   if (child !== 'none') flags.push(...childFlags(child === 'slow' ? ITEM_MS : 0));
   // Receipts may run ahead of a child, so only results show its throughput.
@@ -148,17 +146,17 @@ async function compareThroughput(on: Measuring, child: string, mode: string): Pr
   const seconds = Number(process.env['BENCH_SECONDS'] ?? (isCpuBound ? 1 : timedSeconds));
   const round = ({ urls }: Build): Promise<number> => closedLoop(urls[0] + path, child === 'slow' ? 40 : 500, seconds);
   const ratios: number[] = [];
-  await withBuild({ name: '0.4.0', bin: releasedBin(FIFTH), flags }, (old) =>
+  await withBuild({ name: version, bin: join(folder, 'bin/run.js'), flags }, (old) =>
     withBuild({ flags }, async (now) => {
       for (let left = isCpuBound ? on.pick(12, 4) : 1; left > 0; left--) {
         const before = await round(old);
         const after = await round(now);
-        on.say(`0.4.0: ${Math.round(before)} items/s, this build: ${Math.round(after)}`);
+        on.say(`${version}: ${Math.round(before)} items/s, this build: ${Math.round(after)}`);
         ratios.push(after / before);
       }
     }),
   );
-  const what = `items/s over 0.4.0 (child: ${child}, blocks: ${mode})`;
+  const what = `items/s over ${version} (child: ${child}, blocks: ${mode})`;
   on.ratio({ id: `overload.${child}.${mode}`, what, ...spread(ratios.slice(isCpuBound ? 2 : 0)), goal: atLeast(0.95) });
 }
 

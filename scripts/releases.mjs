@@ -1,5 +1,5 @@
-// The released commits, and each of them as a built program: taken from the git history, installed from its own lock
-// file and built by its own script, once, into .cache/releases/. SEQ_TEST_RELEASES names another folder for them.
+// The released commits, and a release as a built program: taken from the git history, installed from its own lock
+// file and built by its own script, once, into .cache/releases/. SEQ_TEST_RELEASES names another folder for it.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,6 +17,8 @@ export const NINTH = '2ba016ed';
 export const TENTH = '5eda3815';
 /** Oldest first. A new release is added here, and then recorded: `node scripts/record-release.mjs COMMIT`. */
 export const RELEASES = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH, TENTH];
+/** The only release that tests and benches build and run. Of the others, they use the recorded data. */
+export const PREVIOUS = TENTH;
 
 /**
  * The folder of a release. The first call builds it, which takes about half a minute.

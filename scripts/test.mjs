@@ -13,7 +13,7 @@ import { parseArgs } from 'node:util';
 import { bootstrapOrEnd, ensureTestTools } from './bootstrap.mjs';
 import { currentCommit } from './commit.mjs';
 import { root } from './paths.mjs';
-import { builtRelease, RELEASES } from './releases.mjs';
+import { builtRelease, PREVIOUS } from './releases.mjs';
 import { filesToRepeat, label, mergeAttempts } from './second-attempt.mjs';
 import { listTestFiles, selectShard } from './test-projects.mjs';
 
@@ -104,7 +104,7 @@ mkdirSync(join(root, '.cache'), { recursive: true });
 const needsAllTools = chosen.some(({ project }) => project === 'real-slow' || project === 'long');
 ensureTestTools({ long: needsAllTools });
 // Built here, so that no test spends its timeout on it.
-if (needsAllTools) RELEASES.forEach(builtRelease);
+if (needsAllTools) builtRelease(PREVIOUS);
 // Leases end in real time, so searches use the CPU time that the tests with real servers leave.
 const virtual = chosen.filter(({ project }) => project.startsWith('virtual'));
 const real = chosen.filter((one) => !virtual.includes(one));

@@ -44,8 +44,8 @@ export class RunningFleet {
     process.once('exit', () => this.remove());
   }
 
-  /** Resolves when every lane is led by the process that comes first for it. The program `creator` makes the lanes. */
-  static async start(count: number, ids: readonly string[], timing: string[], creator = SEQ): Promise<RunningFleet> {
+  /** Resolves when every lane is led by the process that comes first for it. */
+  static async start(count: number, ids: readonly string[], timing: string[]): Promise<RunningFleet> {
     const lanes = Array.from({ length: count }, (_, at) => `tile-${at}`);
     const fleet = new RunningFleet(await Promise.all([1, 2, 3].map(() => startRedis())), lanes, timing);
     const file = join(fleet.dir, 'lanes');
@@ -56,7 +56,6 @@ export class RunningFleet {
     ])
       await runSeq([...command, ...fleet.flags, '--node-timeout', '2s', '--timeout', '3m'], {
         limitMs: LIMIT_MS,
-        bin: creator,
       });
     await Promise.all(ids.map((id) => fleet.run(id)));
     await fleet.balanced();

@@ -15,17 +15,11 @@ interface BuiltRelease {
   folder: string;
 }
 
-type Releases = typeof import('../../scripts/releases.mjs');
-
-export function buildPreviousRelease(): Promise<BuiltRelease> {
-  return buildRelease(({ RELEASES }) => RELEASES.at(-1)!);
-}
-
-export async function buildRelease(selectCommit: (releases: Releases) => string): Promise<BuiltRelease> {
+export async function buildPreviousRelease(): Promise<BuiltRelease> {
   // Not bundled, because it finds the repository by its own path.
   const script = pathToFileURL(resolve('scripts/releases.mjs')).href;
-  const releases = (await import(script)) as Releases;
-  const folder = releases.builtRelease(selectCommit(releases));
+  const { builtRelease, PREVIOUS } = (await import(script)) as typeof import('../../scripts/releases.mjs');
+  const folder = builtRelease(PREVIOUS);
   const { version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as { version: string };
   return { version, folder };
 }
@@ -42,8 +36,6 @@ export function startReleasedBench(
   const cases = only.map((text) => `--only=${text}`);
   const child = spawn(process.execPath, ['scripts/bench.mjs', name, '--short', '--json', ...cases], {
     cwd: folder,
-    // The benches of 0.6.0 pass this variable to the commands that they time, and this build's benches do not.
-    env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined },
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const ratios = Promise.all([text(child.stdout), once(child, 'exit')]).then(([json]) =>

@@ -14,7 +14,6 @@ import { waitUntil } from '../../src/lab/processes.js';
 import { DATA, newItems, nextKey, type Connectable } from '../client/product.js';
 import { Servers, type Persistence } from '../support/lane.js';
 import { submitClient, type Client } from '../support/load.js';
-import { usage } from '../support/process.js';
 
 export interface Build extends Connectable {
   /** As `connect`, with minimal HTTP on a socket instead of the client library. */
@@ -36,8 +35,6 @@ export interface Build extends Connectable {
   stopSequencer(sequencer: number, signal: NodeJS.Signals): Promise<void>;
   /** Starts a stopped sequencer, by default with the build's program. Resolves when it is ready. */
   startSequencer(sequencer: number, program?: string): Promise<void>;
-  /** Since the start: the calls, and the processor time of all threads of each part. */
-  spent(): { calls: number; cpuMs: Record<string, number> };
 }
 
 export interface BuildOptions {
@@ -130,9 +127,6 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
   const clients =
     lanes > 0 ? names.map((lane) => new SequencerClient({ urls, lane })) : [new SequencerClient({ urls })];
   let callers = 0;
-  let calls = 0;
-  const cpuMsOf = (processes: readonly { pid?: number | undefined }[]): number =>
-    processes.reduce((sum, { pid }) => sum + usage(pid!).cpuMs, 0);
   return {
     name,
     get leaderPid() {
@@ -155,10 +149,7 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
     command,
     caller() {
       const client = clients[callers++ % clients.length]!;
-      return () => {
-        calls += 1;
-        return client.submit({ key: nextKey(), data: DATA });
-      };
+      return () => client.submit({ key: nextKey(), data: DATA });
     },
     connect: async (count, placement) =>
       targetsOf(count).map(({ url, ...lane }, at) => {
@@ -170,14 +161,6 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
       const body = (): string => `{"key":"${nextKey()}","data":"${data}"}\n`;
       return targetsOf(count).map(({ url, lane }) => submitClient(Number(new URL(url).port), body, 1, lane));
     },
-    spent: () => ({
-      calls,
-      cpuMs: {
-        leader: cpuMsOf(sequencers.slice(0, 1)),
-        follower: cpuMsOf(sequencers.slice(1)),
-        'three servers': cpuMsOf(servers.all),
-      },
-    }),
     async stop() {
       for (const client of clients) client.close();
       const ended = sequencers

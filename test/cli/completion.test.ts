@@ -1,11 +1,11 @@
 // @module-tag slow
-// The completion scripts as `eval` and `source` load them, and those of an earlier release with today's program.
+// The completion scripts as `eval` and `source` load them, and those of the previous release with today's program.
 // test/terminal/completion.test.ts presses Tab.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { releasedBin, SEVENTH } from '../../scripts/releases.mjs';
+import { PREVIOUS, releasedBin } from '../../scripts/releases.mjs';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();
@@ -44,7 +44,7 @@ const TYPED: readonly [line: string, offered: string][] = [
 describe('completion', () => {
   test.each([
     ['this release', () => bin],
-    ['0.6.0', () => releasedBin(SEVENTH)],
+    ['the previous release', () => releasedBin(PREVIOUS)],
   ])(
     'completion: bash, the script of %s → what fits there, of the cluster that is named in the line',
     (_, program) => {

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease, SECOND } from '../../scripts/releases.mjs';
+import { builtRelease, PREVIOUS } from '../../scripts/releases.mjs';
 import { newHome, root } from '../support/spawn-seq.js';
 
 const ROWS: [file: string, only: string, kind: string, from: string, to: string, says: RegExp][] = [
@@ -47,7 +47,7 @@ test.concurrent.for(ROWS.map(([file, only, kind, from, to, says]) => ({ file, on
   'doctored: $file, a $kind → the test fails',
   { timeout: 900_000 },
   async ({ file, only, from, to, says }, { expect }) => {
-    // A file has a case for each release, and each would wait for its whole timeout.
+    // A file has several cases, and each would wait for its whole timeout.
     const args = [
       join(root, 'node_modules/vitest/vitest.mjs'),
       'run',
@@ -56,7 +56,7 @@ test.concurrent.for(ROWS.map(([file, only, kind, from, to, says]) => ({ file, on
       '-t',
       only,
     ];
-    const env = { ...process.env, NO_COLOR: '1', SEQ_TEST_RELEASES: dirname(builtRelease(SECOND)) };
+    const env = { ...process.env, NO_COLOR: '1', SEQ_TEST_RELEASES: dirname(builtRelease(PREVIOUS)) };
     const { failed, output } = await new Promise<{ failed: boolean; output: string }>((resolve) =>
       execFile(process.execPath, args, { cwd: doctored(from, to), env }, (error, stdout, stderr) =>
         resolve({ failed: error !== null, output: stdout + stderr }),

@@ -1,9 +1,9 @@
 // Callers send items without keys to a follower while its leader is killed again and again, and a firewall drops the
-// idle connections between them. This build and 0.8.0 run side by side, so that they meet the same conditions.
+// idle connections between them. This build and the previous release run side by side, under the same conditions.
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
-import { NINTH, releasedBin } from '../../scripts/releases.mjs';
+import { PREVIOUS, releasedBin } from '../../scripts/releases.mjs';
 import { freePort } from '../../src/lab/free-port.js';
 import { afterTest, endAllAfterEach, flagsOf, redis } from '../support/live-sequencers.js';
 import { linesOf } from '../support/network/http-callers.js';
@@ -128,8 +128,8 @@ async function killLeaders(bin: string) {
   };
 }
 
-test(`${KILLS} leader kills under forwarded load → no item is doubled, and no more are unknown than with 0.8.0`, async () => {
-  const [current, released] = await Promise.all([killLeaders(currentBin), killLeaders(releasedBin(NINTH))]);
+test(`${KILLS} leader kills under forwarded load → no item is doubled, and no more are unknown than with the previous release`, async () => {
+  const [current, released] = await Promise.all([killLeaders(currentBin), killLeaders(releasedBin(PREVIOUS))]);
   console.log({ kills: KILLS, current, released });
   expect(current).toMatchObject({ doubled: 0, lost: 0, committedButRefused: 0, otherStatus: 0 });
   expect(current.dropped).toBeGreaterThan(KILLS / KILLS_PER_DROP);

@@ -1,8 +1,8 @@
-// examples/freeze-backup.sh under the keyed load of this client and of release 0.5.0's, with a kill at every step.
+// examples/freeze-backup.sh under the keyed load of this client and of the released one, with a kill at every step.
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { builtRelease, SIXTH } from '../../scripts/releases.mjs';
+import { builtRelease, PREVIOUS } from '../../scripts/releases.mjs';
 import { answerOf } from '../released/stage.js';
 import { openFreezeSite } from '../support/stories/freeze-site.js';
 import { scaled, scaledTimeout } from '../support/scale.js';
@@ -22,7 +22,7 @@ function pagingSamples(rules: string): RegExp {
 test.each(['one lane', 'a fleet'] as const)(
   '%s',
   async (layout) => {
-    const released = await import(join(builtRelease(SIXTH), 'dist/index.js'));
+    const released = await import(join(builtRelease(PREVIOUS), 'dist/index.js'));
     const { urls, seq, json, runScript, startLoad } = await openFreezeSite(layout);
     await json('wait --for healthy');
     const loads = [startLoad('today', GIVE_UP_MS), startLoad('released', GIVE_UP_MS, released.SequencerClient)];

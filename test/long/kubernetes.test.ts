@@ -4,7 +4,7 @@ import { cpSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { builtRelease, FIFTH, releasedBin } from '../../scripts/releases.mjs';
+import { builtRelease, PREVIOUS, releasedBin } from '../../scripts/releases.mjs';
 import { output, PATH } from '../support/network/debian-hosts.js';
 import { blocksIn } from '../support/manual/guide-blocks.js';
 import { startKubernetes, type KubernetesCluster } from '../support/kubernetes/cluster.js';
@@ -161,13 +161,12 @@ const IMAGE = /seqctl:[\d.]+/.exec(block('Install'))![0];
 async function upgradeFromRelease(site: Site, lanes: string): Promise<void> {
   await site.run(
     block('Install')
-      .replace('seq service', `${releasedBin(FIFTH)} service`)
-      .replace(IMAGE, 'seqctl:0.4.0'),
+      .replace('seq service', `${releasedBin(PREVIOUS)} service`)
+      .replace(IMAGE, 'seqctl:previous'),
   );
   site.useToken('secrets');
   if (lanes !== '') await site.run(`kubectl exec seq-prod-0 -- seqctl lane add ${lanes} --timeout 1m`);
   const nodes = await site.podIds(NODES);
-  await site.run(/kubectl delete job [^`]+/.exec(readFileSync(join(root, 'docs/UPGRADING.md'), 'utf8'))![0]);
   await site.underLoad('upgrade', () => site.run(block('Upgrade') + block('Run commands')));
   expect(await site.podIds(NODES)).toBe(nodes);
 
@@ -227,7 +226,7 @@ const STORIES = Object.entries({
 if (programs === null) test.skip('Kubernetes is not available');
 else {
   // Building a release needs the network, which the inner run does not have.
-  const images = { 'seqctl:0.4.0': builtRelease(FIFTH), [IMAGE]: root };
+  const images = { 'seqctl:previous': builtRelease(PREVIOUS), [IMAGE]: root };
   inOwnNetwork(fileURLToPath(import.meta.url), 'the procedures of KUBERNETES.md', 2 * STORY_MS, () => {
     beforeAll(async () => {
       cluster = await startKubernetes(newHome(), programs, images);

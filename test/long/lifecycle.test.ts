@@ -5,7 +5,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmS
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { builtRelease, NINTH } from '../../scripts/releases.mjs';
+import { builtRelease, PREVIOUS } from '../../scripts/releases.mjs';
 import { blocksIn, blockWith } from '../support/manual/guide-blocks.js';
 import { PACKAGE } from '../support/network/debian-hosts.js';
 import { mayBoot, SystemdHost } from '../support/network/systemd-host.js';
@@ -164,7 +164,7 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
     appendFileSync(join(shared, 'client/calls.ndjson'), '');
     const mounts = [
       `--bind=${shared}:/mnt`,
-      ...Object.entries({ earlier: builtRelease(NINTH), current: root }).flatMap(([name, folder]) => [
+      ...Object.entries({ earlier: builtRelease(PREVIOUS), current: root }).flatMap(([name, folder]) => [
         `--bind-ro=${folder}:/opt/${name}`,
         `--bind-ro=${realpathSync(join(folder, 'node_modules'))}:/opt/${name}-deps/node_modules`,
       ]),
@@ -206,7 +206,7 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
     expect(output).toContain('run on seq-c: systemctl restart trial.service');
   });
 
-  test('set-up with 0.8.0 → a leader and a standby, with TLS and a child', async () => {
+  test('set-up with 0.9.0 → a leader and a standby, with TLS and a child', async () => {
     await on('r1', bodiesOf('DEBIAN.md', 'From a bare Debian host to a member of a TLS cluster')[0]!);
     for (const name of NODES) {
       await on(name, 'mkdir /var/lib/node; install -t /etc/redis ca.pem tls.crt tls.key seq.conf users.acl');
@@ -227,23 +227,23 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
       `cd /mnt/client; node ${PACKAGE}/test/support/network/steady-load.mjs ${PACKAGE}/dist/index.js ${urls.join(' ')}`,
     );
     await Promise.race([load, moreReceipts()]);
-    expect(await releases()).toEqual({ 'seq-a': '0.8.0', 'seq-b': '0.8.0' });
+    expect(await releases()).toEqual({ 'seq-a': '0.9.0', 'seq-b': '0.9.0' });
   });
 
   test('an upgrade → the earlier units run the new release, and are then printed again', async () => {
     for (const name of sequencers) await switchRelease(name, 'current');
-    expect(await show('CanReload')).toEqual(['no', 'no']);
+    expect(await show('CanReload')).toEqual(['yes', 'yes']);
     for (const name of sequencers) {
       await on(name, `${installUnit(name)}systemctl restart seq-prod`);
       await untilReady(name);
     }
     expect(await show('CanReload')).toEqual(['yes', 'yes']);
-    expect(Object.values(await releases())).not.toContain('0.8.0');
+    expect(Object.values(await releases())).not.toContain('0.9.0');
   });
 
-  test('a rollback of one host → the new unit runs 0.8.0', async () => {
+  test('a rollback of one host → the new unit runs 0.9.0', async () => {
     await switchRelease('seq-a', 'earlier');
-    expect(await releases()).toMatchObject({ 'seq-a': '0.8.0' });
+    expect(await releases()).toMatchObject({ 'seq-a': '0.9.0' });
     await switchRelease('seq-a', 'current');
   });
 

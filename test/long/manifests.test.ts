@@ -9,7 +9,7 @@ import { parseAllDocuments } from 'yaml';
 import { freePorts } from '../../src/lab/free-port.js';
 import { makeCertificate, makeCertificates } from '../support/network/certificates.js';
 import { condaTool } from '../../scripts/conda-tools.mjs';
-import { FIFTH, releasedBin } from '../../scripts/releases.mjs';
+import { PREVIOUS, releasedBin } from '../../scripts/releases.mjs';
 import { DebianHosts, mayDeploy, output, PACKAGE } from '../support/network/debian-hosts.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { runSeq } from '../support/spawn-seq.js';
@@ -82,11 +82,11 @@ describe.skipIf(!server || !client || !etcd)('a Kubernetes API server', () => {
   afterAll(() => started.forEach((child) => child.kill('SIGKILL')));
 
   const variants = [...VARIANTS, '--node-labels app=redis', '--redis-image redis:7', '--redis-image redis:7 --lanes *'];
-  test.each(variants)('kubernetes %s → applies over 0.4.0, and then server-side with another image', async (flags) => {
+  test.each(variants)('kubernetes %s → applies over a release, then server-side with a new image', async (flags) => {
     const namespace = `variant-${variants.indexOf(flags)}`;
     const print = `service print kubernetes --namespace ${namespace}`;
     await kubectl(`create namespace ${namespace}`);
-    writeFileSync(file, await seq(`${print} ${flags}`, { bin: releasedBin(FIFTH) }));
+    writeFileSync(file, await seq(`${print} ${flags}`, { bin: releasedBin(PREVIOUS) }));
     await kubectl(`apply -f ${file}`);
     for (const [image, apply] of [
       ['seqctl:1', 'apply'],

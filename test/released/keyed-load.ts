@@ -5,10 +5,9 @@ import { decodeBlockData } from '../../src/core/format/chain/items.js';
 import { eventually } from '../support/patience.js';
 import { answerOf, ndjson, routesOf, type Receipt } from './stage.js';
 
+const KEY_PREFIX = 'client-';
+
 export class KeyedLoad {
-  /** The longest time between two receipts since `longestGapMs` was last read. */
-  private gapMs = 0;
-  private lastAt = performance.now();
   private readonly receipts = new Map<string, Receipt>();
   private running = true;
   private readonly clients: Promise<void>[];
@@ -21,20 +20,14 @@ export class KeyedLoad {
     this.clients = [0, 1, 2].map((client) => this.submitAll(client));
   }
 
-  longestGapMs(): number {
-    const { gapMs } = this;
-    this.gapMs = 0;
-    return Math.round(gapMs);
-  }
-
   /** Waits for some more receipts. */
   async goesOn(): Promise<void> {
     const goal = this.receipts.size + 10;
     await eventually(() => expect(this.receipts.size).toBeGreaterThan(goal));
   }
 
-  /** Every item is in the chain once, where its receipt says, and a repeat gets that receipt. Returns their number. */
-  async stopAndCheck(): Promise<number> {
+  /** Every item is in the chain once, where its receipt says, and a repeat gets that receipt. */
+  async stopAndCheck(): Promise<void> {
     this.running = false;
     await Promise.all(this.clients);
     const to = [...this.receipts.values()].reduce((highest, { height }) => Math.max(highest, height), 0);
@@ -47,20 +40,16 @@ export class KeyedLoad {
         const content = decodeBlockData(Buffer.from(data, 'base64'));
         return content.format === 'items' ? content.items.map(({ key }, index) => `${key} ${height}.${index}`) : [];
       });
-      expect(found.sort()).toEqual(places);
+      expect(found.filter((place) => place.startsWith(KEY_PREFIX)).sort()).toEqual(places);
     }
     const [key, { height, index }] = [...this.receipts][0]!;
     expect(await this.submit(key, 0)).toMatchObject({ height, index });
-    return this.receipts.size;
   }
 
   private async submitAll(client: number): Promise<void> {
     for (let count = 0; this.running; count++) {
-      const key = `client-${client}-${count}`;
+      const key = `${KEY_PREFIX}${client}-${count}`;
       this.receipts.set(key, await this.submit(key, client));
-      const now = performance.now();
-      this.gapMs = Math.max(this.gapMs, now - this.lastAt);
-      this.lastAt = now;
       await pause(30);
     }
   }

@@ -1,9 +1,9 @@
 // @module-tag slow
-// The clients and sequencers of release 0.7.0 and of this build share one consumer's cursors and checkpoint.
+// The clients and sequencers of the previous release and of this build share a consumer's cursors and checkpoint.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease, EIGHTH, releasedBin } from '../../scripts/releases.mjs';
+import { builtRelease, PREVIOUS, releasedBin } from '../../scripts/releases.mjs';
 import { saveCursor } from '../../src/client/lane-feed.js';
 import * as current from '../../src/index.js';
 import { LONG_MS } from '../support/stories/fleet-operator.js';
@@ -13,10 +13,10 @@ import { startSequencer } from '../support/sequencer-process.js';
 import { bin, newHome, runSeq } from '../support/spawn-seq.js';
 
 test('each client at each sequencer → every item once, and no problem', { timeout: 2 * LONG_MS }, async () => {
-  const released = (await import(join(builtRelease(EIGHTH), 'dist/index.js'))) as typeof current;
+  const released = (await import(join(builtRelease(PREVIOUS), 'dist/index.js'))) as typeof current;
   const home = newHome();
   const nodes = [...flagsOf({ r1: await redis(), r2: await redis(), r3: await redis() }), '--node-timeout', '2s'];
-  await runSeq(home, ['cluster', 'init', ...nodes], { bin: releasedBin(EIGHTH) });
+  await runSeq(home, ['cluster', 'init', ...nodes], { bin: releasedBin(PREVIOUS) });
   const tokens = join(home, 'tokens');
   writeFileSync(tokens, 'own-token submit,read,metrics,lanes:*\ntenant-token read:t-*\n', { mode: 0o600 });
   const start = (id: string, program: string): Promise<string> => {
@@ -25,7 +25,7 @@ test('each client at each sequencer → every item once, and no problem', { time
     afterTest(() => sequencer.child.kill('SIGKILL'));
     return sequencer.url();
   };
-  const [oldUrl, newUrl] = await Promise.all([start('old', releasedBin(EIGHTH)), start('new', bin)]);
+  const [oldUrl, newUrl] = await Promise.all([start('old', releasedBin(PREVIOUS)), start('new', bin)]);
   const writer = new current.SequencerClient({ urls: [newUrl], token: 'own-token', giveUpMs: LONG_MS });
   afterTest(() => writer.close());
   await writer.addLane('t-open');
@@ -43,7 +43,7 @@ test('each client at each sequencer → every item once, and no problem', { time
     for (const name of [lane, 't-open']) await writer.lane(name).submit({ key: lane, data: 'x' });
     await writer.removeLane(lane);
     const seen: string[] = [];
-    // This token narrows the pattern, so the new sequencer sends a notice.
+    // This token narrows the pattern, so the sequencer sends a notice.
     const client = new SequencerClient({ urls: [url], token: 'tenant-token' });
     await eventually(async () => {
       for await (const event of client.followLanes('*', { cursors, follow: false })) {

@@ -1,12 +1,12 @@
 // @module-tag slow
-// An earlier release, built from the history, and today's program in one cluster. Under a load of keyed items they
+// The previous release, built from the history, and this build in one cluster. Under a load of keyed items they
 // lead in turns, after a crash and on request, and each command line works on the other's sequencer. In the end every
 // acknowledged item is in the chain once, where its receipt said.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { builtRelease, EIGHTH, FIFTH, FOURTH, NINTH, SECOND, SEVENTH, SIXTH, THIRD } from '../../scripts/releases.mjs';
+import { builtRelease, PREVIOUS } from '../../scripts/releases.mjs';
 import { eventually } from '../support/patience.js';
 import { root } from '../support/spawn-seq.js';
 import { blocksOf, receiptsOf } from './data.js';
@@ -66,8 +66,8 @@ class Load {
 }
 
 /** One sequencer of each version, named after it. `lanes` is [null] for sequencers of one lane. */
-function clusterOn(stage: Stage, commit: string, lanes: (string | null)[]) {
-  const programs = { old: builtRelease(commit), new: root };
+function clusterOn(stage: Stage, lanes: (string | null)[]) {
+  const programs = { old: builtRelease(PREVIOUS), new: root };
   const running = new Map<Version, Awaited<ReturnType<Stage['start']>>>();
   const routes = (version: Version, lane: string | null) => routesOf(running.get(version)!.address, lane);
   return {
@@ -92,29 +92,14 @@ function clusterOn(stage: Stage, commit: string, lanes: (string | null)[]) {
 const inLane = (lane: string | null): string[] => (lane === null ? [] : ['--lane', lane]);
 
 test.each([
-  { commit: SECOND, name: 'one lane', lanes: [null], init: [] },
-  { commit: SECOND, name: 'a fleet', lanes: ['orders', 'payments'], init: [] },
-  { commit: THIRD, name: 'one lane with a roster', lanes: [null], init: ['--auto-recover'] },
-  { commit: THIRD, name: 'a fleet with a roster', lanes: ['orders', 'payments'], init: ['--auto-recover'] },
-  { commit: FOURTH, name: 'one lane with a roster', lanes: [null], init: ['--auto-recover'] },
-  { commit: FOURTH, name: 'a fleet with a roster', lanes: ['orders', 'payments'], init: ['--auto-recover'] },
-  { commit: FIFTH, name: 'one lane with a roster', lanes: [null], init: ['--auto-recover'] },
-  { commit: FIFTH, name: 'a fleet with a roster', lanes: ['orders', 'payments'], init: ['--auto-recover'] },
-  { commit: SIXTH, name: 'one lane with a roster', lanes: [null], init: ['--auto-recover'] },
-  { commit: SIXTH, name: 'a fleet with a roster', lanes: ['orders', 'payments'], init: ['--auto-recover'] },
-  { commit: SEVENTH, name: 'one lane with a roster', lanes: [null], init: ['--auto-recover'] },
-  { commit: SEVENTH, name: 'a fleet with a roster', lanes: ['orders', 'payments'], init: ['--auto-recover'] },
-  { commit: EIGHTH, name: 'one lane with a roster', lanes: [null], init: ['--auto-recover'] },
-  { commit: EIGHTH, name: 'a fleet with a roster', lanes: ['orders', 'payments'], init: ['--auto-recover'] },
-  { commit: NINTH, name: 'one lane with a roster', lanes: [null], init: ['--auto-recover'] },
-  { commit: NINTH, name: 'a fleet with a roster', lanes: ['orders', 'payments'], init: ['--auto-recover'] },
-])('mixed with $commit: $name → they lead in turns, and nothing is lost or doubled', ({ commit, lanes, init }) =>
+  { name: 'one lane', lanes: [null] },
+  { name: 'a fleet', lanes: ['orders', 'payments'] },
+])('mixed releases: $name → they lead in turns, and nothing is lost or doubled', ({ lanes }) =>
   onStage(async (stage) => {
-    const cluster = clusterOn(stage, commit, lanes);
+    const cluster = clusterOn(stage, lanes);
     const { seq } = cluster;
     const named = lanes.filter((lane) => lane !== null);
-    // A new cluster would start at a format level that the old release cannot lead.
-    await seq('old', 'cluster', 'init', ...init);
+    await seq('old', 'cluster', 'init', '--auto-recover');
     if (named.length > 0) await seq('old', 'lane', 'add', named[0]!);
     if (named.length > 0) await seq('new', 'lane', 'add', named[1]!);
     await cluster.start('old');

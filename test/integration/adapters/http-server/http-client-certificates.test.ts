@@ -10,7 +10,7 @@ import { text } from 'node:stream/consumers';
 import type { TLSSocket } from 'node:tls';
 import { pathToFileURL } from 'node:url';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { builtRelease, SIXTH } from '../../../../scripts/releases.mjs';
+import { builtRelease, PREVIOUS } from '../../../../scripts/releases.mjs';
 import * as current from '../../../../src/index.js';
 import { EC_KEY, makeAuthority, makeCertificate, type Certified } from '../../../support/network/certificates.js';
 import { laneNamed, linesOf, pushItems, serveLanes } from '../../../support/network/http-callers.js';
@@ -121,8 +121,8 @@ describe.each([
     expect([later.status, later.socket === socket]).toEqual([200, true]);
   });
 
-  test.each(['this release', SIXTH])('the client of %s has rotated → no call fails', async (release) => {
-    const library = release === SIXTH ? pathToFileURL(join(builtRelease(release), 'dist/index.js')).href : undefined;
+  test.each(['this release', PREVIOUS])('the client of %s has rotated → no call fails', async (release) => {
+    const library = release === PREVIOUS ? pathToFileURL(join(builtRelease(release), 'dist/index.js')).href : undefined;
     const { SequencerClient } = library ? ((await import(library)) as typeof current) : current;
     const { server, lapse } = await start();
     let certificate = pair;

@@ -6,7 +6,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { builtRelease, FOURTH, RELEASES } from '../../../../scripts/releases.mjs';
+import { builtRelease, PREVIOUS } from '../../../../scripts/releases.mjs';
 import type { HttpToken } from '../../../../src/adapters/http-server/auth/tokens.js';
 import { peerSnapshots } from '../../../../src/adapters/snapshot/peer.js';
 import { PeerLacksLane } from '../../../../src/core/ports/peer-port.js';
@@ -274,13 +274,11 @@ test('a lane has failed in this process → 503, or another process of the group
   expect((await submit(await startRelay({ a: sibling.url }, { lanes }))).status).toBe(200);
 });
 
-test.each(RELEASES.slice(1))('relay: the client of %s knows only the relay → it submits and reads', async (commit) => {
-  const library = pathToFileURL(join(builtRelease(commit), 'dist/index.js')).href;
+test('relay: a released client knows only the relay → it submits and reads', async () => {
+  const library = pathToFileURL(join(builtRelease(PREVIOUS), 'dist/index.js')).href;
   const { SequencerClient } = (await import(library)) as typeof import('../../../../src/index.js');
   const { api, relay } = await startPair();
-  // Older clients ask only the leader's own address for the head.
-  if (RELEASES.indexOf(commit) >= RELEASES.indexOf(FOURTH))
-    api.state.leader!.url = `http://127.0.0.1:${await freePort()}`;
+  api.state.leader!.url = `http://127.0.0.1:${await freePort()}`;
   const client = new SequencerClient({ urls: [relay.url], lane: 'm-1' });
   onTestFinished(() => client.close());
   for (const key of 'xy') await client.submit({ key, data: key });
@@ -290,8 +288,8 @@ test.each(RELEASES.slice(1))('relay: the client of %s knows only the relay → i
   expect(await client.head()).toMatchObject({ height: 2 });
 });
 
-test.each(RELEASES.slice(1))("relay: the sequencers' token is rotated → the client of %s reads on", async (commit) => {
-  const library = pathToFileURL(join(builtRelease(commit), 'dist/index.js')).href;
+test("relay: the sequencers' token is rotated → a released client reads on", async () => {
+  const library = pathToFileURL(join(builtRelease(PREVIOUS), 'dist/index.js')).href;
   const { SequencerClient } = (await import(library)) as typeof import('../../../../src/index.js');
   const { api, owner, relay, rotate } = await startRotatingPair();
   const client = new SequencerClient({ urls: [relay.url], lane: 'm-1', token: 'reader' });

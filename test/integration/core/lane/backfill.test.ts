@@ -2,7 +2,7 @@
 // A new sequencer on real processes, whose backfill is held half-way (docs/DISK.md, "A sequencer that joins").
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { EIGHTH, releasedBin } from '../../../../scripts/releases.mjs';
+import { PREVIOUS, releasedBin } from '../../../../scripts/releases.mjs';
 import { AgedCluster } from '../../../support/states/aged-cluster.js';
 import { digestOfStore, reuseKey, statusAt } from '../../../support/states/backfill.js';
 import { startGate } from '../../../support/network/feed-gate.js';
@@ -61,12 +61,12 @@ test(
     expect(trace).toMatchObject({ exit: 1, data: { item: null, mayBeForgotten: true } });
 
     await b.stop('SIGKILL');
-    b = await cluster.startSequencer('b', [], releasedBin(EIGHTH));
+    b = await cluster.startSequencer('b', [], releasedBin(PREVIOUS));
     await b.waitFor('/leader');
     await eventually(async () => expect(await reuseKey(b, KEYED)).toBe(409));
     await b.stop();
 
-    await startSource(releasedBin(EIGHTH));
+    await startSource(releasedBin(PREVIOUS));
     gate.lowest = 1;
     b = await cluster.startSequencer('b');
     await eventually(async () => expect(await statusAt(b)).toMatchObject({ firstHeight: 1, ready: true }));

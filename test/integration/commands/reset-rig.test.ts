@@ -1,18 +1,14 @@
 // @module-tag slow
-// A test rig that was written for release 0.5.0: it flushes the nodes, its sequencer restarts once, and the rig then
-// deletes the store and initialises the nodes again.
+// A user's test rig flushes the nodes, its sequencer restarts once, and the rig then deletes the store and
+// initialises the nodes again.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { builtRelease } from '../../scripts/releases.mjs';
-import { plainClient } from '../lua/fixture.js';
-import { startRedis } from '../support/servers/redis-server.js';
-import { startSequencer } from '../support/sequencer-process.js';
-import { newHome, root, runSeq } from '../support/spawn-seq.js';
-import { answerOf } from './stage.js';
-
-/** The first release with start reports. */
-const REPORTING_RELEASE = '2cca595c';
+import { plainClient } from '../../lua/fixture.js';
+import { startRedis } from '../../support/servers/redis-server.js';
+import { startSequencer } from '../../support/sequencer-process.js';
+import { newHome, runSeq } from '../../support/spawn-seq.js';
+import { answerOf } from '../../released/stage.js';
 
 test.runIf(process.platform === 'linux').each([
   ['the default lane', []],
@@ -24,9 +20,8 @@ test.runIf(process.platform === 'linux').each([
   const home = newHome();
   const store = join(home, 'store');
   const flags = ['--node', `r1=${server.url}`, '--node-timeout', '1s', ...lane];
-  const init = async (program = root): Promise<string> => {
-    const bin = join(program, 'bin', 'run.js');
-    const { stdout } = await runSeq(home, ['cluster', 'init', '-o', 'json', ...flags], { bin });
+  const init = async (): Promise<string> => {
+    const { stdout } = await runSeq(home, ['cluster', 'init', '-o', 'json', ...flags]);
     return (JSON.parse(stdout) as { error: { code: string } | null }).error?.code ?? 'OK';
   };
   const start = (...more: string[]) => {
@@ -46,7 +41,6 @@ test.runIf(process.platform === 'linux').each([
   expect(await start().ended).toBeGreaterThan(0);
   expect(await init()).toBe('CHAIN_EXISTS');
   rmSync(store, { recursive: true });
-  expect(await init(builtRelease(REPORTING_RELEASE))).toBe('CHAIN_EXISTS');
   await start('--bootstrap').line(/CHAIN_EXISTS/);
   expect(await init()).toBe('OK');
   await commitAndStop();

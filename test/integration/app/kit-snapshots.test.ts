@@ -1,15 +1,14 @@
 // @module-tag slow
-// Today's kits cannot save their state, under today's sequencer and under one that does not know `snapshot-failed`.
+// A kit that cannot save its state reports that to a real sequencer, which keeps its term.
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { builtRelease } from '../../scripts/releases.mjs';
-import { freePort } from '../../src/lab/free-port.js';
-import { kitProgram, PYTHON } from '../support/children/kit.js';
-import { afterTest, endAllAfterEach, flagsOf, redis } from '../support/live-sequencers.js';
-import { eventually, until } from '../support/patience.js';
-import { ask } from '../support/children/replicas.js';
-import { startSequencer } from '../support/sequencer-process.js';
-import { newHome, root, runSeq } from '../support/spawn-seq.js';
+import { freePort } from '../../../src/lab/free-port.js';
+import { kitProgram, PYTHON } from '../../support/children/kit.js';
+import { afterTest, endAllAfterEach, flagsOf, redis } from '../../support/live-sequencers.js';
+import { until } from '../../support/patience.js';
+import { ask } from '../../support/children/replicas.js';
+import { startSequencer } from '../../support/sequencer-process.js';
+import { newHome, runSeq } from '../../support/spawn-seq.js';
 
 endAllAfterEach();
 
@@ -19,17 +18,14 @@ const SOURCES = {
   py: `serve(initial=lambda lane: {}, apply=lambda state, item, _: state.update(last=set() if item.text == "bad" else item.text))`,
 };
 
-async function startLane(program: string, language: keyof typeof SOURCES) {
+async function startLane(language: keyof typeof SOURCES) {
   const home = newHome();
-  const bin = join(program, 'bin/run.js');
   const address = `127.0.0.1:${await freePort()}`;
   const [r1, r2, r3] = await Promise.all([redis(), redis(), redis()]);
   const nodes = [...flagsOf({ r1, r2, r3 }), '--node-timeout', '2s'];
-  expect((await runSeq(home, ['cluster', 'init', ...nodes], { bin })).code).toBe(0);
+  expect((await runSeq(home, ['cluster', 'init', ...nodes])).code).toBe(0);
   const own = ['--id', 'a', '--store', join(home, 'a'), '--http', address, '--eager', '--ttl', '20s', '--apply'];
-  const { child, lines } = startSequencer(home, [...nodes, ...own, '--', ...kitProgram(language, SOURCES[language])], {
-    bin,
-  });
+  const { child, lines } = startSequencer(home, [...nodes, ...own, '--', ...kitProgram(language, SOURCES[language])]);
   afterTest(() => child.kill('SIGKILL'));
   const hasLostTerm = (): boolean => lines().some(({ event, from }) => event === 'role' && from === 'leader');
   return { url: `http://${address}`, hasLostTerm };
@@ -44,17 +40,14 @@ function submit(url: string, key: string): Promise<unknown> {
 }
 
 describe.each(PYTHON ? (['js', 'py'] as const) : (['js'] as const))('a failed snapshot of the %s kit', (language) => {
-  test.each([
-    ['this release', 'nothing', true],
-    ['bec69701', 'unknown', false],
-  ])('under %s → none is kept, changed: %s, the term goes on: %s', async (release, changed, keepsTerm) => {
-    const { url, hasLostTerm } = await startLane(keepsTerm ? root : builtRelease(release), language);
+  test('none is kept, and the term goes on', async () => {
+    const { url, hasLostTerm } = await startLane(language);
     await submit(url, 'bad');
     const { error } = await ask('snapshot', '--http', url);
-    expect(error).toMatchObject({ code: 'SNAPSHOT_FAILED', changed, why: expect.stringContaining('JSON') });
+    expect(error).toMatchObject({ code: 'SNAPSHOT_FAILED', changed: 'nothing', why: expect.stringContaining('JSON') });
     await submit(url, 'good');
     expect(await (await fetch(`${url}/v1/snapshots`)).json()).toEqual({ snapshots: [] });
     expect((await ask('snapshot', '--http', url)).ok).toBe(true);
-    await eventually(() => expect(hasLostTerm()).toBe(!keepsTerm));
+    expect(hasLostTerm()).toBe(false);
   });
 });
