@@ -1,6 +1,6 @@
 // @module-tag slow
 // The key index of a real store against a plain map, through crashes, damage, changed limits, trims, purges and
-// rollbacks, with full and with 8-bit fingerprints.
+// key tables, with full and with 8-bit fingerprints.
 import '../support/fuzz-seed.js';
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,11 +10,11 @@ import { expect, test, vi } from 'vitest';
 import { laneFile, type Environment } from '../../src/adapters/store/lmdb/environment.js';
 import { LaneStores } from '../../src/adapters/store/lane-stores.js';
 import type { LmdbStore } from '../../src/adapters/store/lmdb-store.js';
-import { downgrade } from '../../src/adapters/store/migration/migrate.js';
 import { itemDigest } from '../../src/core/format/chain/items.js';
 import { ChainMaker, keyed } from '../support/states/blocks.js';
 import { eventually } from '../support/patience.js';
 import { tombstoneOf } from '../support/states/backups.js';
+import { writeKeyTable } from '../support/store/old-store.js';
 
 const fingerprints = vi.hoisted(() => ({ bytes: 12 }));
 vi.mock(import('../../src/adapters/store/keys/fingerprint.js'), async (original) => {
@@ -153,9 +153,9 @@ const STEPS = {
     rmSync(old, { recursive: true });
     await on.open();
   },
-  async rollBackAndUpgrade(on: Scenario, seed: number) {
+  async openKeyTable(on: Scenario, seed: number) {
     await on.stores.close();
-    await downgrade(on.dir, LANE, { to: '0.7.0' });
+    await writeKeyTable(on.dir, LANE);
     await on.open();
     if (seed % 2) await append(on, seed);
     if (seed % 3) await STEPS.crash(on);

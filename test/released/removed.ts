@@ -12,7 +12,7 @@ export const REMOVED: readonly RegExp[] = [
   /^(schema |importable files \| schemas\/)(completion\.ids|foreign\.\w+|store\.downgrade)\.json/,
 
   // Codes and metrics.
-  /^error codes \| (CORRUPT|HELD_BACK|MOVED|WINDOW_CLOSING|WINDOW_LOST|WINDOW_NARROWED)$/,
+  /^error codes \| (CORRUPT|HELD_BACK|MOVED|STORE_TRIMMED|WINDOW_CLOSING|WINDOW_LOST|WINDOW_NARROWED)$/,
   / metrics \| seq_(lease|loop_age)_ms\b/,
 
   // JSON fields that were aliases.

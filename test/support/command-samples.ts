@@ -97,7 +97,6 @@ export const SAMPLES: [id: string, sample: Sample][] = [
     `backup:${what}`,
     { args: [] as string[], elsewhere: 'test/integration/core/backup/backup.test.ts' },
   ]) as [string, Sample][]),
-  ['store:downgrade', { args: [], elsewhere: 'test/integration/adapters/store/store-migration.test.ts' }],
   ['store:forget', { args: [...LAB, '--dry-run'] }],
   ['run', { args: [], elsewhere: 'test/integration/cli/run/run-refusals.test.ts' }],
   ['replay', { args: [], elsewhere: 'test/integration/core/replay/replay.test.ts' }],

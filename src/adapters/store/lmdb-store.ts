@@ -19,6 +19,7 @@ import { IndexBuilder } from './keys/index-builder.js';
 import { KeyIndex, type IndexedChain } from './keys/key-index.js';
 import { ReceiptLookup } from './keys/receipt-lookup.js';
 import type { KeyLimits } from './keys/sliding-window.js';
+import type { MoveWatcher } from './migration/migrate.js';
 import type { RecentRecords } from './records/recent-records.js';
 import { headerOf, type StoredHeader } from './records/records.js';
 import { closed, writeFailed } from './store-errors.js';
@@ -145,10 +146,10 @@ export class LmdbStore implements ChainStore {
   }
 
   /**
-   * Must precede the first lookup. It waits for the rebuild of a damaged index, but not for the migration of an earlier
-   * release's table. Throws STORE_WRITE_FAILED.
+   * Must precede the first lookup. It waits for the rebuild of a missing or damaged key log, and reports the progress
+   * in blocks. Throws STORE_WRITE_FAILED.
    */
-  async loadKeys(): Promise<void> {
+  async loadKeys(progress?: MoveWatcher['progress']): Promise<void> {
     const isClosed = (): boolean => this.isClosed;
     await this.keys.log.load(isClosed);
     this.keys.replaceDamagedLog();
@@ -161,8 +162,9 @@ export class LmdbStore implements ChainStore {
       hasPendingBlocks: () => this.beginning || this.tail.lowest !== undefined,
       isClosed,
     });
-    if (this.keys.isRebuilding) await this.buildKeys();
-    else this.buildKeysInBackground();
+    const total = this.keys.backlogBlocks;
+    await this.builder.build(() => progress?.({ lane: this.lane, done: total - this.keys.backlogBlocks, total }));
+    this.buildKeysInBackground();
   }
 
   /** Resolves when the key index has no background work left. Throws STORE_WRITE_FAILED. */
@@ -241,7 +243,7 @@ export class LmdbStore implements ChainStore {
   async scrub(): Promise<boolean> {
     this.mustBeOpen();
     // A build that a write error has ended is retried here.
-    if (this.keys.hasBacklog) await this.buildKeys();
+    if (this.keys.isRebuilding) await this.buildKeys();
     if (this.isClosed) return false;
     this.scrubbing = this.scrubber.step().catch((error: unknown) => {
       throw writeFailed(this.options.dir, error);

@@ -31,7 +31,6 @@ export interface AgedOptions extends AgedShape {
   nodeUrls?: readonly string[];
 }
 
-/** Release 0.7.0 opens the store too. It first rebuilds the key index, unless `seq store downgrade` has run. */
 export async function generateAgedStore(dir: string, options: AgedOptions): Promise<void> {
   const { blocks, stopAt = blocks, cluster = randomBytes(8).toString('hex'), lane = '', nodeUrls } = options;
   const store = await openStore({ dir, cluster, lane, generation: 1, journal: false });

@@ -5,6 +5,7 @@ import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { SeqError } from '../../../src/core/errors/errors.js';
 import { KeysOfBlock } from '../../../src/adapters/store/keys/block-keys.js';
+import { keyNamesOf } from '../../../src/core/format/chain/items.js';
 import { openStoreReader } from '../../../src/adapters/store/lmdb-reader.js';
 import { openStore } from './open-store.js';
 
@@ -20,7 +21,7 @@ const random = (below: number): number => {
 };
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 
-const truth = new Map<number, { hash: string; keys: KeysOfBlock }>();
+const truth = new Map<number, { hash: string; keys: KeysOfBlock; names: readonly string[] }>();
 const dirOf = (name: string): string => {
   const dir = join(base, name);
   mkdirSync(dir);
@@ -31,7 +32,7 @@ copyFileSync(good, join(first, 'lanes.mdb'));
 const whole = await openStore({ dir: first, cluster: 'c1', lane: '' });
 for (let height = 1; height <= whole.head().height; height++) {
   const block = whole.get(height)!;
-  truth.set(height, { hash: block.hash, keys: new KeysOfBlock(block) });
+  truth.set(height, { hash: block.hash, keys: new KeysOfBlock(block), names: keyNamesOf(block.data) });
 }
 await whole.close();
 
@@ -77,12 +78,12 @@ async function openAll(dir: string): Promise<string> {
   const store = await openStore({ dir, cluster: 'c1', lane: '' });
   try {
     let missing = 0;
-    for (const [height, { hash, keys }] of truth) {
+    for (const [height, { hash, keys, names }] of truth) {
       const block = store.get(height);
       if (block !== undefined && block.hash !== hash) return `WRONG block ${height}`;
       if (block === undefined) missing++;
       if (block === undefined && !store.damaged.has(height)) return `WRONG: block ${height} is missing and not told`;
-      for (const name of keys.names) {
+      for (const name of names) {
         const right = keys.receipt(name)!;
         const told = store.receipt(name);
         if (told === 'unproven') continue;

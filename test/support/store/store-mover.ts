@@ -1,10 +1,17 @@
-// A process that moves the default lane of a store into its other file, and kills itself at the Nth report of progress.
-// Arguments: the store, `forwards` or `back`, N.
+// A process that opens the default lane of an old store, and kills itself at the Nth report of progress.
+// Arguments: the store, the report (`progress` for the move into `lanes.mdb`, or `keyProgress`), N.
 import { LaneStores } from '../../../src/adapters/store/lane-stores.js';
-import { downgrade } from '../../../src/adapters/store/migration/migrate.js';
+import { SeqError } from '../../../src/core/errors/errors.js';
 
-const [dir, direction, step] = process.argv.slice(2) as [string, string, string];
+const [dir, report, step] = process.argv.slice(2) as [string, string, string];
 let reports = 0;
-const progress = (): void => void (++reports === Number(step) && process.kill(process.pid, 'SIGKILL'));
-if (direction === 'back') await downgrade(dir, '', { progress });
-else await (await LaneStores.open(dir, { progress })).close();
+const kill = (): void => void (++reports === Number(step) && process.kill(process.pid, 'SIGKILL'));
+try {
+  const stores = await LaneStores.open(dir, { [report]: kill });
+  await stores.lane({ cluster: 'c1', lane: '' });
+  await stores.close();
+} catch (error) {
+  if (!(error instanceof SeqError)) throw error;
+  process.stderr.write(error.why);
+  process.exitCode = error.exit;
+}

@@ -1,4 +1,4 @@
-// Root restores, downgrades and reads the store of a service that runs as another user. It must leave no file there
+// Root restores and reads the store of a service that runs as another user. It must leave no file there
 // that the service cannot use, and must not be led elsewhere by a link of that user.
 import { chownSync, closeSync, fstatSync, readdirSync, type Stats } from 'node:fs';
 import { join, resolve } from 'node:path';

@@ -19,10 +19,6 @@ export class KeysOfBlock {
     this.items = readBlockKeys(block.data);
   }
 
-  get names(): string[] {
-    return [...this.indexByKey().keys()];
-  }
-
   receipt(key: string): StoredReceipt | undefined {
     const { keys, digestAt } = this.items;
     const index = ++this.searches <= MAX_LINEAR_SEARCHES ? keys.indexOf(key) : (this.indexByKey().get(key) ?? -1);

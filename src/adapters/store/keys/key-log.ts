@@ -14,7 +14,7 @@ const ENTRY_BYTES = EPOCH_CHECK_AT + 2;
 /** With its checksum, a full page fits into one page of LMDB. */
 const PAGE_ENTRIES = 200;
 const CHECKSUM_BYTES = 4;
-/** No idempotency key has a control character, so the pages can share a table with the keys of earlier releases. */
+/** No idempotency key has a control character, so the pages can lie beside the records of a key table. */
 const PAGE_PREFIX = '\x01';
 /** Limits the pages that are read without yielding, and those that a transaction removes beyond those that it adds. */
 const MAX_BATCH_PAGES = 256;

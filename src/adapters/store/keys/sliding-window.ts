@@ -89,7 +89,7 @@ export class SlidingWindow {
     this.lastKeyed = height;
   }
 
-  /** Replaces an unknown eviction with what the headers below the window show. Earlier releases recorded none. */
+  /** Replaces an unknown eviction with what the headers below the window show. A key table records none. */
   searchEviction({ dedupItems }: KeyLimits): void {
     let { evicted } = this.state;
     for (let searched = 0; evicted?.cause === 'unknown' && searched < MAX_SEARCHED_BLOCKS; searched++) {

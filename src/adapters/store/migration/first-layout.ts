@@ -1,6 +1,6 @@
-// `chain.mdb`, the file in which release 0.1.0 keeps the chain of a process that runs one lane. In every store that
-// this version has opened, a small marker stands under that name. An earlier release refuses the marker as a newer
-// format; without it, that release would begin an empty chain beside the real one.
+// `chain.mdb` is the file of the first store layout, which holds the chain of one lane. Opening a store leaves a small
+// marker under that name. A program that knows only that layout refuses the marker as a newer format. Without it, that
+// program would begin an empty chain beside the real one.
 import { renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { exists } from '../../../core/base/missing-file.js';
@@ -35,26 +35,23 @@ export function openFirstChain(dir: string, opening: Opening): FirstChain | 'mar
   }
 }
 
-/** Replaces `chain.mdb` in one step by a file that `fill` has written. The caller holds the writer's lock. */
-export async function replaceFirstChain(dir: string, fill: (file: ChainFile) => Promise<void>): Promise<void> {
+/** Replaces `chain.mdb` in one step by a marker. The caller holds the writer's lock. */
+export async function markFirstChain(dir: string): Promise<void> {
   const path = chainPath(dir);
   const draft = `${chainPath(dir)}.draft`;
   const removeDraft = (): void => [draft, `${draft}-lock`].forEach((each) => rmSync(each, { force: true }));
   removeDraft();
   try {
     const environment = openEnvironment(dir, draft, {});
-    await fill(wholeFile(environment)).finally(() => environment.root.close());
+    const about = { cluster: '', lane: '', generation: 0 };
+    await writeMarker(wholeFile(environment), dir, about).finally(() => environment.root.close());
     // LMDB's table of readers belongs to the file that goes.
     rmSync(`${path}-lock`, { force: true });
     renameSync(draft, path);
-    // Without one, the store could not be opened once its disk is full. An older reader may have made one just now.
+    // Without one, the store could not be opened once its disk is full. A reader may have made one just now.
     if (!exists(`${path}-lock`)) renameSync(`${draft}-lock`, `${path}-lock`);
     syncDirectory(dir);
   } finally {
     removeDraft();
   }
-}
-
-export function markFirstChain(dir: string): Promise<void> {
-  return replaceFirstChain(dir, (file) => writeMarker(file, dir, { cluster: '', lane: '', generation: 0 }));
 }

@@ -19,7 +19,6 @@ import { JournalReader } from '../../../../src/adapters/store/journal/reader.js'
 import { JournalWriter } from '../../../../src/adapters/store/journal/writer.js';
 import { LaneStores, type StoreOpening } from '../../../../src/adapters/store/lane-stores.js';
 import { openStoreFolder, openStoreReader } from '../../../../src/adapters/store/lmdb-reader.js';
-import { downgrade } from '../../../../src/adapters/store/migration/migrate.js';
 import type { SeqError } from '../../../../src/core/errors/errors.js';
 import type { CommittedBlock } from '../../../../src/core/ports/ports.js';
 import { ChainMaker, keyed } from '../../../support/states/blocks.js';
@@ -196,8 +195,7 @@ test('journal: a history record reaches LMDB before its block → both the write
 test.each([
   ['a stop in order', async () => dir],
   ['a start and a stop', (at: string) => open(at).then(() => at)],
-  ['a downgrade to 0.2.0', (at: string) => downgrade(at, '', { to: '0.2.0' }).then(() => at)],
-])('journal: %s → no journal, and a format that earlier releases read', async (_, step) => {
+])('journal: %s → no journal, and format 1', async (_, step) => {
   const { at, blocks } = await threeFrames();
   const formatOf = (of: string) => inLmdb(of, (environment) => readAbout(laneFile(environment, ''), of)?.format);
   expect(await formatOf(at)).toBe(4);
@@ -220,7 +218,6 @@ test('journal: it has outlived its lanes.mdb → it is set aside, and the store 
   const journal = fs.readFileSync(journalPath(at));
   const alone = { code: 'STORE_NOT_FOUND', why: expect.stringContaining('but lanes.mdb is missing') as unknown };
   await expect(async () => openStoreFolder(at)).rejects.toMatchObject(alone);
-  await expect(downgrade(at, '')).rejects.toMatchObject(alone);
   const setAside = vi.fn((path: string) => fs.readFileSync(path).equals(journal));
   const store = await laneOf(await open(at, { setAside }));
   expect(setAside).toHaveReturnedWith(true);
@@ -258,7 +255,6 @@ test('journal: a store is moved while it runs, and another takes its place → a
 test.each([
   ['stream tail', (at: string) => ['stream', 'tail', '--offline', '--store', at], 'may be missing'],
   ['backup create', (at: string) => ['backup', 'create', join(base, 'backup'), '--store', at], 'may be missing'],
-  ['store downgrade', (at: string) => ['store', 'downgrade', '--store', at, '--to', '0.2.0'], 'seq store forget'],
 ])('journal: damaged, and the loss is accepted → seq %s warns', async (_, argsOf, warning) => {
   const { at } = await threeFrames();
   overwrite(at, 2 * PAIR_BYTES, Buffer.alloc(PAIR_BYTES));
@@ -366,7 +362,6 @@ test.each<[string, (at: string) => unknown, RegExp, number]>([
   const before = fs.readFileSync(lanesPath(at));
   const refusal = { ...DAMAGED, why: expect.stringMatching(why) as unknown };
   await expect(async () => openStoreFolder(at)).rejects.toMatchObject(refusal);
-  await expect(downgrade(at, '')).rejects.toMatchObject(refusal);
   const error = (await open(at).catch((cause: unknown) => cause)) as SeqError;
   expect(error).toMatchObject(refusal);
   expect(fs.readFileSync(lanesPath(at)).equals(before)).toBe(true);

@@ -56,7 +56,6 @@ beforeAll(async () => {
     stores.noteOwner('a'),
     stores.writeCordon('a', '1 '),
     stores.noteRestored(1000),
-    stores.markFleet(false),
   ]);
   await Promise.all(lanes.map((store) => store.append(blockOf(store.lane, 7))));
   // Only the journal has block 7.
@@ -129,7 +128,6 @@ const OTHERS = [
   'node list',
   'owner',
   'cordon',
-  'fleet',
   'child',
   'checked',
   'term log',

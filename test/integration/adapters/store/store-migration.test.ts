@@ -1,23 +1,21 @@
 // @module-tag slow
 // @module-tag slow
-// A chain moves between `chain.mdb` and `lanes.mdb`. test/released shows the same with files that the releases wrote.
+// A chain moves from `chain.mdb` to `lanes.mdb`, and a key log replaces its key table. test/released shows the same
+// with files that the releases wrote.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { isMarker, readAbout } from '../../../../src/adapters/store/chain-file.js';
-import { laneFile, openEnvironment, wholeFile } from '../../../../src/adapters/store/lmdb/environment.js';
-import { isLegacyTableCurrent } from '../../../../src/adapters/store/keys/legacy-table.js';
+import { META, readAbout } from '../../../../src/adapters/store/chain-file.js';
+import { openEnvironment, wholeFile } from '../../../../src/adapters/store/lmdb/environment.js';
 import { LaneStores } from '../../../../src/adapters/store/lane-stores.js';
 import { openStoreFolder } from '../../../../src/adapters/store/lmdb-reader.js';
-import { downgrade } from '../../../../src/adapters/store/migration/migrate.js';
 import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { compileProgram } from '../../../support/compile.js';
 import { openStore } from '../../../support/store/open-store.js';
-import { schemaProblems } from '../../../support/schemas.js';
-import { newHome, runSeq } from '../../../support/spawn-seq.js';
+import { withLaneFile, writeChainFile, writeKeyTable } from '../../../support/store/old-store.js';
 
 let base: string;
 let dir: string;
@@ -39,10 +37,7 @@ async function write(at: string, blocks: number, { prefix = 'k', cluster = 'c1',
 async function writeFirstLayout(blocks: number, options = {}): Promise<void> {
   const apart = join(base, 'apart');
   await write(apart, blocks, options);
-  await downgrade(apart, '');
-  mkdirSync(dir, { recursive: true });
-  rmSync(join(dir, 'chain.mdb-lock'), { force: true });
-  copyFileSync(join(apart, 'chain.mdb'), join(dir, 'chain.mdb'));
+  await writeChainFile(apart, dir);
   rmSync(apart, { recursive: true });
 }
 
@@ -101,87 +96,45 @@ test('migration: a new store → chain.mdb says a format that earlier releases r
   await environment.root.close();
 });
 
-test('migration: kill -9 at each step, there and back → the chain is whole for readers and the next writer', async () => {
+test('migration: kill -9 during the move and the key rebuild → the chain is whole, with its receipts', async () => {
   const blocks = 45_000;
   const program = compileProgram('test/support/store/store-mover.ts');
   await writeFirstLayout(blocks);
-  for (const direction of ['forwards', 'back']) {
+  for (const report of ['progress', 'keyProgress'])
     for (const step of [1, 2, 2]) {
-      const child = spawn(process.execPath, [program, dir, direction, String(step)], { stdio: 'inherit' });
-      expect((await once(child, 'exit'))[1], `${direction}, step ${step}`).toBe('SIGKILL');
+      const child = spawn(process.execPath, [program, dir, report, String(step)], { stdio: 'inherit' });
+      expect((await once(child, 'exit'))[1], `${report}, step ${step}`).toBe('SIGKILL');
       expect((await read())[0]).toBe(blocks);
     }
-    await expectWhole(blocks);
-  }
+  await expectWhole(blocks);
 });
 
-test('store downgrade: a lane, again, and one that is not there → moved, nothing to do, 66', async () => {
-  await write(dir, 4);
-  const ask = async (...more: string[]) => {
-    const { code, stdout } = await runSeq(newHome(), ['store', 'downgrade', '--store', dir, '-o', 'json', ...more]);
-    expect(schemaProblems(JSON.parse(stdout))).toEqual([]);
-    return { code, ...JSON.parse(stdout) };
-  };
-  expect(await ask('--lane', 't-1')).toMatchObject({ code: 66, error: { why: 'the store contains the default lane' } });
-  expect(await ask()).toMatchObject({ code: 0, data: { height: '4', moved: true } });
-  expect(existsSync(join(dir, 'lanes.mdb'))).toBe(false);
-  expect(await ask()).toMatchObject({ code: 0, data: { height: '4', moved: false } });
-  await expectWhole(4);
-});
-
-/** `mark`: what the last start of this release noted. Earlier releases note nothing. */
-async function writeLanes(lanes: string[], mark: boolean | undefined, trimmed?: string): Promise<void> {
-  const stores = await LaneStores.open(dir);
-  await stores.keepRegistry({ cluster: 'c1.1', entries: [] });
-  for (const lane of lanes) {
-    const store = await stores.lane({ cluster: 'c1', lane });
-    const maker = new ChainMaker('c1', lane);
-    while (maker.height < 3) await store.append(maker.block());
-    if (lane === trimmed) await store.trim(2);
-  }
-  if (mark !== undefined) await stores.markFleet(mark);
+test('key table: a lane opens → only after the rebuild, which reports its progress and deletes the table', async () => {
+  await write(dir, 1200);
+  await writeKeyTable(dir);
+  const reports: number[][] = [];
+  const stores = await LaneStores.open(dir, { keyProgress: ({ done, total }) => reports.push([done, total]) });
+  const store = await stores.lane({ cluster: 'c1', lane: '' });
+  expect([store.keysInDoubt, store.receipt('new')]).toEqual([false, undefined]);
+  expect(reports).toEqual([512, 1024, 1200].map((done) => [done, 1200]));
+  await store.buildKeys();
   await stores.close();
-}
-
-test.each([
-  { lanes: ['', 'a'], mark: true, asked: '', outcome: 'fleet' },
-  { lanes: ['', 'a'], mark: undefined, asked: '', outcome: 'fleet' },
-  { lanes: ['a', 'b'], mark: undefined, asked: '', outcome: 'fleet' },
-  { lanes: ['a'], mark: true, asked: '', outcome: 'fleet' },
-  { lanes: [''], mark: true, asked: '', outcome: 'fleet' },
-  { lanes: ['a'], mark: true, asked: 'a', outcome: 'STORE_OF_FLEET' },
-  { lanes: ['', 'a'], mark: undefined, asked: 'a', outcome: 'STORE_OF_FLEET' },
-  { lanes: ['', 'a'], mark: true, trimmed: 'a', asked: '', outcome: 'STORE_TRIMMED' },
-  { lanes: ['', 'a'], mark: false, asked: 'a', outcome: 'moved' },
-  { lanes: [''], mark: false, asked: '', outcome: 'moved' },
-  { lanes: ['a'], mark: false, asked: '', outcome: 'STORE_NOT_FOUND' },
-])('downgrade of lane $asked: lanes $lanes, of a fleet: $mark → $outcome', async (row) => {
-  await writeLanes(row.lanes, row.mark, row.trimmed);
-  const before = readFileSync(join(dir, 'lanes.mdb'));
-  const answer = await downgrade(dir, row.asked).catch((error) => ({ outcome: error.code, message: error.message }));
-  expect(answer.outcome).toBe(row.outcome);
-  expect(JSON.stringify(answer)).not.toContain('there is no store');
-  if (row.outcome === 'fleet') {
-    // Only the key tables are converted, and every lane stays in its file.
-    const environment = openEnvironment(dir, join(dir, 'lanes.mdb'), { readOnly: true });
-    const files = row.lanes.map((lane) => laneFile(environment, lane));
-    expect(files.filter((file) => isMarker(file) || !isLegacyTableCurrent(file))).toEqual([]);
-    await environment.root.close();
-  } else if (row.outcome !== 'moved') expect(readFileSync(join(dir, 'lanes.mdb')).equals(before)).toBe(true);
+  expect(await withLaneFile(dir, '', ({ keys }) => keys.get('k1'))).toBeUndefined();
+  await expectWhole(1200);
 });
 
-test('downgrade: a lane of a fleet that release 0.2.0 has moved → it is moved back', async () => {
-  await writeLanes(['', 'a'], false);
-  await downgrade(dir, '');
-  const environment = openEnvironment(dir, join(dir, 'lanes.mdb'), {});
-  await laneFile(environment, '').meta.remove(Buffer.from('fleet'));
-  await environment.root.close();
-  expect(await downgrade(dir, '')).toEqual({ outcome: 'fleet', height: 3 });
-});
-
-// The command also takes a journal in, so it must not tell the operator that the other hosts can do without it.
-test('store downgrade: the store of a fleet → ready now, and nothing moved', async () => {
-  await writeLanes(['', 'a'], true);
-  const { stdout } = await runSeq(newHome(), ['store', 'downgrade', '--store', dir]);
-  expect(stdout).toContain('release 0.1.0 can open the store now, if it runs with --lanes; no lane had to be moved');
+// After a rollback, release 0.9.0 would take every key that such a table lacks for a new one.
+test('key table: a new log is stored → the table is no longer marked as current or intact', async () => {
+  const intactMark = Buffer.of(0);
+  await write(dir, 1200);
+  await writeKeyTable(dir);
+  await withLaneFile(dir, '', ({ keys }) => keys.put(intactMark, Buffer.from('1')));
+  const child = spawn(process.execPath, [compileProgram('test/support/store/store-mover.ts'), dir, 'keyProgress', '2']);
+  expect((await once(child, 'exit'))[1]).toBe('SIGKILL');
+  const records = await withLaneFile(dir, '', ({ meta, keys }) => ({
+    hasTable: keys.get('k1') !== undefined,
+    isCurrent: meta.get(META.rebuild) === undefined,
+    isIntact: keys.get(intactMark) !== undefined,
+  }));
+  expect(records).toEqual({ hasTable: true, isCurrent: false, isIntact: false });
 });

@@ -11,7 +11,6 @@ import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { compileProgram } from '../../../support/compile.js';
 import { openStore } from '../../../support/store/open-store.js';
 import { inflateStore } from '../../../support/store/sparse-store.js';
-import { bin, environment, newHome } from '../../../support/spawn-seq.js';
 
 let dir: string;
 let child: ChildProcess | undefined;
@@ -52,12 +51,6 @@ test('store: a reader stands still → it is named once; it is killed → its pa
   await stores.close();
 });
 
-function seq(before: readonly string[], ...args: string[]): { status: number | null; answer: Record<string, never> } {
-  const [program, ...rest] = [...before, process.execPath, bin, ...args, '--store', dir, '-o', 'json'];
-  const { status, stdout } = spawnSync(program!, rest, { env: environment(newHome()), encoding: 'utf8' });
-  return { status, answer: JSON.parse(stdout) };
-}
-
 test.each([
   ['a small store', 0, 0, /^$/],
   ['a store of 100 GiB', 100 * 1024 ** 3, 78, /needs \d+ MiB of address space/],
@@ -66,9 +59,12 @@ test.each([
   await store.append(new ChainMaker().block(keyed('a')));
   await store.close();
   if (bytes > 0) inflateStore(join(dir, 'lanes.mdb'), bytes);
-  const { status, answer } = seq(['sh', '-c', `ulimit -v ${32 * 1024 ** 2}; exec "$@"`, 'sh'], 'store', 'downgrade');
+  // No step has this number, so the program only opens and closes the store.
+  const writer = [process.execPath, compileProgram('test/support/store/store-mover.ts'), dir, 'progress', '0'];
+  const limited = ['-c', `ulimit -v ${32 * 1024 ** 2}; exec "$@"`, 'sh', ...writer];
+  const { status, stderr } = spawnSync('sh', limited, { encoding: 'utf8' });
   expect(status).toBe(exit);
-  expect(answer['error']?.['why'] ?? '').toMatch(why);
+  expect(stderr).toMatch(why);
 });
 
 test('store: it outgrows what ulimit -v leaves while it is written → a sentence and 78, no signal', async () => {

@@ -7,7 +7,6 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { folderTarget } from '../../../../src/adapters/backup/folder-target.js';
 import { LaneStores } from '../../../../src/adapters/store/lane-stores.js';
 import { openStoreFolder } from '../../../../src/adapters/store/lmdb-reader.js';
-import { downgrade } from '../../../../src/adapters/store/migration/migrate.js';
 import { restoreStore } from '../../../../src/adapters/store/restore.js';
 import { readFailed } from '../../../../src/adapters/store/store-errors.js';
 import { stepTexts } from '../../../../src/core/errors/step-lines.js';
@@ -46,7 +45,6 @@ const restore = (dir: string) =>
 const COMMANDS = {
   restore,
   run: async (dir: string) => (await LaneStores.open(dir)).close(),
-  downgrade: (dir: string) => downgrade(dir, ''),
   read: async (dir: string) => openStoreFolder(dir).close(),
 };
 
@@ -78,17 +76,14 @@ describe.skipIf(process.getuid?.() !== 0 || process.platform !== 'linux')('as ro
     expect(ofRoot(store)).toEqual([]);
   });
 
-  test.each(['run', 'downgrade'] as const)(
-    '%s → only files that are no part of a store stay with root',
-    async (name) => {
-      await restore(store);
-      fs.rmSync(join(store, 'lanes.mdb-lock'), { force: true });
-      fs.writeFileSync(join(store, 'notes'), '');
-      fs.linkSync(join(system, 'file'), join(store, 'snapshots/second-name'));
-      await COMMANDS[name](store);
-      expect(ofRoot(store).sort()).toEqual(['notes', 'snapshots/second-name']);
-    },
-  );
+  test('run → only files that are no part of a store stay with root', async () => {
+    await restore(store);
+    fs.rmSync(join(store, 'lanes.mdb-lock'), { force: true });
+    fs.writeFileSync(join(store, 'notes'), '');
+    fs.linkSync(join(system, 'file'), join(store, 'snapshots/second-name'));
+    await COMMANDS.run(store);
+    expect(ofRoot(store).sort()).toEqual(['notes', 'snapshots/second-name']);
+  });
 
   test("root's own store in a user's directory → it stays with root", async () => {
     for (let start = 0; start < 2; start++) await COMMANDS.run(store);

@@ -9,7 +9,6 @@ import { META } from '../../../../src/adapters/store/chain-file.js';
 import { laneFile, lanesPath, openEnvironment } from '../../../../src/adapters/store/lmdb/environment.js';
 import { LaneStores } from '../../../../src/adapters/store/lane-stores.js';
 import { openStoreReader } from '../../../../src/adapters/store/lmdb-reader.js';
-import { downgrade } from '../../../../src/adapters/store/migration/migrate.js';
 import { heightOfKey } from '../../../../src/adapters/store/records/records.js';
 import type { ChainStore, CommittedBlock } from '../../../../src/core/ports/ports.js';
 import { ChainMaker, keyed } from '../../../support/states/blocks.js';
@@ -141,7 +140,7 @@ test('trim: the process died before the records were removed → nobody sees the
   expect(await onFile(({ blocks }) => heightOfKey(blocks.firstKey()!))).toBe(10);
 });
 
-test('trim: one lane of two → only that lane has the format that earlier releases refuse, and no downgrade', async () => {
+test('trim: one lane of two → only that lane has the format of a trimmed chain', async () => {
   const stores = await LaneStores.open(dir);
   for (const lane of ['a', 'b']) {
     const store = await stores.lane({ cluster: 'c1', lane });
@@ -149,11 +148,8 @@ test('trim: one lane of two → only that lane has the format that earlier relea
     await fill(store, [maker.block(), maker.block(), maker.block()]);
     await store.trim(lane === 'a' ? 2 : 1);
   }
-  await stores.markFleet(false);
   await stores.close();
   expect([await formatOf('a'), await formatOf('b')]).toEqual([3, 1]);
-  await expect(downgrade(dir, 'a')).rejects.toMatchObject({ code: 'STORE_TRIMMED', changed: 'nothing' });
-  await expect(downgrade(dir, 'b')).resolves.toEqual({ outcome: 'moved', height: 3 });
 });
 
 test('trim: ten times the kept bytes are written → the file stops growing', async () => {

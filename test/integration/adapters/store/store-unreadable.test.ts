@@ -13,7 +13,6 @@ import { openS3Target } from '../../../../src/adapters/backup/s3-target.js';
 import { snapshotFolder } from '../../../../src/adapters/snapshot/folder.js';
 import { LaneStores } from '../../../../src/adapters/store/lane-stores.js';
 import { openStoreFolder, openStoreReader } from '../../../../src/adapters/store/lmdb-reader.js';
-import { downgrade } from '../../../../src/adapters/store/migration/migrate.js';
 import { holdsAny } from '../../../../src/core/backup/target.js';
 import { readOwnStore } from '../../../../src/core/host/start/own-store.js';
 import { systemClock } from '../../../../src/core/base/system-clock.js';
@@ -38,12 +37,11 @@ function makeUnreadable(name: string): void {
 const USES = {
   read: async () => openStoreReader(dir),
   write: () => LaneStores.open(dir),
-  downgrade: () => downgrade(dir, ''),
   start: () => readOwnStore({ readStore: openStoreFolder }, dir, (folder) => folder.chainOf('')),
 };
 
 test.each([
-  ...(['read', 'write', 'downgrade', 'start'] as const).flatMap((use) =>
+  ...(['read', 'write', 'start'] as const).flatMap((use) =>
     ['.', 'lanes.mdb', 'chain.mdb', 'accept-journal-loss'].map((name) => [use, name] as const),
   ),
   ['write', 'journal'] as const,
@@ -56,7 +54,7 @@ test.each([
 test.each(['missing', 'a file'])('the directory is %s → STORE_NOT_FOUND', async (kind) => {
   rmSync(dir, { recursive: true });
   if (kind === 'a file') writeFileSync(dir, '');
-  for (const use of [USES.read, USES.downgrade]) await expect(use()).rejects.toMatchObject({ code: 'STORE_NOT_FOUND' });
+  await expect(USES.read()).rejects.toMatchObject({ code: 'STORE_NOT_FOUND' });
   expect(await USES.start()).toBeUndefined();
 });
 

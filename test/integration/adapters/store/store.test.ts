@@ -30,14 +30,14 @@ import type { ChainStore, CommittedBlock, DamagedBlock } from '../../../../src/c
 import { openStoreFolder, openStoreReader } from '../../../../src/adapters/store/lmdb-reader.js';
 import type { LmdbStore } from '../../../../src/adapters/store/lmdb-store.js';
 import { ProvenBlocks } from '../../../../src/adapters/store/integrity/proven.js';
-import { downgrade } from '../../../../src/adapters/store/migration/migrate.js';
-import { encodeHeader, encodeReceipt, headerOf } from '../../../../src/adapters/store/records/records.js';
+import { encodeHeader, headerOf } from '../../../../src/adapters/store/records/records.js';
 import { Inbox } from '../../../../src/core/lane/lead/inbox.js';
 import { ChainMaker, keyed, text } from '../../../support/states/blocks.js';
 import { compileProgram } from '../../../support/compile.js';
 import { MemoryStore } from '../../../support/memory/memory-store.js';
 import { ManualClock } from '../../../support/memory/manual-clock.js';
 import { CONTAINER, mayContain } from '../../../support/network/namespaces.js';
+import { encodeReceipt, writeKeyTable } from '../../../support/store/old-store.js';
 import { openStore } from '../../../support/store/open-store.js';
 import { inflateStore } from '../../../support/store/sparse-store.js';
 
@@ -294,7 +294,7 @@ describe('store: on disk', () => {
     for (const keys of [[], [], ['a'], [], [], ['b'], []]) await chain.append(maker.block(keyed(...keys)));
     expect(chain.lastEviction()).toEqual(last);
     await chain.close();
-    await downgrade(dir, '', { to: '0.7.0' });
+    await writeKeyTable(dir);
     const root = open({ path: join(dir, 'lanes.mdb'), noSubdir: true, maxDbs: 8 });
     const meta = root.openDB<Buffer, Buffer>('meta', { encoding: 'binary', keyEncoding: 'binary' });
     const window = { ...JSON.parse(String(meta.get(Buffer.from('\0window')))), index: undefined };
@@ -304,7 +304,7 @@ describe('store: on disk', () => {
     await upgraded.buildKeys();
     expect(upgraded.lastEviction()).toEqual(last);
     await upgraded.close();
-    expect(await keyRecords(), 'the legacy table is gone').toHaveLength(1);
+    expect(await keyRecords(), 'the key table is gone').toHaveLength(1);
   });
 
   test('store: many appends in flight → all synced, in order', async () => {
@@ -719,7 +719,7 @@ test('store: a damaged page beyond those that every start looks at → found by 
   const chain = await store();
   const blocks = 100;
   const each = 2500;
-  const key = (number: number): string => String(number).padStart(250, 'k');
+  const key = (number: number): string => String(number).padStart(250, '0');
   for (let height = 0; height < blocks; height++) {
     const items = Array.from({ length: each }, (_, at) => ({ key: key(height * each + at), data: text('x') }));
     await chain.append(maker.block(items));
@@ -727,8 +727,8 @@ test('store: a damaged page beyond those that every start looks at → found by 
   const last = key(blocks * each - 1);
   const inLeaf = Buffer.concat([Buffer.from(last), encodeReceipt(chain.receipt(last) as never)]);
   await chain.close();
-  // The legacy key table is the quickest way to so many pages.
-  await downgrade(dir, '', { to: '0.7.0' });
+  // A key table is the quickest way to so many pages.
+  await writeKeyTable(dir);
   const path = join(dir, 'lanes.mdb');
   const file = readFileSync(path);
   // The keys in order are the last leaves of the last tree. The page of the last key says where its free space begins.

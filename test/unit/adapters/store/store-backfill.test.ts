@@ -2,11 +2,11 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { META } from '../../../../src/adapters/store/chain-file.js';
+import { META, readAbout } from '../../../../src/adapters/store/chain-file.js';
 import { laneFile, lanesPath, openEnvironment } from '../../../../src/adapters/store/lmdb/environment.js';
 import type { LmdbStore } from '../../../../src/adapters/store/lmdb-store.js';
-import { downgrade } from '../../../../src/adapters/store/migration/migrate.js';
 import { ChainMaker, keyed } from '../../../support/states/blocks.js';
+import { withLaneFile } from '../../../support/store/old-store.js';
 import { openStore } from '../../../support/store/open-store.js';
 import { newHome } from '../../../support/spawn-seq.js';
 
@@ -82,5 +82,5 @@ test('a complete backfill → the size, the last eviction and the format of a st
   expect(store.lastEviction()).toMatchObject({ height: 3 });
   await Promise.all([store.close(), plain.close()]);
   expect(statSync(lanesPath(dir)).size / statSync(lanesPath(plainDir)).size).toBeLessThan(1.25);
-  await expect(downgrade(dir, '')).resolves.toBeDefined();
+  expect(await withLaneFile(dir, '', (file) => readAbout(file, dir)?.format)).toBe(1);
 });
