@@ -112,7 +112,7 @@ export class DataWatch {
         ]),
       );
       const [run, incarnation, pending] = list(record);
-      // A record of the first release names the data in another way. The node's next claim must rewrite it first.
+      // An old record names the data in another form. The node's next claim must rewrite it first.
       if (epoch === null || run === null || incarnation === null || pending !== null || text(run) !== dataId) return;
       this.baseline = {
         client,

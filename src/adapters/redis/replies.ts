@@ -166,8 +166,7 @@ export function parseDataIdInfo(raw: string): Record<string, string> {
 
 /**
  * Whose data a server has, from INFO server and replication, in the form of the scripts (lua/common/run_id.lua). ''
- * for a replica, and for a server that lacks an id. `noted` is the name in a record; a record of the first release has
- * another form.
+ * for a replica, and for a server that lacks an id. `noted` is the name in a record; an old record has another form.
  */
 export function dataIdOf(info: Record<string, string>, noted = '+'): string {
   const { role, run_id: run, master_replid: history } = info;

@@ -6,7 +6,7 @@ import { parsePresence } from './wire/presence-record.js';
 import { byName, eachPair, list, pttl, record, text, UnreadableReply, whole } from './replies.js';
 import { withEndedAsAbsent } from '../../core/format/heartbeat/final-record.js';
 
-/** What the node wants to see again in the later calls of an admission. A record of the first release has none. */
+/** What the node wants to see again in the later calls of an admission. An old record has none. */
 export function challenged(value: unknown): { challenge?: string } {
   const challenge = value === undefined ? '' : text(value);
   return challenge === '' ? {} : { challenge };

@@ -1,6 +1,6 @@
 // Where a chain begins in its store (docs/DISK.md). The first height moves in one transaction, together with the format
-// that earlier releases refuse. Records below it are garbage that no reader sees, and are removed in bounded
-// transactions. So `kill -9` at any moment leaves a whole chain from the first height to the head.
+// of a trimmed chain. Records below it are garbage that no reader sees, and are removed in bounded transactions.
+// So `kill -9` at any moment leaves a whole chain from the first height to the head.
 import { invariant } from '../../core/errors/errors.js';
 import type { CommittedBlock } from '../../core/ports/ports.js';
 import type { BackfillState, StoreBackfill } from '../../core/ports/store-backfill.js';
@@ -130,7 +130,7 @@ export class FirstBlock implements StoreBackfill {
     const { file } = this;
     while (!this.chain.isClosed()) {
       const garbage = this.garbage();
-      // Not by the heights of the garbage: an earlier release trims blocks, and leaves their history records.
+      // Not by the heights of the garbage: a store may hold history records of blocks that are gone.
       const records = recordKeys(file, { above: 0, below: this.height, limit: AT_ONCE.blocks });
       if (garbage.length === 0 && records.length === 0) return;
       const transaction = file.root.batch(() => {

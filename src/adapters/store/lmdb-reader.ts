@@ -136,7 +136,7 @@ export function folderIn(
   return { lanes, registry: tombstones.read(lanes), tombstones, owner: ownerOf(environment), chainOf };
 }
 
-/** Release 0.1.0 may have left a lane in both files: once it ran alone, and once with `--lanes`. */
+/** A store that is not migrated may have a lane in both files, from a run alone and from one with `--lanes`. */
 function longerOf(a: Chain, b: Chain, dir: string): Chain {
   if (a.about.cluster !== b.about.cluster) throw twoChains(dir, a.about.lane);
   mustBeOneChain(a.file, b.file, dir, a.about.lane);

@@ -174,7 +174,7 @@ async function openLane(stores: LaneStores, { cluster, lane, generation, config 
   // Where the lane's window is not known, every key is kept. The sequencer narrows the window at its first block.
   const { dedupItems, dedupMs } = workingSettings(configuration?.settings ?? null, {});
   const store = await stores.lane({ cluster, lane, generation, keepItems: dedupItems, keepMs: dedupMs });
-  // A draft of an earlier release is migrated now, because nothing may write while the file is mapped again.
+  // The key index finishes its background work now, because nothing may write while the file is mapped again.
   await store.buildKeys();
   if (configuration) store.keepSettings(configuration);
   return store;

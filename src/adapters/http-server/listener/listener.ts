@@ -52,7 +52,7 @@ export async function listenOn(
 ): Promise<string> {
   try {
     // Only Fastify binds both addresses of localhost. For 0.0.0.0 it lists the host's addresses in an event handler,
-    // and never returns where that is forbidden, as under the systemd units of 0.8.0.
+    // and never returns where that is forbidden, as under a systemd unit without AF_NETLINK.
     if (listen.host === 'localhost') await app.listen(listen);
     else {
       await app.ready();

@@ -1,6 +1,6 @@
 // One writer per store. Two writers would break I5 (docs/PROTOCOL.md section 3). The kernel holds the lock, so it holds
-// across containers and users, and ends with its process. The lock comes from file-lock.ts. Release 0.1.0 takes
-// another kind of lock (the program `flock`) or only names its pid in the file, so both of these are respected too.
+// across containers and users, and ends with its process. The lock comes from file-lock.ts. The lock of the program
+// `flock`, and a lock file that only names a pid, are respected too.
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, ftruncateSync, openSync, readFileSync, readlinkSync, rmSync, writeSync } from 'node:fs';
 import { hostname } from 'node:os';

@@ -22,7 +22,7 @@ import type { KeyWindow } from '../records/records.js';
 /** A longer unverified window is not recounted, because that would delay the first start after an upgrade. */
 const MAX_RECOUNTED_BLOCKS = 10_000;
 
-/** Writes corrected records back. It must precede other writes, which would hide that an earlier release has run. */
+/** Writes corrected records back. It must precede other writes, which would hide a stale checksum of `config`. */
 export async function rewriteCorrected(environment: Environment, dir: string): Promise<void> {
   const writes: (() => Promise<boolean>)[] = [];
   for (const lane of lanesIn(environment)) {
@@ -36,7 +36,7 @@ export async function rewriteCorrected(environment: Environment, dir: string): P
   await written(dir, Promise.all(writes.map((write) => write())));
 }
 
-/** Protects the records of an earlier release from now on. Call it once the chain has passed its checks. */
+/** Protects the records that have no checksum. Call it once the chain has passed its checks. */
 export function addChecksums({ meta }: ChainFile, dir: string): Promise<void> {
   const writes = LANE_RECORDS.flatMap((key) => {
     const record = meta.check(key);

@@ -1,6 +1,6 @@
 // What `lanes.mdb` knows of the journal. The checkpoint names the journal and the first frame that LMDB may lack. It is
 // written after the journal's file is whole, and removed before that file goes. While it exists, each chain that may
-// have blocks in the journal has a format that earlier releases refuse.
+// have blocks in the journal has JOURNAL_FORMAT.
 import { join } from 'node:path';
 import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
 import type { SeqError } from '../../../core/errors/errors.js';
@@ -51,7 +51,7 @@ export function journaledChains(environment: Environment): ChainFile[] {
   return chains.filter((file) => aboutOf(file)?.format === JOURNAL_FORMAT);
 }
 
-/** LMDB must have every block of the journal. Earlier releases read the store again. Throws STORE_WRITE_FAILED. */
+/** LMDB must have every block of the journal. The chains leave JOURNAL_FORMAT. Throws STORE_WRITE_FAILED. */
 export function removeCheckpoint(environment: Environment, dir: string): Promise<void> {
   const abouts = journaledChains(environment).map((file) => {
     const format = file.meta.get(META.first) === undefined ? FORMAT_VERSION : TRIMMED_FORMAT;

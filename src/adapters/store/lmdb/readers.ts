@@ -1,4 +1,4 @@
-// LMDB's table of readers, in which commands of earlier releases and other tools take a slot. LMDB reuses no page that
+// LMDB's table of readers, in which other programs take a slot. LMDB reuses no page that
 // such a reader may still see, so one that was killed or stands still makes the file grow with every transaction.
 
 interface Root {

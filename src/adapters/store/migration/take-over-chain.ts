@@ -49,7 +49,7 @@ async function copy(folder: StoreFolder, store: ChainStore, options: TakeOverOpt
   const from = store.head().height;
   const total = chain?.cluster === cluster ? chain.head().height : 0;
   if (chain === undefined || total <= from) return undefined;
-  // A recovery may have gone on below that store's head. The first release recorded no generation.
+  // A recovery may have gone on below that store's head. A chain without a generation is of the first one.
   if (Math.max(1, chain.generation) !== generation)
     return (
       `the ${total} blocks in that store are from before a cluster recovery; to use them, pass that ` +

@@ -1,5 +1,5 @@
-// The record of a chain's unfinished backfill. It names the first block for which it was written. Earlier releases
-// ignore the record, and any trim of theirs invalidates it.
+// The record of a chain's unfinished backfill. It names the first block for which it was written, and is invalid
+// if the chain begins at another block.
 import { parseObject } from '../../../core/net/http-answer.js';
 import type { BackfillState } from '../../../core/ports/store-backfill.js';
 import type { Height } from '../../../core/protocol/types.js';

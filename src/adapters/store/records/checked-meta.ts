@@ -1,6 +1,5 @@
 // Adds a checksum to each metadata record that is written, and verifies it at each read (docs/PERSISTENCE.md). The
-// checksum is part of the value. An earlier release that rewrites a record therefore drops the checksum, and cannot
-// leave a stale one behind.
+// checksum is part of the value, so it cannot become stale. A record of an old store may have none.
 import { META, TOMBSTONE_LOG, type MetaTable, type RecordDamage, type Table, type TableKey } from '../chain-file.js';
 import { CHECKSUM_BYTES, checksumOf, endsWithChecksum, verifyChecksum, type CheckedRecord } from './record-checksum.js';
 
@@ -34,7 +33,7 @@ function checkedName(key: TableKey): string | undefined {
   return CHECKED_NAMES.has(name) ? name : undefined;
 }
 
-/** Earlier releases replace the file identity in front of a roster, and copy the rest (roster-record.ts). */
+/** The checksum of a roster does not cover the file identity in front of it (roster-record.ts). */
 function checkedFrom(name: string, record: Buffer): number {
   if (name !== ROSTER) return 0;
   return /^\d+ \d+ (?=\D)/.exec(record.toString('latin1'))?.[0].length ?? Math.max(0, record.indexOf('{"'));
@@ -49,7 +48,7 @@ function verifyInline(name: string, record: Buffer): CheckedRecord {
 
 /**
  * The configuration's syntax allows no suffix, so its checksum is a separate record, which can become stale. A mismatch
- * counts only if one flipped bit explains it, and no earlier release has opened or extended the chain since.
+ * counts only if one flipped bit explains it, and `about` and `head` show that the last writer kept checksums.
  */
 function verifyConfig(table: Table, record: Buffer): CheckedRecord {
   const checksum = table.get(META.configChecksum);

@@ -3,7 +3,7 @@ import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
 import { META, written } from '../chain-file.js';
 import { laneFile, type Environment } from '../lmdb/environment.js';
 
-/** Undefined: only earlier releases ran on it, or it comes from a backup. */
+/** Undefined: the store has no such record, as after a restore from a backup. */
 export function ownerOf(environment: Environment): string | undefined {
   return laneFile(environment, DEFAULT_LANE).meta.get(META.owner)?.toString();
 }

@@ -1,5 +1,5 @@
-// A chain's proof of its generation (protocol/provenance.ts). Older releases do not read this record. When one of them
-// raises the chain's generation, the record no longer fits it and proves nothing.
+// A chain's proof of its generation (protocol/provenance.ts). A record of another generation than the
+// chain's proves nothing.
 import { parseObject } from '../../../core/net/http-answer.js';
 import { parseProof } from '../../../core/format/node-records/roster-text.js';
 import type { GenerationProof } from '../../../core/protocol/provenance.js';

@@ -1,5 +1,5 @@
 // The checksum of a metadata record: a CRC-32, which also locates a single flipped bit. It is written as 32 tabs and
-// carriage returns, because `JSON.parse` and `Number` in earlier releases ignore trailing white space.
+// carriage returns, so the record stays valid for `JSON.parse` and `Number`, which ignore trailing white space.
 import zlib from 'node:zlib';
 
 export const CHECKSUM_BYTES = 32;
@@ -8,7 +8,7 @@ const ONE = 0x0d;
 const POLYNOMIAL = 0xedb88320;
 
 export interface CheckedRecord {
-  /** `unverified`: an earlier release wrote the record. `corrected`: one bit was flipped, and `value` is right. */
+  /** `unverified`: the record has no checksum. `corrected`: one bit was flipped, and `value` is right. */
   state: 'intact' | 'unverified' | 'corrected' | 'damaged';
   value: Buffer;
 }

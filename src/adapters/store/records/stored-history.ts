@@ -1,6 +1,6 @@
-// The history records of one chain. They lie in its table `meta`, under keys that no earlier release reads, so the
-// store's format stays as it is. They go to disk in the next transaction of blocks: no commit waits for a sync of
-// theirs. Until then recent-records.ts holds them.
+// The history records of one chain. They lie in its table `meta`, under keys of their own, so they need no format
+// number. They go to disk in the next transaction of blocks: no commit waits for a sync of theirs. Until then
+// recent-records.ts holds them.
 import { parseObject } from '../../../core/net/http-answer.js';
 import type { StateHistory, HistoryMark, HistoryRecord } from '../../../core/ports/state-history.js';
 import { decodeHistoryRecord, encodeHistoryRecord, readHistoryMark } from '../../../core/format/chain/state-history.js';

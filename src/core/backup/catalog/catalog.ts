@@ -192,7 +192,7 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
   const notes = await readNotes(target, survey.readsAllNotes ? listed.notes : listed.notes.filter(isNew), cache.notes);
   for (const [folder, state] of notes.states) {
     const chain = chains.get(folder)!;
-    // The notes of release 0.2.0 do not name the windows that they end.
+    // Old notes do not name the windows that they end.
     const change = { from: chain.note?.config, to: state.note!.config, atMs: state.notedAtMs };
     const ended = isNewerNote(state.note!, chain.note) ? windowsEndedBy(change) : [];
     Object.assign(chain, mergeStates({ ...state, windows: mergeWindows(state.windows, ended) }, chain));

@@ -20,7 +20,7 @@ interface Extent {
 /** A writer's store began at this block, and the backup lacked the one below. That gap is no damage. */
 export interface Beginning {
   first: Height;
-  /** The backup went up to here before. Release 0.2.0 did not note it. */
+  /** The backup went up to here before. Absent in old notes. */
   after?: Height | undefined;
   /** From this height on, the de-duplication window does not reach below `first`. */
   keysWholeAt?: Height | undefined;

@@ -12,7 +12,7 @@ export const BACKUP_FORMAT = 2;
 export const ROOT_PREFIX = 'seq-backup-';
 /** The files of single lanes. They are all that layout 1 has. */
 export const ROOT = `${ROOT_PREFIX}1`;
-/** The rounds, which layout 2 adds. Release 0.2.0 refuses a target that has this folder. */
+/** The rounds, which layout 2 adds. */
 export const ROUNDS_ROOT = `${ROOT_PREFIX}2`;
 export const REGISTRY_FOLDER = `${ROOT}/_registry`;
 /** Without it, a copy that lacks the folder of rounds would pass for an older backup of layout 1. */

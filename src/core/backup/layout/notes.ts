@@ -1,5 +1,4 @@
-// The notes of layout 1: whose chain a folder holds, where it begins, and the list of lanes. Release 0.2.0 reads them,
-// and passes over the fields that it does not know.
+// The notes of layout 1: whose chain a folder holds, where it begins, and the list of lanes.
 import { parseObject } from '../../net/http-answer.js';
 import type { RegistryCopy } from '../../ports/ports.js';
 import { entriesOf, hasEnded, missingFrom, type LaneEntry } from '../../fleet/entries.js';
@@ -10,7 +9,7 @@ import { chainFolder, digestOf, digits, type ChainNote, type NewFile, type NoteF
 
 /**
  * `saved`: the lanes of which the backup held blocks. A listed lane need not have been in any writer's store.
- * Release 0.2.0 did not say.
+ * Absent in old notes.
  */
 export type RegistryNote = RegistryCopy & { saved?: string[] | undefined };
 
@@ -33,7 +32,7 @@ export function beginningNote(note: ChainNote, { first, after, keysWholeAt }: Be
   return { ...note, begins: first, keysWholeAt, after };
 }
 
-/** Release 0.2.0 takes it for a beginning, so it sees no damage below it. */
+/** It has the form of a beginning, so the blocks below it do not count as lost. */
 export function floorNote(note: ChainNote, { first, keysWholeAt, snapshot }: Floor): object {
   return { ...note, begins: first, keysWholeAt, pruned: true, snapshot };
 }

@@ -51,8 +51,8 @@ export function makeBlock(parts: Omit<Block, 'hash'>): Block {
 }
 
 /**
- * The stream id after which the entries of `height` begin; an id is `<height>-<epoch>`. `<height>-0` would not do: a
- * recovery by release 0.1.0 may have written an entry under epoch 0, and a tail excludes the id that it is given.
+ * The stream id after which the entries of `height` begin; an id is `<height>-<epoch>`. `<height>-0` would not do: an
+ * old stream may have a recovered entry under epoch 0, and a tail excludes the id that it is given.
  */
 export function idBelow(height: Height): string {
   return `${height - 1}-18446744073709551615`;

@@ -8,8 +8,7 @@ export const CHECKPOINT_KEY = '*';
 /** The cursor of a lane of which the consumer wants nothing more. */
 export const DONE = 'done';
 /**
- * As DONE, for a lane whose DONE a restore has outdated. It is a time that never comes, because the client of release
- * 0.7.0 refuses a new form.
+ * As DONE, for a lane whose DONE a restore has outdated. Its stored form is a time that never comes.
  */
 export const GIVEN_UP = 't1-999999999999999';
 

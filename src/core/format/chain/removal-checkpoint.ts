@@ -24,7 +24,7 @@ export interface LogHint extends NameSet {
 
 /** The removed lanes that a consumer has finished with one pattern and one set of scopes. */
 export interface Coverage {
-  /** The patterns that all its lanes match. Empty if they are unknown, as in a checkpoint of release 0.7.0. */
+  /** The patterns that all its lanes match. Empty if they are unknown, as in an old checkpoint. */
   filter: readonly string[];
   /** Proves to the store that wrote it that the filter is not forged. Empty if there is no proof. */
   seal: string;
@@ -44,7 +44,7 @@ export interface FinishedLane {
   hashPrefix: string;
 }
 
-/** Release 0.7.0 reads only the coverage, without its filter and seal. */
+/** An old checkpoint has only the coverage, without its filter and seal. */
 export interface RemovalCheckpoint extends Coverage {
   /** What the consumer has finished with other filters, newest first. */
   earlier: Coverage[];

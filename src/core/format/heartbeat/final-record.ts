@@ -8,7 +8,7 @@ import { factOf, presenceRecord, runsManyLanes } from './presence.js';
 /** As long as a node remembers the id of a sequencer. */
 export const FINAL_RECORD_TTL_MS = 86_400_000;
 const MAX_FAILURE_LENGTH = 250;
-/** Earlier releases would take a record without a `lastWord` for a running sequencer. */
+/** A record without a `lastWord` would stand for a running sequencer. */
 const DECLARED_LOST = 'its store was declared lost with seq store forget';
 
 /** `CODE: reason`. */

@@ -13,7 +13,7 @@ export interface NodeLink {
   error: string;
   /** The median round trip of the other probes. */
   rttMs: number;
-  /** The probes that took 100 ms or more, which the median hides. Absent before release 0.9.0. */
+  /** The probes that took 100 ms or more, which the median hides. */
   slowProbes?: number;
   /** How often connections were lost between two successful probes. */
   resets: number;
@@ -31,7 +31,7 @@ export interface HttpErrorCount {
   route: string;
   code: string;
   requests: number;
-  /** The most affected caller when the error began, and in words those of now. Release 0.5.0 writes neither. */
+  /** The most affected caller when the error began, and in words those of now. */
   caller?: string;
   callers?: string;
 }

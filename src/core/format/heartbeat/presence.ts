@@ -174,14 +174,14 @@ const SEQUENCER = {
   /** Whether it could lead, and what stands in its way. */
   ready: yesOrNo,
   why: text,
-  /** Present while `why` is about its child. Absent in the records of releases before 0.8.0. */
+  /** Present while `why` is about its child. */
   blockedByChild: yesOrNo,
   /** False when it runs with --no-readmit. */
   readmit: yesOrNo,
   /** The time between two renewals of the lease while the lane rests. */
   restMs: positive,
   epoch: number,
-  /** The head of the node when the record arrived there. `announce` adds it since release 0.9.0, unless it is 0. */
+  /** The head of the node when the record arrived there. `announce` adds it, unless it is 0. */
   nodeHead: positive,
   /** The times of the lane's recent unplanned failovers, by the nodes' clocks. Present only after repeated ones. */
   failovers: failoverTimes,
@@ -208,7 +208,7 @@ const SEQUENCER = {
   backfillAwaits: ids,
   /** Present while its store has joined the chain above block 1, and holds clearly less than its `--keep` allows. */
   shortOfKeep: yesOrNo,
-  /** The lowest block of its store. Absent in the records of releases before 0.6.0. */
+  /** The lowest block of its store. */
   firstHeight: positive,
   /** The lane in its backup (BackupReport). */
   backupId: text,
@@ -218,29 +218,29 @@ const SEQUENCER = {
   states: stateRecord,
   /** Present whenever it runs a child: its version, and what is wrong with it. */
   child: childReport,
-  /** Its recent load and latency. Absent in the records of releases before 0.5.0. */
+  /** Its recent load and latency. */
   load,
 };
 
 /** What a leader adds about the nodes and its newest blocks. */
 const LEADER = {
-  /** The nodes that it cannot use. Empty when it has no such node; absent in the records of releases before 0.4.0. */
+  /** The nodes that it cannot use. Empty when it has no such node. */
   nodeProblems,
   /** The median and the greatest commit latency. */
   commitMs: latency,
   commitMaxMs: latency,
-  /** When its recent blocks were committed. Absent before release 0.9.0. */
+  /** When its recent blocks were committed. */
   commitTimes,
   blockBytes: number,
   blockEveryMs: number,
-  /** The timestamp of the newest block whose keys it has evicted, or 0 without one. Absent before release 0.8.0. */
+  /** The timestamp of the newest block whose keys it has evicted, or 0 without one. */
   evictedBlockMs: number,
   /** Present if the current limit on the number of keys has evicted them. */
   evictedByCount: yesOrNo,
   /** How many blocks it keeps on the nodes when that is fewer than configured, and why. */
   retention: number,
   retentionWhy: text,
-  /** Its `--retain-uncopied`. Absent in the records of releases before 0.8.0, which trim without regard to copies. */
+  /** Its `--retain-uncopied`. */
   uncopiedCapBytes: number,
   /** What the nodes retain beyond the ordinary range, and how long until that reaches a limit (I20). */
   uncopiedBlocks: positive,
@@ -271,7 +271,7 @@ const PROCESS = {
   /** Its `--lanes`. */
   pattern: text,
   group: text,
-  /** With `group`. Its peers rank by it at every poll. Absent in the records of releases before 0.7.0. */
+  /** With `group`. Its peers rank by it at every poll. */
   provides: services,
   /** With `provides`, and only while its latest backup run has failed. */
   backupFailing: yesOrNo,

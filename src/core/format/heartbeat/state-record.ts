@@ -23,7 +23,7 @@ export interface StateRecord {
   /** Its digests of the newest block and of those that were asked for. Null: it has none of that block. */
   digests: [Height, string | null][];
   dispute: Dispute | null;
-  /** Up to this height its state is history. Absent in release 0.2.0. */
+  /** Up to this height its state is history. */
   agreed?: Height | undefined;
   /** It has made its records itself while the blocks were new, or another such replica agrees with them. */
   proven?: boolean | undefined;

@@ -121,7 +121,6 @@ export function moment(description: string): Parameter<Moment> {
     description,
     schema: STRING,
     parse: (given) => tryParseSince(given, Date.now()) ?? invalid,
-    // Release 0.6.0 reads every number as ms.
     format: ({ ms }) => formatSince(ms),
   };
 }

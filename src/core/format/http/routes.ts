@@ -82,7 +82,7 @@ const FEED_PARAMETERS = {
         'Unix seconds (exactly 10 digits), or ms since 1970.',
     ),
     isFeedStart: true,
-    // Earlier releases ignore `since` beside these, and such requests must keep working.
+    // A request may name `since` beside these, and it is then ignored.
     overriddenBy: ['from', 'after'],
   },
   removed: flag('If the lane was removed and not purged, read it from the store, up to its final height.'),

@@ -1,5 +1,5 @@
 // A JSON object whose last field is a checksum of the rest. RESP has no checksum, so without this one a flipped bit in
-// a state digest would look like a diverged child. Releases before 0.7.0 ignore the field, and do not write it. Pure.
+// a state digest would look like a diverged child. An old record lacks the field. Pure.
 import { parseObject } from '../../net/http-answer.js';
 import { sha256 } from '../chain/sha256.js';
 

@@ -6,7 +6,6 @@ import type { Subject, Verdict } from '../../errors/verdicts.js';
 import { clusterIdOf, generationOf } from '../chain/generation.js';
 import { mergeTermLogs, READ_TERM_LOG, recordKey } from './term-record.js';
 
-/** Releases before 0.7.0 keep a record of a restart, and do not show it. */
 const PHASES = ['began', 'ended', 'readmitted', 'restarted'] as const;
 const SEVERITIES: readonly Verdict[] = ['OK', 'WARN', 'CRIT', 'UNKNOWN'];
 const MAX_MESSAGE_LENGTH = 240;
@@ -24,20 +23,20 @@ export interface EventRecord {
   code: string;
   /** '' unless the event concerns exactly one node. */
   node: string;
-  /** `KIND ID`, unless the finding is about a node or the lane. Releases before 0.6.0 ignore it. */
+  /** `KIND ID`, unless the finding is about a node or the lane. */
   about?: string;
-  /** The finding was there at the sequencer's first look, so it may have begun earlier. New in 0.7.0. */
+  /** The finding was there at the sequencer's first look, so it may have begun earlier. */
   wasOngoing?: true;
-  /** When the condition began, for a finding that appears only after it has lasted. New in 0.9.0. */
+  /** When the condition began, for a finding that appears only after it has lasted. */
   since?: number | undefined;
   severity: Verdict;
-  /** The reason of a finding that began, what a restart has changed, or, since 0.9.0, the cause of a re-admission. */
+  /** The reason of a finding that began, what a restart has changed, or the cause of a re-admission. */
   message: string;
-  /** The length of the finding's first statement, with which `message` begins. New in 0.8.0. */
+  /** The length of the finding's first statement, with which `message` begins. */
   headlineLength?: number | undefined;
 }
 
-/** In a record of an earlier release, only punctuation marks the end of the headline. */
+/** In a record without `headlineLength`, only punctuation marks the end of the headline. */
 export function headlineOf({ message, headlineLength }: Pick<EventRecord, 'message' | 'headlineLength'>): string {
   return typeof headlineLength === 'number' ? message.slice(0, headlineLength) : message.split(/; | \(/)[0]!;
 }

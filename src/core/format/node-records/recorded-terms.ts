@@ -1,5 +1,5 @@
 // Turns the records of a term log into terms with height ranges (docs/PROTOCOL.md section 9). A range contains only
-// blocks that the term provably produced, because a release before 0.4.0 may have led in between without a record.
+// blocks that the term provably produced, because a term without a record may lie in between.
 // The proof: epochs never decrease along the chain, and a block is never stored under a lower epoch than that of the
 // term that produced it. So if a block above a term's first block is stored under that term's epoch, the term produced
 // both and every block between them. Pure.

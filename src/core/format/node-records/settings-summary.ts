@@ -31,7 +31,7 @@ export interface OwnSummary {
   lost: readonly { name: string; value: string; atMs: number }[];
   /** The settings that an operator has named with `--intended`. */
   intended: readonly { name: string; atMs: number }[];
-  /** The latest start that changed each of the settings that findings watch. Absent before 0.9.0, as is the next. */
+  /** The latest start that changed each of the settings that findings watch. Old records lack it and the next. */
   changed?: readonly { name: string; atMs: number }[] | undefined;
   formerIds?: readonly FormerId[] | undefined;
   /** How its process was started. */
@@ -45,11 +45,11 @@ export interface PublishedSummary extends OwnSummary {
   host: string;
   isFleet: boolean;
   startedAtMs: number;
-  /** Its advertised HTTP address. Absent without one, and before 0.8.0. */
+  /** Its advertised HTTP address. Absent without one, and in old records. */
   url?: string | undefined;
-  /** The process has shut down on a signal or after a drain. A release before 0.8.0 does not say so. */
+  /** The process has shut down on a signal or after a drain. Old records do not say so. */
   hasStopped?: true;
-  /** Its store was deleted or moved while it ran, and so was the record for `--again`. Absent before 0.8.0. */
+  /** Its store was deleted or moved while it ran, and so was the record for `--again`. */
   storeDeleted?: true | undefined;
 }
 
@@ -102,7 +102,7 @@ export function summariesIn(views: readonly Pick<NodeView, 'summaries' | 'timeMs
 }
 
 /**
- * The summary of a running process. Undefined means unknown: a release before 0.7.0 publishes none, and the summary
+ * The summary of a running process. Undefined means unknown: the process has published none, and the summary
  * that an earlier process has left under its id says nothing about it.
  */
 export function summaryOf(

@@ -44,7 +44,7 @@ export interface StartReport {
   chain?: ReportedChain | undefined;
   /** The store cannot be read, so it may hold a chain. */
   isStoreUnreadable?: boolean | undefined;
-  /** Absent in reports of releases before 0.7.0, and wherever a deletion could not be proven. */
+  /** Absent in old reports, and wherever a deletion could not be proven. */
   origin?: StoreOrigin | undefined;
 }
 

@@ -36,7 +36,7 @@ export interface TermEndRecord extends TermIdentity {
   /** A `TermEndCode`, possibly of a later release. */
   code: string;
   reason: string;
-  /** The underlying cause of a lost lease. Release 0.4.0 neither writes nor reads this field and the next. */
+  /** The underlying cause of a lost lease. Old records lack this field and the next. */
   detail?: string;
   /** When the term ended, in the time of the blocks. The last block of an idle lane may be much older. */
   at?: number;
