@@ -54,6 +54,8 @@ export default class Stepdown extends ChangeCommand<'stepdown'> {
     if (args.id !== undefined && args.id !== to)
       throw usageError(`two successors are named, ${args.id} and --to ${to}`, [seq('stepdown', { help: true })]);
     const { value: timeoutMs, origin } = await this.ownTimeout();
+    // A lock that never expires would also keep `seq cluster upgrade` out.
+    this.acceptsLowerLevel = flags.revoke;
     const cluster = await this.cluster();
     const common = {
       ...this.changeOptions(flags, cluster),

@@ -54,7 +54,7 @@ beforeAll(async () => {
     (server, i) => new RedisNode({ id: `r${i + 1}`, url: server.url, identity: { cluster: CLUSTER, lane: '' } }),
   );
   const writer = new ChainWriter(nodes, CLUSTER);
-  await writer.bootstrap();
+  await writer.bootstrapConfigured();
   await writer.lead();
   await writer.write([]);
   await Promise.all(nodes.map((node) => node.close()));

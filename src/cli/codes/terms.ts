@@ -159,7 +159,7 @@ export const TERMS = {
       'sequencers with different node lists could both become leader.',
     causes: ['the cluster was created by the first release, which did not store the membership (docs/UPGRADING.md)'],
     todo: [
-      'while all nodes are reachable, start one sequencer with the full node list and --adopt-nodes',
+      'while all nodes are reachable, run `seq cluster upgrade` with the full node list and --adopt-nodes',
       'run `seq status` to check the result',
     ],
   },

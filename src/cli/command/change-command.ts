@@ -2,6 +2,9 @@
 // the operator, the reason and the expected leader.
 import { systemClock, systemRandom } from '../../core/base/system-clock.js';
 import type { Cluster } from '../compose/open-cluster.js';
+import type { OpenRequest } from './command-nodes.js';
+import { requireCurrentLevel } from '../../core/format/versions/level.js';
+import { acceptedViews } from '../../core/nodes/discovery/found-cluster.js';
 import { askOptions } from '../compose/target.js';
 import { confirmChange, givenCommand, type Asking, type Change } from '../support/terminal/confirm.js';
 import { expectationOf } from '../support/flags/expectation.js';
@@ -30,6 +33,16 @@ interface LanesFlags {
 }
 
 export abstract class ChangeCommand<K extends Kind> extends SeqCommand<K> {
+  /** True for a command that migrates the lane, that only reads, or that removes an obstacle to the migration. */
+  protected acceptsLowerLevel = false;
+
+  /** Throws FORMAT_TOO_LOW for a lane that needs `seq cluster upgrade`. */
+  protected override async cluster(request?: OpenRequest): Promise<Cluster> {
+    const cluster = await super.cluster(request);
+    if (!this.acceptsLowerLevel) requireCurrentLevel(acceptedViews(cluster), cluster.quorum);
+    return cluster;
+  }
+
   /** The command as it was given. A refusal repeats it with one flag more. */
   protected get asGiven(): GivenStep {
     return givenCommand(this.id ?? '', this.argv);

@@ -15,7 +15,7 @@ import { setting, type Sources } from '../config/settings.js';
 import { usageError } from '../support/terminal/failure.js';
 import { durationFlag, positiveFlag, sizeFlag } from '../support/flags/flags.js';
 
-export { firstSettings } from '../../core/host/start/agreed-settings.js';
+export { chosenSettings, firstSettings } from '../../core/host/start/agreed-settings.js';
 
 const FLAG_OF_UNIT = { ms: durationFlag, bytes: sizeFlag, count: positiveFlag };
 

@@ -177,7 +177,6 @@ export async function runSettings(
     capacity: capacityOf(get('capacity')),
     drainTimeoutMs: get('drain-timeout'),
     ...bootstrapSettings({ bootstrap: get('bootstrap'), bootstrapWith: get('bootstrap-with') }, cluster),
-    adoptNodes: get('adopt-nodes'),
     adoptProducer: get('adopt-producer'),
     seeksNodes: !get('listed-addresses'),
     readmit: !get('no-readmit'),

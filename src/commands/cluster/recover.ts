@@ -104,6 +104,7 @@ export default class ClusterRecover extends ChangeCommand<'cluster.recover'> {
     ),
   };
   protected readonly kind = 'cluster.recover';
+  protected override acceptsLowerLevel = true;
 
   protected async perform(): Promise<ResultOf<'cluster.recover'> | KindedResult> {
     const { flags } = await this.parse(ClusterRecover);

@@ -23,6 +23,7 @@ export default class RepairPlan extends RepairLanesCommand<'repair.plan'> {
   static override deadline = false;
   static override flags = { ...READ_FLAGS, ...REPAIR_LANES_FLAG, ...REPAIR_FLAGS };
   protected readonly kind = 'repair.plan';
+  protected override acceptsLowerLevel = true;
 
   protected async perform(): Promise<ResultOf<'repair.plan'> | KindedResult> {
     const { flags } = await this.parse(RepairPlan);

@@ -26,6 +26,7 @@ export default class RepairVerify extends RepairCommand<'repair.verify'> {
     ...CALLER_FLAGS,
   };
   protected readonly kind = 'repair.verify';
+  protected override acceptsLowerLevel = true;
 
   protected async perform(): Promise<ResultOf<'repair.verify'> | KindedResult> {
     const { flags } = await this.parse(RepairVerify);

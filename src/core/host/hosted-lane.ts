@@ -13,6 +13,7 @@ import { configurationText, firstConfiguration, type AgreedSettings } from '../p
 import type { Schedule } from '../ports/schedule.js';
 import { TIMES } from '../timings/times.js';
 import { generationOf } from '../format/chain/generation.js';
+import { whyNotMigrated } from '../format/versions/level.js';
 import { withLanePorts } from '../nodes/discovery/mistaken-init.js';
 import { Inbox } from '../lane/lead/inbox.js';
 import { QueueTimeLimit } from '../lane/lead/queue-time-limit.js';
@@ -89,7 +90,9 @@ export class HostedLane implements RunningLane {
     if (seat.agreed.autoRecover)
       this.parts.rememberedConfig = configurationText(firstConfiguration(members, seat.agreed));
     this.parts.whyBarred = (settings) =>
-      roster?.whyBarred(this.name, this.generation, settings, seat.nodes) || (options.ports.whyBarred?.() ?? '');
+      whyNotMigrated(settings) ||
+      roster?.whyBarred(this.name, this.generation, settings, seat.nodes) ||
+      (options.ports.whyBarred?.() ?? '');
     try {
       this.sequencer = new Sequencer(this.parts);
     } catch (error) {
@@ -162,7 +165,7 @@ export class HostedLane implements RunningLane {
 
 function partsOf(options: HostedLaneOptions): SequencerOptions {
   const { settings, ports, seat, store, emit, instance, chosenConfirmed } = options;
-  const { id, version, pid, timing, eager, rests, priority, readmit, seeksNodes, adoptNodes, chosen } = settings;
+  const { id, version, pid, timing, eager, rests, priority, readmit, seeksNodes, chosen } = settings;
   const { clock, random, peerPort = NO_PEERS, catchUp } = ports;
   const { identity, nodes, openNode, schedule, path } = seat;
   const { maxBlockBytes } = seat.agreed;
@@ -182,7 +185,6 @@ function partsOf(options: HostedLaneOptions): SequencerOptions {
     priority,
     readmit,
     seeksNodes,
-    adoptNodes,
     chosen,
     chosenConfirmed,
     identity,

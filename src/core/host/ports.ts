@@ -39,7 +39,6 @@ export interface LaneSettings {
   readmit: boolean;
   /** A node is also sought at the address that the cluster has for it. */
   seeksNodes: boolean;
-  adoptNodes: boolean;
   /** The producer of this process, as lanes agree on it. '': it is not compared. */
   producer: string;
   adoptProducer: boolean;

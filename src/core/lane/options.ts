@@ -31,12 +31,6 @@ export interface SequencerOptions {
   /** Opens a member that is not in this process's node list, with the credentials of the others. */
   openNode?: (member: { id: string; url: string }) => Promise<NodePort>;
   /**
-   * Whether `nodes` may become the first configuration of a cluster that knows none, because the first release made
-   * it. Two sequencers with different lists would each lead their own nodes: so an operator says it, for one of them.
-   * Absent: it may.
-   */
-  adoptNodes?: boolean;
-  /**
    * Its producer, as lanes agree on it. `adopts`: an operator says that it becomes the producer of the lane. Absent:
    * the producer is not checked.
    */

@@ -1,6 +1,5 @@
 // The statistics in this sequencer's presence record (docs/PROTOCOL.md section 2): how fast it commits, how large its
 // blocks are, and what the nodes retain. It is for people who read the nodes. No decision depends on it.
-import { createHash } from 'node:crypto';
 import type { Limits } from '../timings/config.js';
 import type { ChainStore } from '../ports/ports.js';
 import type { SequencerFacts } from '../format/heartbeat/presence.js';
@@ -70,10 +69,4 @@ export class OwnPresence {
       blockEveryMs: Math.max(1, Math.round((last.timestamp - first.timestamp) / count)),
     };
   }
-}
-
-/** Sequencers must count the same nodes. This is the digest of their ids; order and addresses do not matter. */
-export function nodeListDigest(nodes: readonly { id: string }[]): string {
-  const ids = nodes.map(({ id }) => id).sort();
-  return createHash('sha256').update(ids.join('\n')).digest('hex').slice(0, 12);
 }

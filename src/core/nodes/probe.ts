@@ -107,7 +107,7 @@ export interface VoteRules {
 const UNKNOWN_MEMBERS = 'none of the responding nodes has a membership record';
 const UNCONFIGURED =
   'the nodes have no membership record, because the first release of seq created this cluster. While all nodes ' +
-  'are reachable, start one sequencer with the full node list and --adopt-nodes';
+  'are reachable, run seq cluster upgrade with the full node list and --adopt-nodes';
 
 /** Whether an admitted node answers that knows no configuration: the first release admitted it. */
 export function unconfigured(seen: ProbeResult): boolean {
@@ -229,7 +229,7 @@ export function untilFreeMs(seen: ProbeResult<Pick<NodeView, 'lock'>>, quorum: n
 
 /** The leader that a quorum of locks shows, or null. `url` comes from its presence record. */
 export function leaderOf(
-  seen: ProbeResult,
+  seen: Pick<ProbeResult, 'replies'>,
   quorum: number,
 ): { id: string; owner: string; epoch: number; url: string } | null {
   const holders = new Map<string, { count: number; epoch: number }>();

@@ -81,9 +81,8 @@ class Site extends VirtualCluster {
   }
 }
 
-async function start(options: VirtualOptions = {}, level = 5): Promise<Site> {
+async function start(options: VirtualOptions = {}): Promise<Site> {
   const site = new Site(options);
-  for (const node of site.nodes) await site.settle(node.call({ script: 'raise_format', level }, 50));
   site.start('a', undefined, { wallAheadMs: () => 2 * HOUR_MS });
   await site.submit('old');
   site.start('b');
@@ -253,11 +252,10 @@ test('a producer that takes no item → no height is confirmed', async () => {
 });
 
 test.each([
-  { name: 'format level 4', level: 4, forMs: HOUR_MS, dryRun: false, outcome: { code: 'FORMAT_TOO_LOW' } },
-  { name: 'too short a freeze', level: 5, forMs: 20, dryRun: false, outcome: { code: 'FREEZE_UNCONFIRMED' } },
-  { name: 'a dry run', level: 5, forMs: HOUR_MS, dryRun: true, outcome: { lanes: [{ state: 'planned' }] } },
-])('$name → the lane stays open', async ({ level, forMs, dryRun, outcome }) => {
-  const site = await start({}, level);
+  { name: 'too short a freeze', forMs: 20, dryRun: false, outcome: { code: 'FREEZE_UNCONFIRMED' } },
+  { name: 'a dry run', forMs: HOUR_MS, dryRun: true, outcome: { lanes: [{ state: 'planned' }] } },
+])('$name → the lane stays open', async ({ forMs, dryRun, outcome }) => {
+  const site = await start();
   expect(await site.settle(site.run(forMs, { dryRun })).catch((error: unknown) => error)).toMatchObject(outcome);
   await site.clock.advance(1000);
   expect(await site.submit('new')).toMatchObject(COMMITTED);

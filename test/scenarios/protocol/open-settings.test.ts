@@ -1,5 +1,5 @@
 // Can a default replace what an operator asked for (docs/PROTOCOL.md section 10)? Settings that nobody has chosen are
-// open, and the first leader closes them. So does the sequencer that adopts the nodes of the first release.
+// open, and the first leader closes them.
 import { describe, expect, it } from 'vitest';
 import {
   configurationText,
@@ -8,6 +8,7 @@ import {
   type AgreedSettings,
 } from '../../../src/core/protocol/configuration.js';
 import { settingsFrom, workingSettings, type ChosenSettings } from '../../../src/core/protocol/open-settings.js';
+import { FORMAT_LEVEL } from '../../../src/core/format/versions/level.js';
 import { AGREED_PRODUCERS } from '../../../src/core/protocol/producers.js';
 import { MAX_NUMBER } from '../../../src/core/protocol/types.js';
 import { memoryIdentity } from '../../support/memory/memory-node.js';
@@ -22,7 +23,8 @@ class Lane extends VirtualCluster {
     super();
     for (const { state } of this.servers) {
       const first = parseConfiguration(state.record!.config)!;
-      state.record!.config = settings === null ? '' : configurationText({ ...first, settings });
+      state.record!.config =
+        settings === null ? '' : configurationText({ ...first, settings: { ...settings, level: FORMAT_LEVEL } });
     }
   }
 
@@ -68,11 +70,10 @@ describe('open settings', () => {
     ['another setting was chosen', settingsFrom(WEEK), LARGE, { ...WEEK, ...LARGE }],
     ['the leader names nothing', settingsFrom(WEEK), {}, WEEK],
     ['release 0.1.0 set a value and kept the mark', { ...settingsFrom({}), ...WEEK }, LARGE, { ...WEEK, ...LARGE }],
-    ['the nodes are adopted', null, { ...WEEK, ...LARGE }, { ...WEEK, ...LARGE }],
   ])('%s → the lane agrees on every explicit value', async (_name, before, chosen, after) => {
     const lane = new Lane(before);
     const a = lane.start('a', undefined, { chosen });
-    expect(await lane.agreed()).toEqual({ ...DEFAULT_AGREED, ...after });
+    expect(await lane.agreed()).toEqual({ ...DEFAULT_AGREED, level: FORMAT_LEVEL, ...after });
     const { height } = a.store.head();
     await lane.until(() => a.store.head().height > height + 3, 3000, 'more blocks');
     expect(failureOf(a)).toBe('');
@@ -124,9 +125,9 @@ describe('open settings', () => {
     expect(workingSettings(settings, chosen).dedupMs).toBe(dedupMs);
   });
 
-  it('nodes without a configuration, and no --adopt-nodes → the follower is not ready, and names the flag', async () => {
+  it('nodes without a configuration → the follower is not ready, and names the flag', async () => {
     const lane = new Lane(null);
-    const { sequencer } = lane.start('a', undefined, { adoptNodes: false });
+    const { sequencer } = lane.start('a');
     const announced = () => sequencer.status();
     await lane.until(() => announced().why.includes('--adopt-nodes'), 3000, 'its reason');
     expect(announced().ready).toBe(false);

@@ -80,7 +80,6 @@ export const ROWS: Record<SettingName, Row[]> = {
 
   bootstrap: [[true, 'harmless', 'refused']],
   'bootstrap-with': [['a,b', 'harmless']],
-  'adopt-nodes': [[true, 'harmless', 'refused']],
   'adopt-producer': [[true, 'harmless']],
   'listed-addresses': [[true, 'harmless']],
   'no-readmit': [[true, 'harmless']],

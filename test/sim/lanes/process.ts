@@ -157,7 +157,6 @@ export class FleetHost {
       lanes: '*',
       eager: true,
       rests: true,
-      adoptNodes: false,
       retention: { retainBlocks, retainBytes: 1 << 20 },
       capacity: processes[this.index]!.capacity,
       group: processes[this.index]!.group,

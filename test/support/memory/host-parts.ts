@@ -22,7 +22,6 @@ export function hostSettings(
     rests: false,
     readmit: true,
     seeksNodes: true,
-    adoptNodes: true,
     producer: '',
     adoptProducer: false,
     chosen: {},

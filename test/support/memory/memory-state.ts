@@ -1,7 +1,8 @@
 // The data of one node as a plain value: the keys of docs/PROTOCOL.md section 2, in a form that can be cloned and
 // compared. Clones share entries, locks and every other nested object except `record`. So these are never changed in
 // place, but replaced.
-import { configurationText, firstConfiguration } from '../../../src/core/protocol/configuration.js';
+import { FORMAT_LEVEL } from '../../../src/core/format/versions/level.js';
+import { configurationText, DEFAULT_AGREED, firstConfiguration } from '../../../src/core/protocol/configuration.js';
 import type { Epoch, Hash, Height, LeaderRequest, Owner, Presence } from '../../../src/core/protocol/types.js';
 
 export interface MemoryEntry {
@@ -146,7 +147,8 @@ export function emptyNodeState(runId: string, lives = 0): MemoryNodeState {
 
 /** The first configuration of these nodes. `memory`: the nonce that the bootstrap gave to each. */
 export function firstConfig(nodes: readonly { id: string; url: string }[], memory = 'boot'): string {
-  return configurationText(firstConfiguration(nodes.map(({ id, url }) => ({ id, incarnation: memory, url }))));
+  const members = nodes.map(({ id, url }) => ({ id, incarnation: memory, url }));
+  return configurationText(firstConfiguration(members, { ...DEFAULT_AGREED, level: FORMAT_LEVEL }));
 }
 
 /** A node right after bootstrap: admitted, floor 0, epoch 0. */

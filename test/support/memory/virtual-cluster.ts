@@ -191,7 +191,6 @@ export class VirtualCluster {
       wallAheadMs: () => number;
       agreedProducer: { own: string; adopts: boolean };
       chosen: ChosenSettings;
-      adoptNodes: boolean;
       readmit: boolean;
       trustsState: boolean;
       url: string;
@@ -215,14 +214,13 @@ export class VirtualCluster {
       }),
     );
     const events: SeqEvent[] = [];
-    const { priority = 0, chosen = {}, adoptNodes = true, agreedProducer = { own: '', adopts: false } } = overrides;
+    const { priority = 0, chosen = {}, agreedProducer = { own: '', adopts: false } } = overrides;
     const lane = new HostedLane({
       settings: hostSettings({
         id,
         timing,
         priority,
         chosen,
-        adoptNodes,
         readmit: overrides.readmit ?? true,
         retention: limits,
         eager: overrides.eager ?? this.options.eager ?? false,

@@ -2,6 +2,7 @@
 // blocks on the given nodes through the real port.
 import type { CommittedBlock, Item, NodePort } from '../../../src/core/ports/ports.js';
 import type { ReplyTo, NodeCall } from '../../../src/core/protocol/types.js';
+import { firstConfig } from '../memory/memory-state.js';
 import { ChainMaker } from '../states/blocks.js';
 
 const LIMIT_MS = 60_000;
@@ -34,6 +35,14 @@ export class ChainWriter {
     for (const script of ['bootstrap_prepare', 'bootstrap_commit'] as const) {
       for (const node of this.nodes) must(await node.call({ script, nonce: 'aabb' }, LIMIT_MS));
     }
+  }
+
+  /** As `bootstrap`, with the configuration that commands require before they change anything. */
+  async bootstrapConfigured(): Promise<void> {
+    const config = (this.config = firstConfig(this.nodes, 'aabb'));
+    for (const node of this.nodes) must(await node.call({ script: 'bootstrap_prepare', nonce: 'aabb' }, LIMIT_MS));
+    for (const node of this.nodes)
+      must(await node.call({ script: 'bootstrap_commit', nonce: 'aabb', config }, LIMIT_MS));
   }
 
   /** Begins a new term on these nodes. */

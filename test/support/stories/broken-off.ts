@@ -128,7 +128,7 @@ async function onServers(
   const writer = new ChainWriter(nodes, CLUSTER);
   try {
     if (blocks >= 0) {
-      await writer.bootstrap();
+      await writer.bootstrapConfigured();
       await writer.lead();
       for (let i = 0; i < blocks; i++) await writer.write([{ data: Buffer.from(`item ${i + 1}`) }]);
     }

@@ -2,7 +2,7 @@
 // (schemas/cluster.upgrade.json).
 import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
 import { seq, type NextStep } from '../../../core/errors/steps.js';
-import type { UpgradePlan } from '../../../core/change/upgrade.js';
+import type { UpgradePlan } from '../../../core/change/upgrade/upgrade.js';
 import { releasesFor } from '../../../core/format/versions/level.js';
 import { releasesText } from '../../../core/format/versions/skew.js';
 import type { ResultOf } from '../result.js';

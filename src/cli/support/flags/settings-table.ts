@@ -231,12 +231,6 @@ export const RUN_GROUPS = {
       'initialise empty nodes once all of these sequencers have reported an empty store',
       ONCE,
     ),
-    'adopt-nodes': declare(
-      SWITCH,
-      false,
-      'to upgrade from the first release: record the listed nodes as members (once)',
-      ONCE,
-    ),
     'adopt-producer': declare(
       SWITCH,
       false,
@@ -350,7 +344,6 @@ export const RULES: readonly Rule[] = [
     refused: 'always',
     why: 'seq cluster init and seq lane add create a cluster with many lanes',
   },
-  { setting: 'adopt-nodes', excludes: 'lanes', refused: 'always', why: 'nodes are adopted for one lane at a time' },
   { setting: 'group', needs: 'lanes', refused: 'always', why: NO_FLEET },
   { setting: 'capacity', needs: 'lanes', refused: 'never', why: NO_FLEET },
   { setting: 'drain-timeout', needs: 'lanes', refused: 'never', why: NO_FLEET },

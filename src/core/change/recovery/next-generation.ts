@@ -1,7 +1,7 @@
 // The name, epoch and first configuration of the generation that a recovery begins (docs/PROTOCOL.md section 8). Pure.
 // Invariant: its number, its epochs and its fences are above all that any node or store shows.
 import { familyOf, generationAt, generationOf, losslessSince } from '../../format/chain/generation.js';
-import { levelOf } from '../../format/versions/level.js';
+import { FORMAT_LEVEL } from '../../format/versions/level.js';
 import { carryRewinds } from '../../format/chain/rewinds.js';
 import {
   firstConfiguration,
@@ -70,11 +70,15 @@ export function nextConfiguration(
   next: { cluster: string; epoch: Epoch; top: { height: Height; hash: Hash } },
   abandonsGap: boolean,
 ): Configuration {
-  const { nodes, ours, configuration, roster, emptyChain } = scene;
+  const { nodes, configuration, roster, emptyChain } = scene;
   const members = configuration?.members ?? nodes.map(({ id, url }) => ({ id, incarnation: '', url }));
-  const level = levelOf(ours.map(({ view }) => view));
   const known = lastSettings(scene)?.settings ?? emptyChain?.settings ?? settingsFrom({});
-  const { lossless: before, losslessFrom: _replaced, abandoned, ...kept } = withSettings(known, { level });
+  const {
+    lossless: before,
+    losslessFrom: _replaced,
+    abandoned,
+    ...kept
+  } = withSettings(known, { level: FORMAT_LEVEL });
   const record = losslessRecord(roster, lastGeneration(scene), [before, ...losslessRecords(scene)]);
   const began = beganText(generationOf(next.cluster), next.top, nextTime(scene));
   const { height } = next.top;

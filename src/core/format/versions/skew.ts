@@ -39,6 +39,7 @@ export function formatText(level: number, sequencers: readonly SequencerRelease[
   const isOther = ({ version, level: known }: SequencerRelease): boolean =>
     version !== sequencers[0]!.version || known !== FORMAT_LEVEL;
   const needs = `level ${level} (the data on the nodes requires ${releasesFor(level)})`;
-  if (sequencers.some(isOther)) return `${needs}; the sequencers run ${releasesText(sequencers)}`;
-  return level < FORMAT_LEVEL ? `${needs}; seq cluster upgrade raises the level to ${FORMAT_LEVEL}` : needs;
+  const releases = sequencers.some(isOther) ? `; the sequencers run ${releasesText(sequencers)}` : '';
+  const step = level < FORMAT_LEVEL ? `; this release needs level ${FORMAT_LEVEL}, so run seq cluster upgrade` : '';
+  return `${needs}${releases}${step}`;
 }

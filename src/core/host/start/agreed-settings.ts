@@ -84,17 +84,6 @@ export function agreedForNow(given: AgreedGiven, views: readonly Pick<NodeView, 
   return { ...(shown ?? firstSettings(given)), ...workingSettings(shown, chosen), ...Object.fromEntries(required) };
 }
 
-/** What `--adopt-nodes` agrees on by default. '' when every setting was named. */
-export function adoptedDefaults(given: AgreedGiven): string {
-  const defaults = NUMERIC_SETTINGS.filter(({ name }) => given[name].origin === 'default');
-  if (defaults.length === 0) return '';
-  return (
-    `--adopt-nodes records the default settings ${flagsOf(defaults, given)}. If the former ` +
-    'sequencers used other values, specify those values, because idempotency keys that drop out of a ' +
-    'shorter de-duplication window can be sequenced again'
-  );
-}
-
 function flagsOf(settings: readonly NamedNumericSetting[], given: AgreedGiven): string {
   return settings.map((one) => `--${one.flag} ${formatSettingValue(one, given[one.name].value)}`).join(' ');
 }

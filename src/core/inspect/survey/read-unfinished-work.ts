@@ -4,7 +4,7 @@ import { DEFAULT_LANE } from '../../text/default-lane.js';
 import type { Clock, NodePort } from '../../ports/ports.js';
 import type { LaneEntry } from '../../fleet/entries.js';
 import type { FleetMember } from '../../fleet/processes.js';
-import { levelOf } from '../../format/versions/level.js';
+import { agreedLevelOf } from '../../format/versions/level.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { newest } from '../../protocol/configuration.js';
 import type { NodeView } from '../../protocol/types.js';
@@ -42,7 +42,7 @@ const MAX_AUDITED_LANES = 6;
 export function layoutOf(lane: string, views: readonly NodeView[]): LaneLayout[] {
   const admitted = views.filter(({ admission }) => admission === 'admitted');
   const members = newest(...admitted.map(({ config }) => config))?.members;
-  return members && 2 * admitted.length > members.length ? [{ lane, members, level: levelOf(admitted) }] : [];
+  return members && 2 * admitted.length > members.length ? [{ lane, members, level: agreedLevelOf(admitted) }] : [];
 }
 
 export async function readFleetWork(fleet: SurveyedFleet, options: ReadOptions): Promise<UnfinishedWork[]> {

@@ -4,7 +4,7 @@
 // counts as lost. It never counts as a "no", or as empty. docs/PROTOCOL.md sections 1, 7, 8 and 9.
 import { groupBy } from '../../base/group-by.js';
 import { isForgotten } from '../../format/heartbeat/final-record.js';
-import { levelOf } from '../../format/versions/level.js';
+import { agreedLevelOf } from '../../format/versions/level.js';
 import { summariesIn } from '../../format/node-records/settings-summary.js';
 import { releasesOf } from '../../format/versions/skew.js';
 import { DEFAULT_LANE } from '../../text/default-lane.js';
@@ -119,7 +119,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       quorum,
       (h) => h.by,
     ),
-    ...(admitted.length > 0 && { format: { level: levelOf(views), sequencers: releasesOf(views) } }),
+    ...(admitted.length > 0 && { format: { level: agreedLevelOf(views), sequencers: releasesOf(views) } }),
     heldOn: admitted.filter((a) => a.view.hold !== null).map((a) => a.id),
     handover: onQuorum(
       admitted.map((a) => a.view.handover),

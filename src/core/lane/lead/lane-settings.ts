@@ -1,6 +1,6 @@
 // Completes the agreed settings of a lane, and detects when this sequencer contradicts them (docs/PROTOCOL.md section
-// 10). The first leader records on the nodes what is still undecided: the producer, the open settings, and a format
-// level that was raised while nobody led. All of it goes into one change, so it costs one renewal of the term.
+// 10). The first leader records on the nodes what is still undecided: the producer and the open settings. Both go
+// into one change, so they cost one renewal of the term.
 import { formatSettingValue } from '../../text/setting-text.js';
 import type { Configuration } from '../../protocol/configuration.js';
 import { NUMERIC_SETTINGS, type NamedNumericSetting } from '../../protocol/lane-settings.js';
@@ -15,8 +15,6 @@ export interface LaneSettingsOptions {
   /** Called when the lane has agreed on all chosen values. */
   confirmed?: (() => void) | undefined;
   configuration(): Configuration | null;
-  /** The highest format level that a record of a node has shown. */
-  recordLevel(): number;
 }
 
 export class LaneSettings {
@@ -69,13 +67,10 @@ export class LaneSettings {
     const { configuration, change } = driver.state;
     if (configuration === null || change !== null) return;
     const producer = this.options.producer?.toNote(configuration);
-    const level = this.options.recordLevel();
-    const isRaised = level > (configuration.settings.level ?? 1);
-    if (producer === undefined && configuration.settings.open === undefined && !isRaised) return;
+    if (producer === undefined && configuration.settings.open === undefined) return;
     const settings = {
       ...closing(configuration.settings, this.options.chosen),
       ...(producer && { producer }),
-      ...(isRaised && { level }),
     };
     // An operator's change may replace this one before the nodes have noted it.
     this.unconfirmed = this.unconfirmed.filter(({ name }) => !isOpen(configuration.settings, name));

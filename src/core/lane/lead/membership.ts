@@ -7,7 +7,6 @@ import {
   compareVersions,
   contradicts,
   configurationText,
-  firstConfiguration,
   memberOf,
   incarnationNamed,
   newest,
@@ -18,19 +17,14 @@ import {
   type Version,
 } from '../../protocol/configuration.js';
 import { shownAsOther, showsIncarnation } from '../../nodes/discovery/node-address.js';
-import { settingsFrom, type ChosenSettings } from '../../protocol/open-settings.js';
 import { quorumOf } from '../../protocol/quorum.js';
-import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
+import type { ProbeResult } from '../../nodes/probe.js';
 import type { NodeView } from '../../protocol/types.js';
 
 export interface MembershipOptions {
   /** Grows when a member is opened. The index of a node never changes. */
   nodes: NodePort[];
   cluster: string;
-  /** Whether these nodes may become the first configuration of a cluster that knows none. */
-  adopts: boolean;
-  /** The settings of that configuration. The others stay open. Absent: all have their defaults. */
-  chosen?: ChosenSettings;
   /** Opens a node that is not in this process's node list. */
   open?: (member: { id: string; url: string }) => Promise<NodePort>;
   /** Another set of ids counts now. */
@@ -44,15 +38,11 @@ export interface MembershipOptions {
 export class Membership {
   /** The newest configuration that any node has shown. Null when no node has shown one. */
   configuration: Configuration | null = null;
-  /** The highest format level that a record of a node has shown. An upgrade raises the records first. */
-  recordLevel = 1;
   /** Per replaced node: the configuration version by which this process changed the node's address. */
   private readonly followed = new Map<string, Version>();
 
   /** The ids of the members, as one text. It changes when the set of members changes. */
   members: string;
-  /** This process made the configuration that it knows, from its own list. */
-  private adopted = false;
   /** Members that are being opened. */
   private readonly opening = new Set<string>();
 
@@ -95,8 +85,7 @@ export class Membership {
         ? reply.value.config
         : '',
     );
-    for (const { level = 1 } of admittedViews(seen)) this.recordLevel = Math.max(this.recordLevel, level);
-    const moved = this.take(this.chosen(shown) ?? this.first(seen), seen);
+    const moved = this.take(this.chosen(shown), seen);
     return moved.length > 0 ? moved : this.followSwapped(seen);
   }
 
@@ -124,7 +113,7 @@ export class Membership {
     const { text } = this;
     if (!contradicts(configurationText(found), text)) return newest(own, found);
     const others = shown.filter((one) => contradicts(one, text)).length;
-    return others > 1 || (this.adopted && !shown.includes(text)) ? found : own;
+    return others > 1 ? found : own;
   }
 
   /** Takes a configuration that a term of this process has made or learnt. Returns as `learn` does. */
@@ -180,25 +169,6 @@ export class Membership {
   /** A claim of this process carries this text. Two texts of one version name the same ids. */
   get text(): string {
     return this.configuration === null ? '' : configurationText(this.configuration);
-  }
-
-  /**
-   * Makes the first configuration for nodes that know none, because an older version of seq made them a cluster. It
-   * requires that all nodes answer, each as an admitted node. If one were missing, nobody could say which incarnation
-   * of it counts. It also requires an operator's confirmation: no node can tell whether this process was given all
-   * nodes.
-   */
-  private first(seen: ProbeResult): Configuration | null {
-    if (!this.options.adopts) return null;
-    const members = seen.replies.flatMap((reply, i) => {
-      if (reply?.outcome !== 'accepted') return [];
-      const { admission, cluster, incarnation } = reply.value;
-      const { id, url } = this.options.nodes[i]!;
-      return admission === 'admitted' && cluster === this.options.cluster ? [{ id, incarnation, url }] : [];
-    });
-    this.adopted = members.length === this.options.nodes.length;
-    const { chosen } = this.options;
-    return this.adopted ? firstConfiguration(members, chosen && settingsFrom(chosen)) : null;
   }
 }
 

@@ -55,7 +55,7 @@ test('stepdown: the leader does not know such a request → its words, and nothi
   );
   afterTest(() => Promise.all(nodes.map((node) => node.close())));
   const writer = new ChainWriter(nodes, cluster, '', 'seq-a', 3_600_000);
-  await writer.bootstrap();
+  await writer.bootstrapConfigured();
   await writer.lead();
   await writer.write();
   const timing = { ttlMs: '3600000', blockTimeMs: '100', recordTtlMs: '600000' };

@@ -53,7 +53,7 @@ test.each<[string, string, (text: string) => string]>([
       expect([line, code, /FORMAT_NEWER/.test(said)], said).toEqual([line, 78, true]);
       expect(said).not.toMatch(DESTROYS);
     }
-    const a = await start('a', nodes, ['--adopt-nodes', '--bootstrap']);
+    const a = await start('a', nodes, ['--bootstrap']);
     expect(await until('its end', async () => a.ended() ?? undefined)).toBe(78);
     expect(await records()).toEqual(before);
   },

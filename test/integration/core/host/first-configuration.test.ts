@@ -1,5 +1,5 @@
 // @module-tag slow
-// A cluster that version 0.1.0 made knows no configuration. Who says which nodes it has? On real servers and processes.
+// Nodes without a configuration get one only from `seq cluster upgrade --adopt-nodes`. On real servers and processes.
 import { expect, test } from 'vitest';
 import { RedisNode } from '../../../../src/adapters/redis/node.js';
 import { parseConfiguration } from '../../../../src/core/protocol/configuration.js';
@@ -11,7 +11,6 @@ import {
   redis,
   start,
   view,
-  type LiveSequencer,
   type Nodes,
 } from '../../../support/live-sequencers.js';
 import { until } from '../../../support/patience.js';
@@ -40,39 +39,32 @@ async function said(nodes: Nodes, ...words: string[]): Promise<string> {
   return `${ran.code} ${ran.stdout}`;
 }
 
+async function codeOf(nodes: Nodes, ...words: string[]): Promise<string | undefined> {
+  const ran = await runSeq(newHome(), [...words, ...flagsOf(nodes), '--node-timeout', '2s', '--json']);
+  return /"code": ?"(\w+)"/.exec(ran.stdout + ran.stderr)?.[1];
+}
+
 const only = (nodes: Nodes, ...ids: string[]): Nodes => Object.fromEntries(ids.map((id) => [id, nodes[id]!]));
-const waits = ({ log }: LiveSequencer) =>
-  until('the reason', async () => (/NOT_CONFIGURED/.test(log.join('\n')) ? true : undefined));
+const SETTINGS = ['--dedup-window', '48h', '--dedup-items', '5000', '--max-block-bytes', '1MiB'];
+const ADOPT = ['cluster', 'upgrade', '--yes', '--adopt-nodes', ...SETTINGS];
 const configurations = (nodes: Nodes) =>
   Promise.all(Object.values(nodes).map(async (node) => (await view(node)).config.split(' ')[0]));
 
-test('two sequencers with different lists → nobody leads, until one adopts all nodes', async () => {
+test('nothing starts or changes until all nodes are adopted with their settings', async () => {
   const nodes = await formerCluster();
-  const a = await start('a', only(nodes, 'r1', 'r2', 'r3'));
-  await waits(a);
-  // Beside the record of a, b would not start at all.
-  a.child.kill('SIGSTOP');
-  await until('its record to expire', async () => (await view(nodes['r3']!)).sequencers.length === 0 || undefined);
-  const b = await start('b', only(nodes, 'r3', 'r4', 'r5'));
-  await waits(b);
-  a.child.kill('SIGCONT');
-  expect(await configurations(nodes), 'neither of them made one').toEqual(['', '', '', '', '']);
+  const early = await start('a', only(nodes, 'r1', 'r2', 'r3'));
+  await until('the refusal', async () => early.ended() ?? undefined);
+  expect(early.log.join('\n')).toMatch(/FORMAT_TOO_LOW.*seq cluster upgrade/s);
+  for (const words of ['hold --for 1m', 'lane add tile'])
+    expect(await codeOf(nodes, ...words.split(' ')), words).toBe('FORMAT_TOO_LOW');
+  expect(await said(nodes, 'status')).toContain('seq cluster upgrade');
+  expect(await codeOf(nodes, 'cluster', 'upgrade', '--yes')).toBe('EXPECTATION');
+  expect(await codeOf(nodes, ...ADOPT.slice(0, -2))).toBe('EXPECTATION');
+  expect(await configurations(nodes)).toEqual(['', '', '', '', '']);
 
-  const drift = await start('c', nodes, ['--adopt-nodes']);
-  await until('the refusal beside other lists', async () => drift.ended() ?? undefined);
-  expect(drift.log.join('\n')).toContain('CONFIG_DRIFT');
-
-  for (const { child } of [a, b]) child.kill('SIGTERM');
-  await until('both to stop', async () => (a.ended() === 0 && b.ended() === 0 ? true : undefined));
-  // The records of stopped sequencers are gone after some seconds.
-  const c = await until('a start without a record of other lists', async () => {
-    const one = await start('c', nodes, ['--adopt-nodes']);
-    const outcome = await until(
-      'c to lead or to end',
-      async () => (await one.leads()) ?? (one.ended() === null ? undefined : 'ended'),
-    );
-    return outcome === 'ended' ? undefined : one;
-  });
+  expect(await said(nodes, ...ADOPT)).toMatch(/^0 /);
+  const c = await start('c', nodes);
+  await until('c to lead', c.leads);
   // Version 0.0 lasts only until the leader has recorded its producer, so the test waits for the version after it.
   const noted = await until('all nodes to note the producer', async () => {
     const all = await Promise.all(
@@ -92,10 +84,12 @@ test('two sequencers with different lists → nobody leads, until one adopts all
   });
 }, 240_000);
 
-test('two sequencers adopt two lists that have no node in common → every verb that judges says so', async () => {
+test('two lists that have no node in common are adopted → every verb that judges says so', async () => {
   const nodes = await formerCluster();
-  const a = await start('a', only(nodes, 'r1', 'r2', 'r3'), ['--adopt-nodes']);
-  const b = await start('b', only(nodes, 'r4', 'r5'), ['--adopt-nodes']);
+  const [first, second] = [only(nodes, 'r1', 'r2', 'r3'), only(nodes, 'r4', 'r5')];
+  for (const list of [first, second]) expect(await said(list, ...ADOPT)).toMatch(/^0 /);
+  const a = await start('a', first);
+  const b = await start('b', second);
   await until('a to lead', a.leads);
   await until('b to lead', b.leads);
   expect(await said(only(nodes, 'r1', 'r2', 'r3'), 'check', 'all'), 'nobody sees what nobody names').toMatch(/^0 /);

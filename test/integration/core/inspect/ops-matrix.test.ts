@@ -21,7 +21,7 @@ beforeEach(async () => {
     (server, i) => new RedisNode({ id: `r${i + 1}`, url: server.url, identity: { cluster: CLUSTER, lane: '' } }),
   );
   writer = new ChainWriter(nodes, CLUSTER);
-  await writer.bootstrap();
+  await writer.bootstrapConfigured();
   await writer.lead();
   for (let i = 0; i < 5; i++) await writer.write([{ data: Buffer.from(`item ${i + 1}`) }]);
 });

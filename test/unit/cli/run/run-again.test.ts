@@ -92,7 +92,7 @@ test.each(REMEMBERED_SETTINGS)('--%s from a flag or a variable → --again has t
 
 test('one-time flags are not repeated, also when the shell has them', async () => {
   const once = RUN_SETTINGS.filter((name) => declarationOf(name).once);
-  expect(once).toEqual(expect.arrayContaining(['bootstrap', 'bootstrap-with', 'adopt-nodes', 'adopt-producer']));
+  expect(once).toEqual(expect.arrayContaining(['bootstrap', 'bootstrap-with', 'adopt-producer']));
   const env = Object.fromEntries(once.map((name) => [declarationOf(name).variable, 'true']));
   const { sources } = await again(remember(await shell({}, { ...NODE, ...env })).store, {}, env);
   expect(once.filter((name) => setting(sources, name).origin !== 'default')).toEqual([]);

@@ -59,7 +59,6 @@ const ROWS: [values: Values, fix: Values, asFlag: string, elsewhere: string][] =
   [{ apply: 'true', producer: 'exec' }, { producer: 'batch' }, 'USAGE', 'USAGE'],
   [{ lanes: '*', lane: 'a' }, { lane: '' }, 'USAGE', 'USAGE'],
   [{ bootstrap: 'true', lanes: '*' }, { lanes: '' }, 'USAGE', 'USAGE'],
-  [{ 'adopt-nodes': 'true', lanes: '*' }, { lanes: '' }, 'USAGE', 'USAGE'],
   [{ group: 'g' }, { lanes: '*' }, 'USAGE', 'USAGE'],
   [{ capacity: '2' }, { lanes: '*' }, 'warning', 'warning'],
   [{ 'drain-timeout': '0' }, { lanes: '*' }, 'warning', 'warning'],

@@ -4,7 +4,7 @@ import { seq } from '../../../../src/core/errors/steps.js';
 import { describe, expect, test, vi } from 'vitest';
 import { EXIT, SeqError } from '../../../../src/core/errors/errors.js';
 import { changeEveryLane, type EveryLaneOptions } from '../../../../src/core/change/every-lane.js';
-import { upgradeCluster, type UpgradeOptions } from '../../../../src/core/change/upgrade.js';
+import { upgradeCluster, type UpgradeOptions } from '../../../../src/core/change/upgrade/upgrade.js';
 import { findLane, type FoundLane, type LaneAccess } from '../../../../src/core/nodes/discovery/find-lane.js';
 import { lanesHeld } from '../../../../src/core/fleet/lanes-held.js';
 import { requireWithinReach } from '../../../../src/core/change/membership/within-reach.js';

@@ -38,17 +38,17 @@ test.each([
   [
     2,
     ['0.6.0', '0.6.0'],
-    'level 2 (the data on the nodes requires seq 0.2.0 or later); seq cluster upgrade raises the level to 5',
+    'level 2 (the data on the nodes requires seq 0.2.0 or later); this release needs level 5, so run seq cluster upgrade',
   ],
   [
     1,
     ['0.6.0', '0.6.0'],
-    'level 1 (the data on the nodes requires seq 0.1.0 or later); seq cluster upgrade raises the level to 5',
+    'level 1 (the data on the nodes requires seq 0.1.0 or later); this release needs level 5, so run seq cluster upgrade',
   ],
   [
     1,
     ['0.2.0', '0.1.0'],
-    'level 1 (the data on the nodes requires seq 0.1.0 or later); the sequencers run 0.1.0 (s1) and 0.2.0 (s0)',
+    'level 1 (the data on the nodes requires seq 0.1.0 or later); the sequencers run 0.1.0 (s1) and 0.2.0 (s0); this release needs level 5, so run seq cluster upgrade',
   ],
 ])('skew: level %i and the releases %j → %s', (level, versions, text) => {
   const node = nodeWith(level, ...versions.map((version, at) => follower(`s${at}`, version)));

@@ -55,10 +55,7 @@ const FINDINGS = {
       meaning:
         'Two sequencers lead different sets of nodes of one cluster, each with its own membership. This ' +
         'is a split brain. Each leader writes a chain and acknowledges items.',
-      causes: [
-        'two sequencers were started with --adopt-nodes and different lists of nodes',
-        'the membership was edited by hand',
-      ],
+      causes: ['--adopt-nodes was used twice, with different lists of nodes', 'the membership was edited by hand'],
       todo: [
         'stop the sequencer mentioned in the message, and every client that submits to that sequencer',
         'run `seq stream diff` on each list of nodes to find the items that are only in the wrong chain, and ' +

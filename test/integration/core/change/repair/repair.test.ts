@@ -88,7 +88,7 @@ async function cluster(n: number, blocks: number): Promise<void> {
     (server, i) => new RedisNode({ id: `r${i + 1}`, url: server.url, identity: { cluster: CLUSTER, lane: '' } }),
   );
   writer = new ChainWriter(nodes, CLUSTER);
-  await writer.bootstrap();
+  await writer.bootstrapConfigured();
   await writer.lead();
   for (let i = 0; i < blocks; i++) await writer.write([{ data: Buffer.from(`item ${i + 1}`) }]);
 }

@@ -27,21 +27,19 @@ function shown(...texts: (string | null)[]): ProbeResult {
   return { sentAt: 0, at: 0, replies, heardAt: [] } as unknown as ProbeResult;
 }
 
-test.each<[string, boolean, (string | null)[][], string]>([
-  ['nothing known, one node shows one', false, [[OWN, null, null]], OWN],
+test.each<[string, (string | null)[][], string]>([
+  ['nothing known, one node shows one', [[OWN, null, null]], OWN],
   [
     'a later one, on one node',
-    false,
     [
       [OWN, OWN, OWN],
       [LATER, OWN, OWN],
     ],
     LATER,
   ],
-  ['nothing known, one node of three shows a rival', false, [[RIVAL, OWN, OWN]], OWN],
+  ['nothing known, one node of three shows a rival', [[RIVAL, OWN, OWN]], OWN],
   [
     'known, and one node shows a rival',
-    false,
     [
       [OWN, OWN, OWN],
       [RIVAL, null, null],
@@ -50,7 +48,6 @@ test.each<[string, boolean, (string | null)[][], string]>([
   ],
   [
     'a rival was the only one that was shown at first',
-    false,
     [
       [RIVAL, null, null],
       [RIVAL, OWN, OWN],
@@ -59,35 +56,15 @@ test.each<[string, boolean, (string | null)[][], string]>([
   ],
   [
     'another spelling of an address is no rival',
-    false,
     [
       [OWN, OWN, OWN],
       [MOVED, MOVED, MOVED],
     ],
     OWN,
   ],
-  ['adopted, and no node shows any', true, [['', '', '']], OWN],
-  [
-    'adopted, and another adopter was sooner',
-    true,
-    [
-      ['', '', ''],
-      ['', RIVAL, ''],
-    ],
-    RIVAL,
-  ],
-  [
-    'adopted, noted, and one node shows a rival',
-    true,
-    [
-      ['', '', ''],
-      [OWN, RIVAL, OWN],
-    ],
-    OWN,
-  ],
-])('membership: %s → the right one', (_, adopts, probes, expected) => {
+])('membership: %s → the right one', (_, probes, expected) => {
   const nodes = ['r1', 'r2', 'r3'].map((id, i) => ({ id, url: `a:${i + 1}` }) as NodePort);
-  const membership = new Membership({ nodes, cluster: CLUSTER, adopts });
+  const membership = new Membership({ nodes, cluster: CLUSTER });
   for (const texts of probes) membership.learn(shown(...texts));
   expect(membership.text).toBe(expected);
 });

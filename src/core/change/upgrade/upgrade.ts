@@ -1,10 +1,10 @@
-// Raises the format level of a cluster in every lane (`seq cluster upgrade`, docs/PROTOCOL.md section 2). In each lane
-// the records of the nodes are raised first, which locks older releases out. Then the leader lets the nodes note the
-// level in the configuration, so that nodes that are admitted later get it. A lane without a leader leaves that to its
-// next one. No progress is stored: a second run finds on the nodes what is done.
-import { DEFAULT_LANE } from '../text/default-lane.js';
-import { advice, seq, type NextStep } from '../errors/steps.js';
-import { SeqError } from '../errors/errors.js';
+// Migrates every lane of a cluster to the current format level (`seq cluster upgrade`, docs/PROTOCOL.md section 2). In
+// each lane the records of the nodes are raised first, which locks older releases out. Then the level is recorded in
+// the configuration, by the leader or, without one, by this command. No progress is stored: a second run finds on the
+// nodes what is done.
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { advice, seq, type NextStep } from '../../errors/steps.js';
+import { SeqError } from '../../errors/errors.js';
 import {
   planLanes,
   changeEveryLane,
@@ -12,27 +12,38 @@ import {
   type EveryLaneOptions,
   type LaneOutcome,
   type LanePlan,
-} from './every-lane.js';
-import { findLane, memberViews, openFound, type FoundLane } from '../nodes/discovery/find-lane.js';
-import type { SharedOptions } from './membership/lane-changes.js';
-import { hasNoMembers } from '../fleet/lanes-held.js';
-import { FORMAT_LEVEL } from '../format/versions/level.js';
-import { refuseNewerNodes } from '../format/versions/newer.js';
-import { releasesOf, releasesText, type SequencerRelease } from '../format/versions/skew.js';
-import { askAll } from '../nodes/ask-all.js';
-import { auditChange } from '../nodes/records/audit-record.js';
-import { changeMembers } from './membership/change-members.js';
-import { requireNoAdmission } from './membership/new-server.js';
-import type { NodePort } from '../ports/ports.js';
-import { PROCESS_LANE } from '../format/heartbeat/process-lane.js';
-import { incarnationNamed, parseConfiguration, quorumFor } from '../protocol/configuration.js';
-import { quorumOf } from '../protocol/quorum.js';
-import type { NodeView } from '../protocol/types.js';
-import { absentSequencers } from '../inspect/view/sequencers/presence.js';
+} from '../every-lane.js';
+import { findLane, memberViews, openFound, type FoundLane } from '../../nodes/discovery/find-lane.js';
+import type { SharedOptions } from '../membership/lane-changes.js';
+import { hasNoMembers } from '../../fleet/lanes-held.js';
+import { agreedLevelOf, FORMAT_LEVEL } from '../../format/versions/level.js';
+import { refuseNewerNodes } from '../../format/versions/newer.js';
+import { releasesOf, releasesText, type SequencerRelease } from '../../format/versions/skew.js';
+import { askAll } from '../../nodes/ask-all.js';
+import { auditChange } from '../../nodes/records/audit-record.js';
+import { LeaderAsker } from '../ask-leader.js';
+import { poll } from '../../base/pause.js';
+import { leaderOf } from '../../nodes/probe.js';
+import type { ChosenSettings } from '../../protocol/open-settings.js';
+import { adoptedConfiguration } from './adoption.js';
+import { recordLevel, type LaneMembers } from './record-level.js';
+import { requireNoAdmission } from '../membership/new-server.js';
+import type { NodePort } from '../../ports/ports.js';
+import { PROCESS_LANE } from '../../format/heartbeat/process-lane.js';
+import { incarnationNamed } from '../../protocol/configuration.js';
+import { quorumOf } from '../../protocol/quorum.js';
+import type { NodeView } from '../../protocol/types.js';
+import { absentSequencers } from '../../inspect/view/sequencers/presence.js';
+
+const POLL_MS = 50;
+/** A leader may refuse while another change is under way, or may lose its lease. */
+const ASK_AGAIN_MS = 1000;
 
 export interface UpgradeOptions extends SharedOptions {
   /** The lane whose nodes the command was given. */
   home: string;
+  /** `--adopt-nodes`: the listed nodes are all nodes of `home`, and these are its settings. */
+  adoption?: ChosenSettings | undefined;
   /** The other lanes. It is asked again at the end, because a lane may be added meanwhile. */
   otherLanes(): Promise<string[]>;
   /** The command that goes on after a break. */
@@ -122,75 +133,83 @@ function lanesOptions(options: UpgradeOptions, names: readonly string[]): EveryL
     wanted: () => true,
     // A lane that cannot be raised must not keep older processes in the whole cluster.
     leavesLanes: true,
-    change: { plan: async (found) => planLane(found), make: (found) => raiseLane(found, options) },
+    change: { plan: async (found) => planLane(found, options), make: (found) => raiseLane(found, options) },
   };
 }
 
 /** Null: the lane needs nothing. */
-function planLane(found: FoundLane): LanePlan | null {
+function planLane(found: FoundLane, options: UpgradeOptions): LanePlan | null {
   if (hasNoMembers(found)) return null;
   const counting = countingViews(found);
-  const isRaised = counting.every(({ level }) => level === FORMAT_LEVEL);
-  const noted = counting.filter(({ config }) => parseConfiguration(config)?.settings.level === FORMAT_LEVEL);
-  if (isRaised && (noted.length >= quorumOf(found.members.length) || !isLed(found))) return null;
-  if (isRaised) return { text: `the lane's leader records level ${FORMAT_LEVEL}` };
-  return { text: `format level ${levelBefore(counting)} → ${FORMAT_LEVEL}` };
+  const text = `format level ${levelBefore(counting)} → ${FORMAT_LEVEL}`;
+  if (found.configuration === null) {
+    const { members } = targetOf(found, options).configuration;
+    return { text: `${text}, with the members ${members.map(({ id }) => id).join(', ')}` };
+  }
+  return isRecorded(found) && counting.every(({ level }) => level === FORMAT_LEVEL) ? null : { text };
 }
 
-/** The lowest level of a record: an interrupted upgrade has raised some of them already. */
+/** Each lane has its own members and settings, so an adoption covers only the lane that the command was given. */
+function targetOf(found: FoundLane, { home, adoption }: UpgradeOptions): Omit<LaneMembers, 'nodes'> {
+  if (found.configuration !== null) return { configuration: found.configuration, isAdoption: false };
+  return { configuration: adoptedConfiguration(found, found.lane === home ? adoption : undefined), isAdoption: true };
+}
+
+/** Whether the newest configuration has the level, and a quorum of the members has recorded the level. */
+function isRecorded(found: FoundLane): boolean {
+  const recorded = votingViews(found).filter(({ config }) => agreedLevelOf([{ config }]) === FORMAT_LEVEL);
+  return found.configuration?.settings.level === FORMAT_LEVEL && recorded.length >= quorumOf(found.members.length);
+}
+
+/** An interrupted upgrade has raised some records already, and the configuration comes last. */
 function levelBefore(views: readonly NodeView[]): number {
-  return Math.min(...views.map(({ level = 1 }) => level));
+  return Math.min(...views.map((view) => Math.min(view.level ?? 1, agreedLevelOf([view]))));
 }
 
-/** The members that count. Throws unless they are a quorum of a known configuration. */
-function countingViews(found: FoundLane): NodeView[] {
-  const { configuration, members } = found;
-  const views = memberViews(found);
-  refuseNewerNodes(views, members.length);
-  const counting = views.filter(
+function votingViews(found: FoundLane): NodeView[] {
+  const { configuration } = found;
+  return memberViews(found).filter(
     ({ admission, node, incarnation }) =>
       admission === 'admitted' && (configuration === null || incarnationNamed(configuration, node) === incarnation),
   );
-  const quorum = configuration === null ? quorumOf(members.length) : quorumFor(configuration);
-  if (counting.length < quorum)
-    throw new SeqError({
-      code: 'NO_QUORUM',
-      message:
-        `only ${counting.length} of ${members.length} nodes are reachable ` + `and admitted, but ${quorum} are needed`,
-      why: 'older releases are locked out only when a quorum of the nodes has the new format level',
-      changed: 'nothing',
-      next: [seq('status')],
-      retryable: true,
-    });
-  if (configuration !== null) return counting;
+}
+
+/** The members that count. Throws unless they are a quorum. */
+function countingViews(found: FoundLane): NodeView[] {
+  const { members } = found;
+  refuseNewerNodes(memberViews(found), members.length);
+  const counting = votingViews(found);
+  const quorum = quorumOf(members.length);
+  if (counting.length >= quorum) return counting;
   throw new SeqError({
-    code: 'EXPECTATION',
-    message: 'the nodes have no membership record yet, because the first release of seq created this cluster',
-    why: 'the format level is kept in the membership record, which the first release did not write',
+    code: 'NO_QUORUM',
+    message: `only ${counting.length} of ${members.length} nodes are reachable and admitted, but ${quorum} are needed`,
+    why: 'older releases are locked out only when a quorum of the nodes has the new format level',
     changed: 'nothing',
-    next: [advice('start one sequencer with the list of all nodes and --adopt-nodes'), seq('status')],
+    next: [seq('status')],
+    retryable: true,
   });
 }
 
-/** Whether one owner holds the lock on a quorum. */
-function isLed(found: FoundLane): boolean {
-  const owners = memberViews(found).flatMap(({ lock }) => lock?.owner ?? []);
-  return owners.some((owner) => owners.filter((one) => one === owner).length >= quorumOf(found.members.length));
+function leaderIn({ members }: FoundLane): { id: string; epoch: number } | null {
+  return leaderOf({ replies: members.map(({ reply }) => reply) }, quorumOf(members.length));
 }
 
 async function raiseLane(found: FoundLane, options: UpgradeOptions): Promise<{ warnings: string[] }> {
   // The operator took time to confirm, and an older sequencer may have been started since.
   refuseOlder(releasesOf(memberViews(found)));
   // The leader records nothing during an admission, and raised records cannot be taken back.
-  if (isLed(found) && found.configuration?.settings.level !== FORMAT_LEVEL)
+  if (leaderIn(found) !== null && found.configuration?.settings.level !== FORMAT_LEVEL)
     requireNoAdmission(memberViews(found).map(({ node, admission }) => ({ id: node, admission })));
+  const before = `format level ${levelBefore(countingViews(found))}`;
+  // An adoption that has become impossible is refused before any record is raised.
+  targetOf(found, options);
   const nodes = await openFound(options, found);
   try {
     const warnings = await raiseRecords(nodes, options);
-    const before = `format level ${levelBefore(countingViews(found))}`;
     const change = { what: 'cluster upgrade', before, after: `format level ${FORMAT_LEVEL}` };
     const unrecorded = await auditChange({ ...options, nodes }, { ...change, outcome: 'raised' });
-    if (isLed(found)) await askLeader(nodes, found, options);
+    await awaitRecorded(found.lane, nodes, options);
     return { warnings: warnings.length > 0 ? warnings : unrecorded };
   } finally {
     await Promise.all(nodes.map((node) => node.close()));
@@ -222,32 +241,34 @@ async function raiseRecords(nodes: NodePort[], { limitMs, clock, changing, again
   });
 }
 
-async function askLeader(nodes: NodePort[], found: FoundLane, options: UpgradeOptions): Promise<void> {
-  try {
-    await changeMembers({
-      ...options,
-      nodes,
-      expectedCluster: found.cluster,
-      confirm: async () => undefined,
-      step: () => undefined,
-      wanted: { kind: 'set', settings: { level: FORMAT_LEVEL } },
-    });
-  } catch (error) {
-    if (!(error instanceof SeqError)) throw error;
-    // The leader has just stopped. Its successor finds the raised records.
-    if (error.code === 'NO_LEADER') return;
-    const { code, exit, message, why } = error;
-    throw new SeqError({
-      code,
-      exit,
-      why,
-      changed: 'some',
-      retryable: true,
-      cause: error,
-      message: `older releases are locked out, but the leader has not recorded the new format level: ${message}`,
-      next: [seq('status'), options.again],
-    });
-  }
+/** A leader may appear or stop at any moment, so each round decides anew who records the level. */
+async function awaitRecorded(lane: string, nodes: NodePort[], options: UpgradeOptions): Promise<void> {
+  const asker = new LeaderAsker({ ...options, nodes });
+  const request = { kind: 'set', to: '', plan: JSON.stringify({ settings: { level: FORMAT_LEVEL } }) } as const;
+  const pace = { everyMs: POLL_MS, endAt: options.clock.now() + options.timeoutMs };
+  let obstacle = '';
+  const isDone = await poll(options, pace, async () => {
+    const found = await findLane(options, lane);
+    if (isRecorded(found)) return true;
+    const leader = leaderIn(found);
+    if (leader === null) {
+      obstacle = await recordLevel({ nodes, ...targetOf(found, options) }, options);
+      return obstacle === '' || undefined;
+    }
+    obstacle = (await asker.readRefusal()) || `${leader.id} holds the leader lock, and has not recorded it`;
+    if (leader.epoch !== asker.asked.epoch || asker.sinceAskedMs > ASK_AGAIN_MS)
+      await asker.ask(leader, request, ASK_AGAIN_MS);
+    return undefined;
+  });
+  if (isDone) return;
+  throw new SeqError({
+    code: 'PARTIAL',
+    message: `older releases are locked out, but the new format level is not recorded yet: ${obstacle}`,
+    why: 'the level is recorded under the leader lock, on a quorum of the nodes',
+    changed: 'some',
+    next: [seq('status'), options.again],
+    retryable: true,
+  });
 }
 
 function refuseOlder(sequencers: readonly SequencerRelease[]): void {
