@@ -113,7 +113,8 @@ describe.each([NO_CONFIGURATION, 1, 2, 3, 4])('from level %d', (level) => {
     for (let dieAt = 1, outcome = 'killed'; outcome === 'killed'; dieAt++) {
       const site = new Site();
       const first = site.start('a');
-      const receipt = await site.submit('before');
+      const { receipt } = (await site.submit('before')) as { receipt: { height: number; index: number } };
+      const position = { height: receipt.height, index: receipt.index };
       await site.settle(first.sequencer.stop('STOPPED', 'the test stops it'));
       site.lowerTo(level);
 
@@ -125,7 +126,7 @@ describe.each([NO_CONFIGURATION, 1, 2, 3, 4])('from level %d', (level) => {
       expect(site.records, `call ${dieAt}`).toBe(records);
 
       site.start('a', first.store);
-      expect(await site.submit('before'), `call ${dieAt}`).toMatchObject({ ...receipt, duplicate: true });
+      expect(await site.submit('before'), `call ${dieAt}`).toMatchObject({ receipt: position, duplicate: true });
       expect(await site.submit('after'), `call ${dieAt}`).toMatchObject({ outcome: 'committed' });
       await site.until(() => site.migrated.length === 3, 5000, `all nodes to be migrated after call ${dieAt}`);
     }
