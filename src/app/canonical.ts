@@ -1,6 +1,6 @@
 // The digest of a state: a hash of its JSON text with the keys of each object sorted. History keeps these digests, so
-// that text can never change. Release 0.3.0 made it with JSON.stringify and a replacer that copied every object, which
-// took five times as long as plain JSON. This file writes the same bytes straight into the hash.
+// that text can never change. It is the text of JSON.stringify with a replacer that sorts keys. Such a replacer copies
+// every object and takes five times as long as plain JSON, so this file writes the same bytes straight into the hash.
 import { createHash } from 'node:crypto';
 
 const BUFFER_BYTES = 64 * 1024;

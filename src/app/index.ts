@@ -30,7 +30,7 @@ export function serve<State extends object, Saved = State>(app: Application<Stat
 
 /**
  * Keeps this sequencer from leading the lane, or any lane, until `setAvailable`. `seq status` shows the reason. Blocks
- * and queries keep coming. Under a release before 0.5.0, this does nothing.
+ * and queries keep coming.
  */
 export function setUnavailable(reason: string, lane?: string): void {
   reportAvailability({ type: 'unavailable', lane, reason: String(reason) });

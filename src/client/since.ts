@@ -1,4 +1,4 @@
-// The client searches for `since` itself, with a route that every release serves, so no sequencer can ignore the time.
+// The client searches for `since` itself, by reading blocks, so no sequencer can ignore the time.
 import { isDate } from 'node:util/types';
 import { SeqError } from '../core/errors/errors.js';
 import type { SequencerError } from '../core/net/http-answer.js';

@@ -19,8 +19,8 @@ export default class HistoryCommand extends SeqCommand<'history'> {
     'Each row is a term, the time in which one sequencer led under one epoch. HEIGHTS are the blocks ' +
     'that it produced, and GAP is the time between the previous block and its first one. Leaders ' +
     'record their terms on the nodes and in their stores. The newest 256 terms are kept for the ' +
-    'default lane, and the newest 48 for a named lane. Terms without a record, such as those of ' +
-    'releases before 0.4.0, are inferred from the blocks on the nodes and, over HTTP, in the stores. ' +
+    'default lane, and the newest 48 for a named lane. Terms without a record ' +
+    'are inferred from the blocks on the nodes and, over HTTP, in the stores. ' +
     'In such a row, ? means unknown, and ≤ and ≥ mark bounds. --lanes shows the newest terms and ' +
     'changes of many lanes.\n' +
     'With --since or --until, the table is a timeline of terms, nodes that were lost or re-admitted, findings ' +

@@ -248,7 +248,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
     return lanes.result(await lanes.read(listing, work));
   }
 
-  /** `mergingFormats`: those in which routine lanes share a row. A released `plain` keeps a row for each lane. */
+  /** `mergingFormats`: those in which routine lanes share a row. By default, `plain` has a row for each lane. */
   protected async openLanes(pattern: string, mergingFormats: readonly OutputFormat[] = ['table']): Promise<EachLane> {
     const fleet = await this.fleet(pattern, { withUnlisted: true });
     const mergesRoutine = mergingFormats.includes(await this.format()) && !this.given['quiet'] && !this.given['fields'];

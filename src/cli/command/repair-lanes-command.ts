@@ -21,7 +21,7 @@ export const REPAIR_EACH_LANE_FLAG = lanesFlagExcluding('choose-block', 'expect-
 export abstract class RepairLanesCommand<K extends Kind> extends RepairCommand<K> {
   protected planLanes(pattern: string, flags: RepairFlags): Promise<KindedResult> {
     const command = givenCommand('repair:apply', this.argv);
-    // Released scripts read a row for each lane from `plain`.
+    // Scripts read a row for each lane from `plain`.
     return this.runInLanes(pattern, flags, { ...this.eachLaneRequest({ 'dry-run': true }), command }, ['table']);
   }
 

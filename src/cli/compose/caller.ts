@@ -43,7 +43,7 @@ export function callerFiles(sources: Sources, warn: (text: string) => void): Cal
   const names = Object.keys(CALLER_FLAGS) as (keyof CallerFiles)[];
   for (const text of checkSettings(sources, names)) warn(text);
   const { flags, env } = sources;
-  // Releases ignore the variable here, so honouring it would send a script's items to another lane.
+  // A script may have set the variable for other commands, so honouring it could send its items to another lane.
   if (Array.isArray(flags['http']) && flags['lane'] === undefined && env['SEQ_LANE'])
     warn('SEQ_LANE is ignored with --http; pass --lane to select or check the lane');
   return Object.fromEntries(names.map((name) => [name, setting(sources, name).value])) as CallerFiles;

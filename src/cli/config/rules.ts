@@ -26,7 +26,7 @@ export function checkSettings(sources: Sources, used: readonly SettingName[]): s
   return [...violations.map(({ rule, text }) => `${text}; --${rule.setting} is ignored`), ...lowValues(sources, used)];
 }
 
-/** Releases have accepted these from a variable, although the flag refuses them. */
+/** Warns of values that a variable may have, although the flag refuses them. */
 export function lowValues(sources: Sources, used: readonly SettingName[]): string[] {
   return used.flatMap((name) => {
     const { flagMin } = declarationOf(name);

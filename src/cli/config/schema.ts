@@ -55,7 +55,7 @@ const context = z.strictObject({
   sequencers: z.optional(z.array(z.url())),
   settings: z.optional(settings),
 });
-/** A file without `version` is of this one. It is never written, because the releases 0.1.0 refuse the key. */
+/** A file without `version` has this version, so the key is never written. */
 const VERSION = 1;
 const file = z.strictObject({
   version: z.optional(z.literal(VERSION)),

@@ -12,7 +12,7 @@ export interface Column {
   /** Name for --fields and csv. The heading is this name in upper case, unless `label` is given. */
   key: string;
   label?: string;
-  /** The heading in a table for people. `plain` keeps the released one. */
+  /** The heading in a table for people. `plain` ignores it, because scripts read its headings. */
   terminalLabel?: string;
   /** Shown in `-o wide`, plain and csv, but not in a table. */
   wide?: boolean;
@@ -28,7 +28,7 @@ export interface Table {
   isRoutine?: boolean;
   /** The same table with one row less, for a summary that is too long for the terminal. */
   shorter?: () => Table;
-  /** `plain` leaves it out, because scripts read the tables that a release printed. */
+  /** `plain` leaves it out, because scripts rely on a fixed set of tables. */
   audience?: 'people';
   title?: string;
   columns: Column[];
@@ -59,7 +59,7 @@ export interface ListedFinding {
   audience?: 'people' | 'programs';
 }
 
-/** A terminal shows `forPeople` instead, or nothing if that is null. `plain` and csv keep the released name. */
+/** A terminal shows `forPeople` instead, or nothing if that is null. `plain` and csv keep the name for scripts. */
 export type Fact = [name: string, value: Cell, forPeople?: [name: string, value: Cell] | null];
 
 /** What a result has besides its data. */
@@ -68,7 +68,7 @@ export interface Display {
   verdict?: Omit<Assessment, 'next'>;
   /** What a terminal shows as the reason. If they need several lines, the first clause stands alone. */
   reasonClauses?: readonly string[];
-  /** `plain` prints the verdict below the facts, because a release printed the facts first. */
+  /** `plain` prints the verdict below the facts, because scripts expect the facts first. */
   isVerdictAfterFacts?: boolean;
   findings?: ListedFinding[];
   /** What a person sees in place of the verdict that programs get. */

@@ -38,7 +38,7 @@ export function omittedSettings(
   });
 }
 
-/** A service with half of its TLS settings is never printed. Neither is a group without lanes, as in every release. */
+/** A service with half of its TLS settings is never printed. Neither is a group without lanes. */
 const REFUSED_IN_SERVICE: readonly SettingName[] = ['http-client-ca', 'http-key', 'http-cert', 'group'];
 
 /**

@@ -27,7 +27,7 @@ export interface ChildCommand {
 /** The part of a record that is known before the store is opened. */
 export interface StartDescription {
   settings: GivenSettings;
-  /** Where the settings and the context came from, such as `flag`. A record of release 0.7.0 has none. */
+  /** Where the settings and the context came from, such as `flag`. A stored record may lack it. */
   origins?: Readonly<Record<string, string>> | undefined;
   /** Each `passwordCommand` is replaced by its key in `passwordCommandsOf`, because a command may hold the password. */
   cluster: ClusterSettings;

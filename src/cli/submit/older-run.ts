@@ -1,6 +1,6 @@
-// Releases before 0.8.0 did not record what they had sent, so their resume state does not show whether the lines after
-// the last receipt are committed. Scripts resume a finished job whenever its input has grown, and must keep working
-// however old its keys are. An interrupted job must not have its lines committed twice.
+// A resume state without a record of what was sent does not show whether the lines after the last receipt are
+// committed. Scripts resume a finished job whenever its input has grown, and must keep working however old its keys
+// are. An interrupted job must not have its lines committed twice.
 import { searchKey, type KeySearchOptions } from '../../core/sequencer-api/key-search.js';
 import { isRecorded, type Attempt } from '../../core/submit/attempts.js';
 import { readSource, type SourceIdentity } from '../../core/submit/source.js';

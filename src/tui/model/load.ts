@@ -7,7 +7,7 @@ export interface LoadSample extends Pick<
 > {
   /** The least free space on the disk of any running sequencer. */
   freeBytes: number | null;
-  /** The lanes that the figures leave out, because they have no leader or one of an older release. */
+  /** The lanes that the figures leave out, because no leader reports their load. */
   unknownLanes: number;
 }
 

@@ -51,7 +51,7 @@ export function plannedLanesResult(
   }));
   const { next = [] } = result;
   const others = next.filter(({ kind }) => kind !== 'given');
-  // Released scripts expect the command for the one damaged lane.
+  // Scripts expect the command for the one damaged lane.
   const isCovered = planned.length === 1 && others.length < next.length;
   return {
     ...result,

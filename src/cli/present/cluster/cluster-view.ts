@@ -84,7 +84,7 @@ function briefNodeTable(nodes: readonly NodeRow[], view: ClusterView): Table {
       ...rows[at],
       // The state EMPTY explains itself. The word `restarted` also covers replication, so the finding gives the cause.
       ...((state === 'EMPTY' || admission === 'restarted') && { admitted: 'no' }),
-      // Such a server runs. Programs still get the released state DOWN.
+      // Such a server runs. Programs get the state DOWN.
       ...(state === 'DOWN' && error?.atClientLimit && { state: 'REFUSED' }),
     })),
   };

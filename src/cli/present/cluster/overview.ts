@@ -88,7 +88,7 @@ export function fleetDetails(
   };
 }
 
-/** The released form, in which `lanes` is a number. */
+/** The form of the JSON output, in which `lanes` is a number. */
 function withLaneCounts<Found extends { lane: string | null; lanes: readonly string[] }>(
   all: readonly Found[],
 ): (Omit<Found, 'lane' | 'lanes'> & { name: string; lanes: number })[] {
