@@ -158,6 +158,8 @@ describe('command lines', () => {
     expect(
       [...quoted, ...blocks]
         .filter((line) => /(^|[$|] ?)seq [a-z]/.test(line))
+        // The changelog also tells of commands that have been removed.
+        .filter((line) => file !== 'CHANGELOG.md' || !/^seq (store downgrade|completion ids)\b/.test(line))
         .flatMap((line) => mentionProblems(line).map((problem) => `${problem} (${line})`)),
     ).toEqual([]);
   });
