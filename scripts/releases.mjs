@@ -7,14 +7,14 @@ import { root } from './paths.mjs';
 
 export const FIRST = '6f991fa';
 export const SECOND = '39b4285';
-export const THIRD = 'c399fe75';
+const THIRD = 'c399fe75';
 export const FOURTH = 'a1badc78';
 export const FIFTH = 'b4dcdb47';
-export const SIXTH = '313d3c07';
-export const SEVENTH = '2cca595c';
-export const EIGHTH = 'bec69701';
+const SIXTH = '313d3c07';
+const SEVENTH = '2cca595c';
+const EIGHTH = 'bec69701';
 export const NINTH = '2ba016ed';
-export const TENTH = '5eda3815';
+const TENTH = '5eda3815';
 /** Oldest first. A new release is added here, and then recorded: `node scripts/record-release.mjs COMMIT`. */
 export const RELEASES = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH, TENTH];
 /** The only release that tests and benches build and run. Of the others, they use the recorded data. */

@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RELEASES } from '../../scripts/releases.mjs';
 import { root } from '../support/spawn-seq.js';
 import { APPLICATIONS, itemsRead, PRINT_FENCE } from './application.js';
-import { blocksOf, chainOf, hasData, placesOf, readData, receiptsOf, unpack, type ApplicationData } from './data.js';
-import { restoreNodes } from './node-dump.js';
+import { blocksOf, chainOf, hasData, placesOf, readData, receiptsOf, type ApplicationData } from './data.js';
+import { expectVerified, migrateCluster, restoreCluster } from './recorded-cluster.js';
 import { answerOf, ndjson, PATIENT, routesOf, Stage } from './stage.js';
 
 const recorded = RELEASES.flatMap((commit) =>
@@ -20,10 +20,7 @@ describe.each(recorded)('$name of $commit', ({ commit, name }) => {
 
   beforeAll(async () => {
     stage = await Stage.open();
-    await unpack(commit, name, stage.home, [
-      [data.home, stage.home],
-      ...(await restoreNodes(data.nodes, stage.servers)),
-    ]);
+    await restoreCluster(stage, commit, name, data);
   });
   afterAll(() => stage.close());
 
@@ -38,6 +35,7 @@ describe.each(recorded)('$name of $commit', ({ commit, name }) => {
   });
 
   test('a sequencer on the store → the same roster, state, blocks, receipts and cursors', async () => {
+    await migrateCluster(stage, commit, data);
     const { address, stop } = await stage.start(root, 'seq-a', data.flags);
     await answerOf(`${address}/readyz`);
     const { stores } = JSON.parse(await seq('store', 'forget', '--dry-run', '-o', 'json')).data;
@@ -57,6 +55,10 @@ describe.each(recorded)('$name of $commit', ({ commit, name }) => {
     const fence = await stage.succeed(root, PRINT_FENCE);
     expect(BigInt(fence)).toBeGreaterThan(BigInt(data.fence));
     expect(await stop()).toBe(0);
+    await expectVerified(
+      stage,
+      data.lanes.map((lane) => lane.name),
+    );
     await seq('backup', 'create', 'backup', '--store', 'store');
     await seq('backup', 'verify', 'backup');
   });

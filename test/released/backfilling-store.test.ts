@@ -8,8 +8,8 @@ import { statusAt } from '../support/states/backfill.js';
 import { eventually } from '../support/patience.js';
 import { root } from '../support/spawn-seq.js';
 import { BACKFILLING_STORE, HELD_AT, JOINER, SOURCE, storeOf } from './backfilling-store.js';
-import { blocksOf, hasData, placesOf, readData, receiptsOf, unpack, type BackfillingStoreData } from './data.js';
-import { restoreNodes } from './node-dump.js';
+import { blocksOf, hasData, placesOf, readData, receiptsOf, type BackfillingStoreData } from './data.js';
+import { expectVerified, restoreCluster } from './recorded-cluster.js';
 import { routesOf, Stage } from './stage.js';
 
 describe.each(RELEASES.filter((commit) => hasData(commit, BACKFILLING_STORE)))('the stores of %s', (commit) => {
@@ -19,10 +19,7 @@ describe.each(RELEASES.filter((commit) => hasData(commit, BACKFILLING_STORE)))('
 
   beforeEach(async () => {
     stage = await Stage.open();
-    await unpack(commit, BACKFILLING_STORE, stage.home, [
-      [data.home, stage.home],
-      ...(await restoreNodes(data.nodes, stage.servers)),
-    ]);
+    await restoreCluster(stage, commit, BACKFILLING_STORE, data);
   });
   afterEach(() => stage.close());
 
@@ -63,6 +60,9 @@ describe.each(RELEASES.filter((commit) => hasData(commit, BACKFILLING_STORE)))('
     await start(SOURCE);
     await eventually(async () => expect(await statusAt({ url: address })).toMatchObject({ firstHeight: 1 }));
     expect(await blocksOf(routes, data.blocks.length)).toMatchObject(data.blocks);
+    const [fresh] = await receiptsOf(routes, { key: 'new', body: 'a new item' });
+    expect(fresh!.height).toBeGreaterThan(data.blocks.length);
+    await expectVerified(stage, ['']);
     expect(JSON.stringify(lines())).not.toContain('STORE_DAMAGED');
   });
 });

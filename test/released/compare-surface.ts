@@ -1,7 +1,7 @@
 // A program written against 0.9.0 keeps working: today's program has every fact that was recorded of that release.
 // When this fails, put the name back, or list the removal in removed.ts. A recording is never edited.
 import { expect, test } from 'vitest';
-import { TENTH } from '../../scripts/releases.mjs';
+import { PREVIOUS } from '../../scripts/releases.mjs';
 import { root } from '../support/spawn-seq.js';
 import { REMOVED } from './removed.js';
 import { lost, recordedSurface, type Surface } from './surface.js';
@@ -26,7 +26,7 @@ const isLive = (subject: string): boolean => /^(one lane|fleet|application): /.t
 /** Defines the test of one part of the surface. */
 export function compareWithRelease(part: 'declared' | 'live', surfaceOf: (program: string) => Promise<Surface>): void {
   test(`the ${part} surface of 0.9.0 → only the listed names are removed`, { timeout: 450_000 }, async () => {
-    const released = Object.entries(recordedSurface(TENTH)).filter(
+    const released = Object.entries(recordedSurface(PREVIOUS)).filter(
       ([subject]) => isLive(subject) === (part === 'live'),
     );
     expect(released.length).toBeGreaterThan(30);

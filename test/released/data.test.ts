@@ -5,12 +5,12 @@ import { createHash } from 'node:crypto';
 import { appendFileSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { FIFTH, FIRST, RELEASES } from '../../scripts/releases.mjs';
+import { FIFTH, RELEASES } from '../../scripts/releases.mjs';
 import { freePorts } from '../../src/lab/free-port.js';
 import { root } from '../support/spawn-seq.js';
 import { blocksOf, chainOf, CLUSTERS, hasData, placesOf, readData, receiptsOf, unpack } from './data.js';
 import type { ClusterData, ConfigData, LabData } from './data.js';
-import { restoreNodes } from './node-dump.js';
+import { expectVerified, migrateCluster, restoreCluster } from './recorded-cluster.js';
 import { ndjson, onStage, PATIENT, routesOf, Stage } from './stage.js';
 
 const recorded = RELEASES.flatMap((commit) =>
@@ -36,10 +36,7 @@ describe.each(recorded)('$name of $commit', ({ commit, name }) => {
 
   beforeAll(async () => {
     stage = await Stage.open();
-    await unpack(commit, name, stage.home, [
-      [data.home, stage.home],
-      ...(await restoreNodes(data.nodes, stage.servers)),
-    ]);
+    await restoreCluster(stage, commit, name, data);
     moveResumeState(stage.home);
   });
   afterAll(() => stage.close());
@@ -70,8 +67,8 @@ describe.each(recorded)('$name of $commit', ({ commit, name }) => {
 
   // The second start finds whatever the first one made of the store and the nodes.
   test.each([1, 2])('start %i of a sequencer → the same blocks and receipts, and the chain goes on', async (start) => {
-    const adoption = commit === FIRST && start === 1 ? ['--adopt-nodes'] : [];
-    const sequencer = await stage.start(root, 'seq-a', [...data.flags, ...adoption]);
+    if (start === 1) await migrateCluster(stage, commit, data, name === 'fleet' ? [] : firstLane);
+    const sequencer = await stage.start(root, 'seq-a', data.flags);
     onTestFinished(async () => void (await sequencer.stop()));
     for (const { route, blocks, submissions } of data.lanes) {
       const routes = routesOf(sequencer.address, route);
@@ -86,6 +83,12 @@ describe.each(recorded)('$name of $commit', ({ commit, name }) => {
     expect(resumed.data).toMatchObject({ resumed: 2 + start, sequenced: 1, duplicates: 0 });
     expect(await sequencer.stop()).toBe(0);
   });
+
+  test('the nodes after those starts → every lane verifies', () =>
+    expectVerified(
+      stage,
+      data.lanes.map((lane) => lane.name),
+    ));
 
   test('a command reads the store after those starts → the same blocks', expectChainInStore);
 });
@@ -129,6 +132,7 @@ test.each(RELEASES)('a lab that %s kept → it comes up with its chain, which go
       const more = JSON.parse(await stage.succeed(root, ['submit', 'more.txt', '-c', 'lab', '-o', 'json', ...PATIENT]));
       expect(more.data).toMatchObject({ items: 2, sequenced: 2 });
       expect(Number(more.data.first.height)).toBeGreaterThan(data.blocks.length);
+      await stage.succeed(root, ['stream', 'verify', '-c', 'lab', ...PATIENT]);
     } finally {
       await stage.run(root, ['lab', 'down']);
     }

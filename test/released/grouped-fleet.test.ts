@@ -4,18 +4,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { NINTH, RELEASES } from '../../scripts/releases.mjs';
 import { eventually } from '../support/patience.js';
 import { root } from '../support/spawn-seq.js';
-import {
-  blocksOf,
-  hasData,
-  placesOf,
-  readData,
-  receiptsOf,
-  unpack,
-  type Block,
-  type GroupedFleetData,
-} from './data.js';
+import { blocksOf, hasData, placesOf, readData, receiptsOf, type Block, type GroupedFleetData } from './data.js';
 import { CORDONED, GROUPED_FLEET, readGroups } from './grouped-fleet.js';
-import { restoreNodes } from './node-dump.js';
+import { expectVerified, restoreCluster } from './recorded-cluster.js';
 import { PATIENT, routesOf, Stage } from './stage.js';
 
 /** In the recording of 0.8.0, one store of the new group has 0 (unknown) as the epoch of a block from before the move. */
@@ -35,10 +26,7 @@ describe.each(RELEASES.filter((commit) => hasData(commit, GROUPED_FLEET)))('the 
 
   beforeAll(async () => {
     stage = await Stage.open();
-    await unpack(commit, GROUPED_FLEET, stage.home, [
-      [data.home, stage.home],
-      ...(await restoreNodes(data.nodes, stage.servers)),
-    ]);
+    await restoreCluster(stage, commit, GROUPED_FLEET, data);
     sequencers = await Promise.all(Object.entries(data.flags).map(([id, flags]) => stage.start(root, id, flags)));
   });
   afterAll(() => stage.close());
@@ -60,6 +48,10 @@ describe.each(RELEASES.filter((commit) => hasData(commit, GROUPED_FLEET)))('the 
     const [fresh] = await receiptsOf(routesOf(sequencers[0]!.address, 'moved'), { key: 'new', body: 'a new item' });
     expect(fresh!.height).toBeGreaterThan(data.lanes.find(({ name }) => name === 'moved')!.blocks.length);
     expect(['seq-c', 'seq-d']).toContain((await statusOf('moved')).leader.id);
+    await expectVerified(
+      stage,
+      data.lanes.map(({ name }) => name),
+    );
   });
 
   test('the cordon → still in force', () =>

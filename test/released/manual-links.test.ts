@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease, TENTH } from '../../scripts/releases.mjs';
+import { builtRelease, PREVIOUS } from '../../scripts/releases.mjs';
 import { headingAnchor, linkExists } from '../support/manual/manual-links.js';
 import { environment, newHome, root } from '../support/spawn-seq.js';
 
@@ -36,7 +36,7 @@ function isBroken(link: string): boolean {
 }
 
 test.each(['0.9.0', 'this build'])('manual: the links of %s → all exist', { timeout: 600_000 }, (release) => {
-  const program = release === '0.9.0' ? builtRelease(TENTH) : root;
+  const program = release === '0.9.0' ? builtRelease(PREVIOUS) : root;
   const links = new Set([
     ...linksInFiles(join(program, 'dist')),
     ...linksInFiles(join(program, 'schemas')),

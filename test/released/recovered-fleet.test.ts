@@ -3,8 +3,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RELEASES } from '../../scripts/releases.mjs';
 import { root } from '../support/spawn-seq.js';
-import { blocksOf, hasData, placesOf, readData, receiptsOf, unpack, type RecoveredFleetData } from './data.js';
-import { restoreNodes } from './node-dump.js';
+import { blocksOf, hasData, placesOf, readData, receiptsOf, type RecoveredFleetData } from './data.js';
+import { expectVerified, migrateCluster, restoreCluster } from './recorded-cluster.js';
 import { readTimeline, RECOVERED_FLEET } from './recovered-fleet.js';
 import { answerOf, ndjson, PATIENT, routesOf, Stage } from './stage.js';
 
@@ -14,10 +14,7 @@ describe.each(RELEASES.filter((commit) => hasData(commit, RECOVERED_FLEET)))('th
 
   beforeAll(async () => {
     stage = await Stage.open();
-    await unpack(commit, RECOVERED_FLEET, stage.home, [
-      [data.home, stage.home],
-      ...(await restoreNodes(data.nodes, stage.servers)),
-    ]);
+    await restoreCluster(stage, commit, RECOVERED_FLEET, data);
   });
   afterAll(() => stage.close());
 
@@ -42,6 +39,7 @@ describe.each(RELEASES.filter((commit) => hasData(commit, RECOVERED_FLEET)))('th
   });
 
   test('a sequencer on the store → the same generation, blocks and receipts, and the names stay taken', async () => {
+    await migrateCluster(stage, commit, data);
     const { address, stop } = await stage.start(root, 'seq-a', data.flags);
     const routes = routesOf(address, 'open');
     const [fresh] = await receiptsOf(routes, { key: 'new', body: 'a new item' });
@@ -54,5 +52,6 @@ describe.each(RELEASES.filter((commit) => hasData(commit, RECOVERED_FLEET)))('th
       expect(JSON.parse(stdout).error).toMatchObject({ code: 'LANE_REMOVED' });
     }
     expect(await stop()).toBe(0);
+    await expectVerified(stage, ['open']);
   });
 });

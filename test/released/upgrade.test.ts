@@ -4,9 +4,9 @@
 import { expect, test } from 'vitest';
 import { builtRelease, FOURTH, PREVIOUS, SECOND } from '../../scripts/releases.mjs';
 import { root } from '../support/spawn-seq.js';
-import { blocksOf, placesOf, readData, receiptsOf, unpack, type ClusterData } from './data.js';
+import { blocksOf, placesOf, readData, receiptsOf, type ClusterData } from './data.js';
 import { KeyedLoad } from './keyed-load.js';
-import { restoreNodes } from './node-dump.js';
+import { recordedLevel, restoreCluster } from './recorded-cluster.js';
 import { answerOf, onStage, PATIENT, routesOf, type Stage } from './stage.js';
 
 /** The first one has the recorded store. */
@@ -50,8 +50,8 @@ test.each([
   onStage(async (stage) => {
     const previous = builtRelease(PREVIOUS);
     const data = readData<ClusterData>(row.commit, row.name);
-    const renamed = await restoreNodes(data.nodes, stage.servers);
-    await unpack(row.commit, row.name, stage.home, [[data.home, stage.home], ...renamed]);
+    expect(recordedLevel(data)).toBe(row.level);
+    await restoreCluster(stage, row.commit, row.name, data);
     const inLane = data.lanes[0]!.name === '' ? [] : ['--lane', data.lanes[0]!.name];
     const ask = async (program: string, ...args: string[]) =>
       JSON.parse(await stage.succeed(program, [...args, ...PATIENT, '-o', 'json'])).data;
@@ -82,6 +82,6 @@ test.each([
       expect(await blocksOf(routes, blocks.length)).toMatchObject(blocks);
       for (const one of submissions) expect(placesOf(await receiptsOf(routes, one))).toEqual(placesOf(one.receipts));
     }
-    await ask(previous, 'stream', 'verify', '--exit-code', ...inLane);
+    await ask(previous, 'stream', 'verify', ...inLane);
   }),
 );
