@@ -88,18 +88,17 @@ export class SequencerClient {
    * The lanes of all groups that match the pattern and that the token may read, in the order of their names. They are
    * fetched in pages.
    *
-   * Rejects with NO_PROGRESS or NO_SEQUENCER (gave up), NO_ROUTE (`removed` before 0.7.0), MALFORMED (no fleet),
-   * TOKEN_NEEDED, TOKEN_SCOPE, USAGE, INTERRUPTED.
+   * Rejects with NO_PROGRESS or NO_SEQUENCER (gave up), MALFORMED (no fleet), TOKEN_NEEDED, TOKEN_SCOPE, USAGE,
+   * INTERRUPTED.
    */
   async *lanes(pattern = '*', options?: ListLanesOptions): AsyncGenerator<ListedLane, void, undefined> {
-    const fits = patternOf(pattern);
+    patternOf(pattern);
     const removed = booleanOf(options, 'removed');
     let after: string | undefined;
     do {
       const query = { match: pattern, removed, after };
       const page = await this.#closable(options, (signal) => this.#registry.readPage(query, signal));
-      // Sequencers before 0.7.0 ignore the pattern and `after`.
-      yield* page.lanes.filter(({ lane }) => fits(lane) && lane > (after ?? ''));
+      yield* page.lanes;
       after = page.next;
     } while (after !== undefined);
   }
@@ -110,8 +109,8 @@ export class SequencerClient {
    * event's `cursor` under its `lane`, and pass them all as `cursors` at the next start. A lane that cannot be
    * delivered is a `problem` event, and the others continue. Every chain is verified as in `follow`.
    *
-   * Rejects with CHAIN_MISMATCH, BLOCK_UNREADABLE, NO_SEQUENCER (gave up), LANE_NOT_SERVED (no fleet), NO_ROUTE (before
-   * 0.7.0), WRONG_CLUSTER, TOKEN_NEEDED, TOKEN_SCOPE, USAGE.
+   * Rejects with CHAIN_MISMATCH, BLOCK_UNREADABLE, NO_SEQUENCER (gave up), LANE_NOT_SERVED (no fleet), WRONG_CLUSTER,
+   * TOKEN_NEEDED, TOKEN_SCOPE, USAGE.
    */
   followLanes(pattern: string, options?: FollowLanesOptions): AsyncGenerator<LaneEvent, void, undefined> {
     return followLanes(this.#feedSources, pattern, options);

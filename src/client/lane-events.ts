@@ -11,7 +11,7 @@ export interface FollowLanesOptions extends CallOptions {
   follow?: boolean;
   /** A process that sends nothing for this long is left for another one, ms. It sends every second. Default 10,000. */
   idleMs?: number;
-  /** Gets each notice once. Sequencers before release 0.8.0 send none. */
+  /** Gets each notice once. */
   onNotice?: (notice: LaneNotice) => void;
 }
 

@@ -262,6 +262,6 @@ function refusalError({ code, message, why, facts }: SequencerError): SeqError {
     message,
     why,
     changed: 'nothing',
-    next: code === 'NO_ROUTE' ? ['check the addresses, and that the sequencers run 0.7.0 or later'] : suggested,
+    next: suggested,
   });
 }

@@ -4,7 +4,7 @@ import { isErrorCode } from '../core/errors/error-codes.js';
 import { EXIT, SeqError, type ExitCode } from '../core/errors/errors.js';
 import { refusedOnTheWay } from '../core/net/http-answer.js';
 import type { RouteQuery } from '../core/format/http/routes.js';
-import { callRoute, type Reply, type RouteCall } from '../core/sequencer-api/call-route.js';
+import { callRoute, type Reply } from '../core/sequencer-api/call-route.js';
 import { hostOf, SequencerProbes } from '../core/sequencer-api/sequencer-probes.js';
 import { LANE_ADDRESS } from '../core/sequencer-api/sequencer-client.js';
 import type { RouteValue } from '../core/sequencer-api/sequencer-routes.js';
@@ -104,20 +104,11 @@ export class LaneRegistry {
       if (!probe.answered && probe.timedOut) return { outcome: 'not-sent', why: probe.why };
     }
     const request = { ...call, url, token, tls, gateway, timeoutMs: CALL_TIMEOUT_MS, connectMs: CONNECT_TIMEOUT_MS };
-    if (route === 'listLanes') return (await listAt({ ...request, agents })) as Reply<RouteValue<Route>>;
+    if (route === 'listLanes') return callRoute(route, { ...request, agents });
     const query = { ...call.query, cluster: this.sequencers.cluster } as RouteQuery<Route>;
     // The request has a connection of its own, so that "not sent" is certain.
     return callRoute(route, { ...request, query });
   }
-}
-
-/** A process before 0.7.0 ignores `removed`, and its list would pass for a complete one. */
-async function listAt(request: RouteCall<'listLanes'>): Promise<Reply<RouteValue<'listLanes'>>> {
-  const reply = await callRoute('listLanes', request);
-  if (reply.outcome !== 'accepted' || reply.value.page.next !== undefined || !request.query?.removed) return reply;
-  const why = 'it runs a release before 0.7.0';
-  const error = { code: 'NO_ROUTE', message: `${request.url} cannot list removed lanes`, why, facts: {} };
-  return { outcome: 'refused', error, why, response: reply.response };
 }
 
 function describeCall({ id }: { id?: string }): string {
@@ -156,10 +147,7 @@ function refusalError({ error, response }: Refusal, isInDoubt: boolean): SeqErro
     message,
     why,
     changed: isInDoubt ? 'unknown' : 'nothing',
-    next:
-      code === 'NO_ROUTE'
-        ? ['check `urls`, and upgrade the sequencers (addLane and removeLane need 0.5.0 or later)']
-        : suggested,
+    next: suggested,
   });
 }
 

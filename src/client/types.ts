@@ -83,13 +83,13 @@ export interface ItemReceipt {
   index: number;
   /** The epoch of the leader that answered: at least the one under which the item was written. */
   epoch: Epoch;
-  /** The fencing token of that leader, as decimal text. A sequencer of 0.1.0 gives none. */
+  /** The fencing token of that leader, as decimal text. */
   fence?: string;
   /** With `wait: 'result'`: the JSON value that the application gave for this item. */
   result?: unknown;
   /** In place of `result`: why it is not known. The item is in the chain all the same. */
   resultUnknown?: string;
-  /** Beside `resultUnknown`: the reason as a code, such as `RESULT_PENDING`. A sequencer before 0.3.0 gives none. */
+  /** Beside `resultUnknown`: the reason as a code, such as `RESULT_PENDING`. */
   resultCode?: string;
   /** Beside `resultUnknown`: submitting the key again later may bring the result. */
   askAgain?: true;

@@ -29,12 +29,10 @@ export function peerSnapshots(
         const { message, why } = reply.error;
         throw new PeerLacksLane({ code: 'SNAPSHOT_FAILED', message, why, changed: 'nothing', next: [] });
       }
-      return newestFirst(valueOf(reply) ?? []).slice(0, MOST_LISTED);
+      return newestFirst(valueOf(reply)).slice(0, MOST_LISTED);
     },
     async manifest(id) {
-      return (
-        valueOf(await callRoute('getManifest', { ...call, ...access, id, timeoutMs: MANIFEST_MS })) ?? Buffer.alloc(0)
-      );
+      return valueOf(await callRoute('getManifest', { ...call, ...access, id, timeoutMs: MANIFEST_MS }));
     },
     async *content(id) {
       const path = formatTarget('downloadSnapshot', { id });
@@ -52,10 +50,8 @@ export function peerSnapshots(
   };
 }
 
-/** Undefined: the route is unknown there, as it is in earlier releases. */
-function valueOf<Value>(reply: Reply<Value>): Value | undefined {
+function valueOf<Value>(reply: Reply<Value>): Value {
   if (reply.outcome === 'accepted') return reply.value;
   if (reply.outcome !== 'refused') throw new Error(reply.why);
-  if (reply.error.code === 'NO_ROUTE') return undefined;
   throw new Error(`${reply.error.message}: ${reply.error.why}`);
 }

@@ -68,15 +68,12 @@ async function takeAt(url: string, { access, signal }: SnapshotOrder): Promise<S
     return { ...who, snapshot, error: null };
   }
   const { code, why } = reply.outcome === 'refused' ? reply.error : { code: 'NO_SEQUENCER', why: reply.why };
-  const error =
-    code === 'NO_ROUTE' ? { code: 'NO_SNAPSHOTS', why: 'the sequencer runs an older release' } : { code, why };
-  return { ...who, snapshot: null, error: { ...error, changed: changeBy(reply) } };
+  return { ...who, snapshot: null, error: { code, why, changed: changeBy(reply) } };
 }
 
 function changeBy(failure: Reply<unknown>): SeqError['changed'] {
   if (failure.outcome !== 'refused') return failure.outcome === 'not-sent' ? 'nothing' : 'unknown';
   const { code, facts } = failure.error;
   if (code !== 'SNAPSHOT_FAILED') return 'nothing';
-  // Releases before 0.8.0 do not say whether the attempt has restarted the child.
   return facts['changed'] === 'nothing' || facts['changed'] === 'some' ? facts['changed'] : 'unknown';
 }

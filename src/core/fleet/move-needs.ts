@@ -74,9 +74,7 @@ export function moveWarnings(lane: Assignment, { processes, absent = [] }: MoveC
     ...blocking.map(({ reason }) => `the old group keeps running the lane, because ${reason}`),
     ...lost.map((reason) => `the move goes ahead although ${reason}`),
     ...(isDown && lost.length === 0 ? [`group ${lane.movingFrom.join(', ')} is not running, so ${check}`] : []),
-    ...(mayLose && unknown.length > 0
-      ? [`the settings of ${idsText(unknown)} are unknown (an older release), so ${check}`]
-      : []),
+    ...(mayLose && unknown.length > 0 ? [`the settings of ${idsText(unknown)} are unknown, so ${check}`] : []),
   ];
 }
 

@@ -16,8 +16,8 @@ export interface ClientRoute<Value = unknown> {
   decode(json: Json, body: Buffer): Value | undefined;
 }
 
-/** The reply of `/v1/status`. The first two releases have no `features`. */
-export type RemoteStatus = Omit<Received<'Status'>, 'features'> & { features?: string[] };
+/** The reply of `/v1/status`. */
+export type RemoteStatus = Omit<Received<'Status'>, 'features'>;
 
 interface LaneList {
   /** With `scope=cluster`, the lanes that have a group. */

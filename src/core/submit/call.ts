@@ -147,10 +147,6 @@ export class Call {
     // Another call in the same batch may have asked for results.
     const unasked = !this.caller.wantsResults && (given[0]?.line ?? given[0]?.resultUnknown) !== undefined;
     const receipts: readonly Sequenced[] = unasked ? given.map(withoutResult) : given;
-    if (this.caller.wantsResults)
-      for (const receipt of receipts)
-        if (receipt.result === undefined)
-          receipt.resultUnknown ??= 'the sequencer runs an older release that does not return results';
     const from = this.done;
     this.done += receipts.length;
     this.caller.onReceipts?.({ from, receipts, duplicates, resent: from < this.#doubtUpTo || this.hasLaterReceipt });

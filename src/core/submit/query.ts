@@ -113,8 +113,6 @@ export class Querier {
     const error = sequencerErrorOf(said);
     if (error === undefined) return { problem: describeForeignAnswer(answer) };
     forwarding.noteMove(url, error);
-    if (error.code === 'NO_ROUTE')
-      return { problem: `${status.id} runs an older release that does not support queries`, lacks: true };
     const problem = `${error.message} (${error.why})`;
     if (answer.status >= 500 || PASSING.has(error.code)) return { problem, lacks: error.code === 'NO_STATE_MACHINE' };
     if (isAccessCode(error.code) && this.sequencers.hasNewerCredentials(access)) return { problem };

@@ -45,10 +45,10 @@ interface Link extends Target {
   leads: boolean;
   /** Who answered last. Behind a balancer, that changes. */
   id: string;
-  /** It takes a batch while earlier ones are in flight. */
+  /** It takes a batch while earlier ones are in flight. False once a proxy has refused such a batch. */
   overlaps: boolean;
-  /** Makes a sequencer of another chain refuse the batch. Undefined for a sequencer that does not check it. */
-  chain: string | undefined;
+  /** Makes a sequencer of another chain refuse the batch. */
+  chain: string;
   searchedAt: number;
   answeredAt: number;
 }
@@ -199,7 +199,7 @@ export class Session {
     if (flight.options.isConditional && !miss.unknown) {
       this.#batcher.cameTooEarly(batch);
       // Sent again without the condition, the items meet the real cause, if there is one.
-      if (this.#link && (miss.code === undefined || miss.code === 'NO_ROUTE')) this.#link.overlaps = false;
+      if (this.#link && miss.code === undefined) this.#link.overlaps = false;
       return;
     }
     // A smaller batch follows at once: one call's large item is no reason for another call to give up.
@@ -248,16 +248,15 @@ export class Session {
   }
 
   #use(target: Target): Link {
-    const { id, role, cluster, lane, features } = target.status;
-    const has = (feature: string) => Array.isArray(features) && features.includes(feature);
+    const { id, role, cluster, lane } = target.status;
     const now = performance.now();
     this.#found = target;
     return (this.#link = {
       ...target,
       leads: role === 'leader',
       id,
-      overlaps: has('chain') && has('after'),
-      chain: has('chain') ? `${cluster}/${lane}` : undefined,
+      overlaps: true,
+      chain: `${cluster}/${lane}`,
       searchedAt: now,
       answeredAt: now,
     });
@@ -311,7 +310,7 @@ export class Session {
     // A refused request has changed nothing. With another token, or without its condition, it is a new one.
     const isAnew =
       !isReceipt(first) &&
-      ((options.isConditional && (first.code === 'NO_ROUTE' || first.code === 'BODY_TOO_LARGE')) ||
+      ((options.isConditional && first.code === 'BODY_TOO_LARGE') ||
         (isAccessCode(first.code ?? '') && this.sequencers.hasNewerCredentials(credentials)));
     if (isAnew) return first;
     let miss: Miss | undefined;

@@ -102,11 +102,10 @@ const FENCE = /^\d{1,19}$/;
 
 function receiptOf(value: Record<string, unknown> | undefined, line: string): Verdict | undefined {
   if (value === undefined) return undefined;
-  const { height, index, epoch, fence, result, resultUnknown, resultCode, askAgain } = value;
+  const { height, index, epoch, fence, result, resultUnknown, resultCode } = value;
   if (!Number.isSafeInteger(height) || !Number.isSafeInteger(index) || !Number.isSafeInteger(epoch)) return undefined;
   // Only a result that found no room is asked for at once. A child may be down for long, and the item has its receipt.
-  if (askAgain === true && (resultCode ?? 'RESULT_CUT_OFF') === 'RESULT_CUT_OFF')
-    return { problem: String(resultUnknown), innocent: true, unknown: true };
+  if (resultCode === 'RESULT_CUT_OFF') return { problem: String(resultUnknown), innocent: true, unknown: true };
   const receipt: Sequenced = { height: height as number, index: index as number, epoch: epoch as number };
   if (typeof fence === 'string' && FENCE.test(fence)) receipt.fence = fence;
   if (result !== undefined) Object.assign(receipt, { result, line });

@@ -1,6 +1,5 @@
 // @module-tag slow
 // Lane handles of one client, with the shipped server in front of scripted lanes.
-import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { LaneHandles } from '../../../src/client/lane-handles.js';
@@ -160,17 +159,6 @@ test.each<[string, LaneCatalog['lookUp']]>([
     .submit(ITEM);
   const outcome = call.catch(({ code }: SeqError) => code);
   expect(await Promise.race([outcome, until('three attempts', () => asked.mock.calls.length >= 3)])).toBe(true);
-});
-
-test('a fleet before 0.7.0 → its open lanes are listed, and a list with removed lanes is refused', async () => {
-  const cluster = ['c-1', 'other'].map((lane) => ({ lane, group: null }));
-  const server = createHttpServer((_request, response) => response.end(JSON.stringify({ lanes: [], cluster })));
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  onTestFinished(() => void server.close());
-  const client = clientOf([`http://127.0.0.1:${(server.address() as AddressInfo).port}`]);
-  const lanes = client.lanes('c-*');
-  expect([await lanes.next(), await lanes.next()]).toMatchObject([{ value: { lane: 'c-1' } }, { done: true }]);
-  await expect(client.lanes('c-*', { removed: true }).next()).rejects.toMatchObject({ code: 'NO_ROUTE' });
 });
 
 test.each([

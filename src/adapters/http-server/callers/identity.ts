@@ -27,7 +27,7 @@ const MAX_CACHED_NAMES = 256;
 const encodeName = memoize(escape);
 const decodeName = memoize((header) => limitName(unescape(header)));
 
-/** Stands for the callers of a follower that runs a release before 0.6.0, and so does not name them. */
+/** Stands for a sequencer whose request names no caller, such as a probe or a replication feed. */
 export const UNKNOWN_CALLER = '(forwarded)';
 
 /** Stands for the addresses beyond a limit on their number. */
@@ -42,7 +42,7 @@ export function callerName(request: FastifyRequest): string {
   return callerOf(request).name;
 }
 
-function identifyCaller({ headers, bearer, socket, method }: FastifyRequest): Caller {
+function identifyCaller({ headers, bearer, socket }: FastifyRequest): Caller {
   const remote = socket.remoteAddress ?? OTHER_CALLERS;
   const address = remote.startsWith('::ffff:') ? remote.slice('::ffff:'.length) : remote;
   const passedName = headers['seq-caller'];
@@ -50,8 +50,7 @@ function identifyCaller({ headers, bearer, socket, method }: FastifyRequest): Ca
   // Only a token with full access can be a sequencer's, so a tenant can neither hide nor blame another tenant.
   if (!isMarked || bearer?.hasFullAccess === false) return { name: bearer?.name ?? address, address, isCounted: true };
   if (typeof passedName === 'string') return { name: decodeName(passedName), address, isCounted: false };
-  // A follower of a release before 0.6.0 does not count the submissions that it forwards.
-  return { name: UNKNOWN_CALLER, address, isCounted: method === 'POST' };
+  return { name: UNKNOWN_CALLER, address, isCounted: false };
 }
 
 /** The headers for forwarding this request to another sequencer. A name may have characters that a header may not. */

@@ -12,7 +12,7 @@ import {
   type UnknownResult,
 } from '../../../core/ports/state-machine.js';
 import type { Height } from '../../../core/protocol/types.js';
-import { HOP_HEADER, RESULT_TIMEOUT_HEADER } from '../../../core/routing/leader-port.js';
+import { RESULT_TIMEOUT_HEADER } from '../../../core/routing/leader-port.js';
 import type { TimeSlicer } from '../limits/time-slicer.js';
 import type { RequestParameters } from '../request-parameters.js';
 
@@ -43,9 +43,7 @@ interface OpenReceipt {
 /** By `performance.now()`. Call it when the body has arrived, because the time of a slow upload is the caller's. */
 export function resultDeadlineOf({ headers }: FastifyRequest): number {
   const given = String(headers[RESULT_TIMEOUT_HEADER]);
-  // A follower of a release before 0.7.0 states no time, and then waits for its own child.
-  const defaultMs = HOP_HEADER in headers ? MAX_REQUEST_MS - RESULT_MS : MAX_REQUEST_MS;
-  return performance.now() + Math.min(MAX_REQUEST_MS, /^\d+$/.test(given) ? Number(given) : defaultMs);
+  return performance.now() + Math.min(MAX_REQUEST_MS, /^\d+$/.test(given) ? Number(given) : MAX_REQUEST_MS);
 }
 
 export async function withResults(
@@ -115,9 +113,8 @@ async function resultsOf(
   return ({ height, index }) => blocks.get(height)!.get(index)!;
 }
 
-/** A leader of release 0.2.0 gives no code, and says `askAgain` for this reason alone. */
 function wasCutOff(line: string): boolean {
-  return line.includes(CODE) ? line.includes(`${CODE}"${CUT_OFF.code}"`) : line.includes(AGAIN);
+  return line.includes(`${CODE}"${CUT_OFF.code}"`);
 }
 
 function noChild(api: SequencerApi): UnknownResult {
@@ -127,14 +124,14 @@ function noChild(api: SequencerApi): UnknownResult {
 const canHelpAgain = (code: ResultCode): boolean => RESULT_CODES[code];
 
 /**
- * The client of release 0.2.0 sends a key again for as long as it reads `askAgain`. While a child is down, it would
- * end without the receipt of an item that is in the chain. It names its batches, or a follower forwards for it.
+ * A caller that names its batches may send a key again for as long as it reads `askAgain` (docs/HTTP.md). While a child
+ * is down, it would end without the receipt of an item that is in the chain. A follower may forward for such a caller.
  */
 function repeatsByItself(parameters: RequestParameters<'submit' | 'submitAfter'>): boolean {
   return parameters.has('batch') || parameters.isForwarded('wait');
 }
 
-/** Undefined in a sequencer's own line, and in that of a leader of an earlier release. */
+/** Undefined in a sequencer's own line. */
 function leadersReason(line: string): UnknownResult | undefined {
   const { resultUnknown, resultCode } = (line.includes(UNKNOWN) ? parseObject(line) : undefined) ?? {};
   return typeof resultUnknown === 'string' && isResultCode(resultCode)

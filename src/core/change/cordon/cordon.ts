@@ -97,7 +97,7 @@ function planOf(lanes: readonly SequencerLane[], marks: readonly CordonMark[], o
     lanes: led.map(({ lane }) => ({ lane, to: null })),
     successors: [...new Set(led.flatMap(successorsIn))].sort(),
     dryRun,
-    warnings: running || undo ? [] : [`${id} sends no heartbeat; the cordon applies once it runs seq 0.6.0 or later`],
+    warnings: running || undo ? [] : [`${id} sends no heartbeat; the cordon applies once it runs`],
   };
 }
 

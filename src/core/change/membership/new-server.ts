@@ -115,7 +115,7 @@ export async function requireLeaderReaches(
 ): Promise<string[]> {
   const asker = new LeaderAsker(options);
   const own = serverOf(requireAnswer(server, await inspectNode(server, options)).runId);
-  // The request names no node. So a leader of release 0.1.0 refuses it, and changes nothing.
+  // A request that names no node only asks the leader to try the address.
   const wish = { kind: 'replace', to: '', plan: JSON.stringify({ url: server.url, node: server.id }) };
   const pace = { everyMs: EVERY_MS, endAt: options.clock.now() + options.timeoutMs, ttlMs: ASK_AGAIN_MS };
   const outcome = await asker.until(wish, pace, async () => {
@@ -132,9 +132,7 @@ export async function requireLeaderReaches(
   if (outcome.is === 'reached' && outcome.server === own) return [];
   const leader = asker.asked.id;
   if (isRefusal(outcome))
-    return [
-      `the leader ${leader} runs an older release and could not check in advance that it can reach ${server.url}`,
-    ];
+    return [`the leader ${leader} could not check in advance that it can reach ${server.url}: ${answerText(outcome)}`];
   const what = outcome.is === 'reached' ? 'the leader reaches a different server at that address' : answerText(outcome);
   throw refused(
     'NODE_UNREACHABLE',

@@ -73,7 +73,7 @@ function findOnlyCopy(
   for (const { first, last } of ranges.reverse()) if (last >= to) to = Math.min(to, first - 1);
   if (from > to) return undefined;
   const unreported = others.filter(({ heightFrom }) => heightFrom === undefined).map(({ id }) => id);
-  const doubt = unreported.length > 0 ? ` (the older release on ${namesText(unreported)} reports no range)` : '';
+  const doubt = unreported.length > 0 ? ` (the store on ${namesText(unreported)} reports no range)` : '';
   return {
     text: `blocks ${from} to ${to} of ${where}${doubt}`,
     isCertain: own?.heightFrom !== undefined && unreported.length === 0,

@@ -188,7 +188,7 @@ function lag({ view }: Seen, limits: Thresholds): Answer {
   const slight = worst?.lag
     ? `${worst.text} (the warning threshold is ${worst.threshold})`
     : `no node or sequencer is ${unknown.length > 0 ? 'known to be ' : ''}behind`;
-  const caveat = unknown.length > 0 ? `; the lag of ${unknown.join(', ')} is unknown (older release)` : '';
+  const caveat = unknown.length > 0 ? `; the lag of ${unknown.join(', ')} is unknown` : '';
   const reason = (behind.join(', ') || slight) + caveat;
   const next = streamFindings(view, [worst?.id ?? ''])[0]?.next ?? [seq('status', { o: 'wide' })];
   const own = graded(verdict, { reason, reasonCode: 'NODE_LAGGING', next });

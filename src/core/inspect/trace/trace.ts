@@ -131,7 +131,6 @@ async function ask(url: string, options: TraceOptions): Promise<Heard | { url: s
   const after = wall();
   if (reply.outcome === 'refused') {
     const { code, message } = reply.error;
-    if (code === 'NO_ROUTE') return { url, why: "the sequencer's release is too old to keep traces" };
     return { url, why: `it answered ${reply.response.status} ${code}: ${message}` };
   }
   if (reply.outcome !== 'accepted') return { url, why: reply.why };

@@ -5,7 +5,6 @@ import { laneNamed, serveLanes } from '../../../support/network/http-callers.js'
 
 test.each<[string, Record<string, string>, number[]]>([
   ['leader', {}, [24]],
-  ['leader', { 'seq-hop': '1' }, [14]],
   ['leader', { 'seq-result-timeout': '999999' }, [24]],
   ['leader', { 'seq-result-timeout': 'soon' }, [24]],
   ['follower', {}, [24, 4]],

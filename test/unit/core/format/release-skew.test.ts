@@ -1,8 +1,7 @@
-// What does a reader make of sequencers of other releases? One that cannot lead is never a standby.
+// How the format level and the releases of the sequencers are described.
 import { expect, test } from 'vitest';
 import { formatText, releasesOf } from '../../../../src/core/format/versions/skew.js';
 import type { NodeView, Presence } from '../../../../src/core/protocol/types.js';
-import { mergePresence } from '../../../../src/core/inspect/view/sequencers/presence.js';
 
 const follower = (id: string, version: string, extra: Record<string, string> = {}): Presence => ({
   id,
@@ -22,16 +21,6 @@ const follower = (id: string, version: string, extra: Record<string, string> = {
 });
 const nodeWith = (level: number, ...sequencers: Presence[]) =>
   ({ level, sequencers, config: '', timeMs: 0 }) as NodeView;
-
-test.each([
-  [1, follower('a', '0.1.0'), true, ''],
-  [2, follower('a', '0.2.0'), true, ''],
-  [3, follower('a', '0.2.0'), false, 'it runs 0.2.0, and format level 3 needs seq 0.3.0 or later'],
-  [2, follower('a', '0.1.0'), false, 'it runs 0.1.0, and format level 2 needs seq 0.2.0 or later'],
-  [1, follower('a', '0.1.0', { why: 'start one with --adopt-nodes' }), false, 'start one with --adopt-nodes'],
-])('skew: level %i and the record %j → ready is %s', (level, record, ready, why) => {
-  expect(mergePresence([nodeWith(level, record)], 1)).toMatchObject([{ ready, why }]);
-});
 
 test.each([
   [5, ['0.6.0', '0.6.0'], 'level 5 (the data on the nodes requires seq 0.6.0 or later)'],

@@ -11,7 +11,6 @@ const WITH_CHILD = record('b', { format: '3', child: '{}' });
 test.each<[string, Presence[], NodeView['absent'], boolean | undefined]>([
   ['has none', [record('b')], [], false],
   ['has one', [WITH_CHILD], [{ id: 'c', seenAtMs: 1 }], true],
-  ['is of an earlier release', [record('b', { format: '2' })], [], undefined],
   ['is away', [], [{ id: 'b', seenAtMs: 1 }], undefined],
   ['is away on this node only', [], [{ id: 'a', seenAtMs: 1 }], false],
   ['is a process of a fleet that has left the lane', [], [{ id: 'b', seenAtMs: 1, lanes: 'many' }], false],

@@ -28,7 +28,7 @@ interface Healing {
 export function remedyFor(facts: Facts, blocker: Observation | undefined, { now, later }: Healing): Remedy {
   const leader = activeLeader(facts);
   if (leader?.nodeProblems !== undefined) return { progress: `${leader.id} ${now}`, next: [WAIT_UNTIL_HEALTHY] };
-  // A leader of an older release does not publish whether it reaches the node.
+  // A leader whose term has not begun yet does not publish whether it reaches the node.
   if (leader !== undefined)
     return { progress: `${leader.id} ${later} if it can reach the node`, next: [WAIT_UNTIL_HEALTHY, seq('repair')] };
   if (needsManualRepair(facts, blocker)) return { progress: '', next: [seq('repair')] };

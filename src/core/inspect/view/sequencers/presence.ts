@@ -5,10 +5,8 @@ import type { RosterReading } from '../../../nodes/records/roster-heartbeats.js'
 import type { Launch } from '../../../errors/launch.js';
 import type { LoadSummary } from '../../../ports/load.js';
 import { currentLoad } from '../../../format/heartbeat/load-summary.js';
-import { levelKnownBy, levelOf, releasesFor } from '../../../format/versions/level.js';
 import { factOf, runsManyLanes, type SequencerFacts } from '../../../format/heartbeat/presence.js';
 import { summaryOf, type SettingsSummary } from '../../../format/node-records/settings-summary.js';
-import { isUnconfiguredReason } from '../../../format/heartbeat/unready-reasons.js';
 import { expiresAsRecordsDo, recordTtl } from '../../../nodes/records/announced.js';
 import type { Dispute } from '../../../protocol/divergence.js';
 import type { Height, NodeView, Presence } from '../../../protocol/types.js';
@@ -32,21 +30,21 @@ export interface SequencerRow extends CopyFacts, Pick<SequencerFacts, (typeof OP
   ready: boolean;
   why: string;
   host: string;
-  /** How its process was started. Absent for an older release. */
+  /** How its process was started. */
   launch?: Launch | undefined;
-  /** Its settings. Absent for an older release. */
+  /** Its settings. */
   summary?: SettingsSummary;
   /** The reason of a leader that keeps fewer blocks on the nodes than its configuration says. '' otherwise. */
   retentionWhy: string;
   /** The heights at which its own store is damaged and not repaired yet. '' when there are none. */
   storeDamaged: string;
-  /** The lowest block of its store. Absent for an older release. */
+  /** The lowest block of its store. */
   heightFrom?: Height;
   /** Present while it copies the blocks from this height up to `heightFrom`. */
   backfillHeight?: Height;
   /** Present while its child's state is not that of a majority. */
   dispute?: Dispute;
-  /** Its recent load and latency. Absent for an older release. */
+  /** Its recent load and latency. */
   load?: LoadSummary;
   /** The free space on the disk of its store. Absent when that is unknown. */
   storeFreeBytes?: number;
@@ -66,7 +64,7 @@ export interface SequencerRow extends CopyFacts, Pick<SequencerFacts, (typeof OP
   failoverAgesMs?: number[];
   /** How the term before the latest of those failovers ended. */
   lastFailover?: { code: string; cause: string };
-  /** False when it runs with --no-readmit. Absent for an older release. */
+  /** False when it runs with --no-readmit. */
   readmit?: boolean;
   /** The producer of its blocks, as lanes agree on it. '' when it does not say. */
   producer: string;
@@ -99,9 +97,9 @@ export interface AbsentSequencer extends SignOfLife {
   id: string;
   /** How long ago it was last seen, by the nodes' clocks. */
   seenMs: number;
-  /** How its process was started. Absent for an older release. */
+  /** How its process was started. */
   launch?: Launch | undefined;
-  /** The settings of its last process. Absent for an older release. */
+  /** The settings of its last process. */
   summary?: SettingsSummary;
   /** Its process is running, and this flag with its value keeps it out of the lane. */
   runsWith?: string;
@@ -144,7 +142,6 @@ export function mergePresence(
         newest.set(presence.id, { presence, timeMs: view.timeMs });
     }
   }
-  const level = levelOf(views);
   return [...newest.values()]
     .map(({ presence, timeMs }): SequencerRow => {
       const saidAt = factOf(presence, 'seenAtMs') ?? 0;
@@ -159,7 +156,6 @@ export function mergePresence(
       const backfillHeight = factOf(presence, 'backfillTo');
       const cause = factOf(presence, 'failoverCause');
       const readmit = factOf(presence, 'readmit');
-      const unable = unsaidObstacle(presence, level);
       const summary = summaryOf(summaries, { id: presence.id, instance: factOf(presence, 'instance') });
       return {
         id: presence.id,
@@ -171,8 +167,8 @@ export function mergePresence(
         version: presence.version,
         pid: presence.pid,
         configDigest: presence.configDigest,
-        ready: unable === '' && factOf(presence, 'ready') !== false,
-        why: unable || (factOf(presence, 'why') ?? ''),
+        ready: factOf(presence, 'ready') !== false,
+        why: factOf(presence, 'why') ?? '',
         host: factOf(presence, 'host') ?? '',
         retentionWhy: factOf(presence, 'retentionWhy') ?? '',
         storeDamaged: factOf(presence, 'storeDamaged') ?? '',
@@ -244,16 +240,6 @@ function optionalFacts(presence: Presence): Partial<SequencerRow> {
     if (value) facts[name] = value;
   }
   return facts;
-}
-
-/** Why a sequencer of an older release cannot lead, although it may call itself ready. '' when there is no reason. */
-function unsaidObstacle(presence: Presence, level: number): string {
-  const { role, version } = presence;
-  if (role !== 'follower' || version === '') return '';
-  if (levelKnownBy(presence) < level)
-    return `it runs ${version}, and format level ${level} needs ${releasesFor(level)}`;
-  const why = factOf(presence, 'why') ?? '';
-  return isUnconfiguredReason(why) ? why : '';
 }
 
 /**
