@@ -7,9 +7,8 @@ export default class Cordon extends CordonCommand {
   static override description = [
     'The sequencer hands over every lane that it leads, and keeps following, forwarding and serving reads. Until ' +
       '--undo, also after a restart, it leads only when no other sequencer can.',
-    'The command returns when the successors have committed. It refuses if a lane has no successor, or if an ' +
-      'older release would ignore the cordon. If several processes have this id, --lane selects the one that runs ' +
-      'that lane.',
+    'The command returns when the successors have committed. It refuses if a lane has no successor. If several ' +
+      'processes have this id, --lane selects the one that runs that lane.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> cordon seq-a --yes --reason "kernel update"',

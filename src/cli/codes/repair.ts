@@ -115,7 +115,7 @@ export const REPAIR = {
   },
   REPAIR_REFUSED: {
     meaning: 'The leader refused the repair, for the reason in the error message. Nothing was changed.',
-    causes: ['the leader runs an older release', "the block given to --choose-block is not in the leader's chain"],
+    causes: ["the block given to --choose-block is not in the leader's chain"],
     todo: ['run `seq repair plan` to make a new plan'],
   },
   REPAIR_UNANSWERED: {

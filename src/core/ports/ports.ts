@@ -166,7 +166,7 @@ export interface Receipt {
   height: Height;
   index: number;
   epoch: Epoch;
-  /** Of the term that answered (protocol/fence.ts). A store has none, and the releases 0.1.0 give none. */
+  /** Of the term that answered (protocol/fence.ts). A store has none. */
   fence?: string;
 }
 
@@ -304,7 +304,7 @@ export interface StoredTerm {
 /** One submitted item. An item without a key is not de-duplicated. */
 export interface Item {
   key?: string;
-  /** How the first release spelt this key. A receipt under that spelling is this item's receipt. */
+  /** The key's bytes read as Latin-1, as some stored keys are. Its receipt is this item's receipt. */
   formerKey?: string;
   data: Uint8Array;
 }
@@ -414,8 +414,8 @@ export interface SequencerApi {
   status(): SequencerStatus;
   /** Resolves when the outcome of every item is settled. Outcomes come in the order of the items. */
   submit(items: Item[]): Promise<SubmitOutcome[]>;
-  /** As `submit`, for a caller with several batches in flight. Without it, callers send one at a time. */
-  submitInOrder?(items: Item[], order: BatchOrder): Promise<SubmitOutcome[]>;
+  /** As `submit`, for a caller with several batches in flight. */
+  submitInOrder(items: Item[], order: BatchOrder): Promise<SubmitOutcome[]>;
   /**
    * Calls back when this sequencer begins to lead (before it makes its first block), when it stops leading, and when it
    * sees another leader. Returns a function that stops it.

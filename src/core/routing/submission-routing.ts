@@ -223,7 +223,7 @@ function submitHere(
   { items, order, firstSentAt }: Submission,
 ): Promise<SubmitOutcome[]> {
   if (firstSentAt !== undefined) order = { ...order, retryAgeMs: clock.now() - firstSentAt };
-  return order && api.submitInOrder ? api.submitInOrder(items, order) : api.submit(items);
+  return order ? api.submitInOrder(items, order) : api.submit(items);
 }
 
 function hasKey({ key }: Item): boolean {

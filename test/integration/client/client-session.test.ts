@@ -175,7 +175,7 @@ describe('batches in flight together', () => {
     readonly waiting: (() => void)[] = [];
     refuses = (_order: BatchOrder): boolean => false;
 
-    submitInOrder(items: Item[], order: BatchOrder): Promise<SubmitOutcome[]> {
+    override submitInOrder(items: Item[], order: BatchOrder): Promise<SubmitOutcome[]> {
       if (this.refuses(order) || (order.after !== undefined && !this.batches.has(order.after)))
         return Promise.resolve(items.map(() => ({ outcome: 'refused', reason: 'not-leader', why: 'not taken' })));
       this.batches.add(order.batch!);

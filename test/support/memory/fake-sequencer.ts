@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { genesisHash, makeBlock } from '../../../src/core/format/chain/block.js';
 import { BlockTrimmed } from '../../../src/core/ports/trimmed.js';
 import type {
+  BatchOrder,
   CommittedBlock,
   Item,
   Receipt,
@@ -78,6 +79,12 @@ export class FakeSequencer implements SequencerApi {
   async submit(items: Item[]): Promise<SubmitOutcome[]> {
     this.calls.push(items);
     return (await this.intercept(items)) ?? this.commit(items);
+  }
+
+  /** It takes one batch at a time, so the caller sends a batch that came behind another one again. */
+  async submitInOrder(items: Item[], { after }: BatchOrder): Promise<SubmitOutcome[]> {
+    if (after === undefined) return this.submit(items);
+    return items.map(() => ({ outcome: 'refused', reason: 'not-leader', why: 'the batch before it was not taken' }));
   }
 
   commit(items: Item[]): SubmitOutcome[] {

@@ -47,7 +47,8 @@ export function presentStatus(api: SequencerApi, limits: HttpLimits): Body<'Stat
       maxBodyBytes,
       maxFeeds,
     },
-    features: api.submitInOrder ? ['chain', 'after'] : ['chain'],
+    // Clients of 0.9.0 check the chain and overlap their batches only if these are listed.
+    features: ['chain', 'after'],
     relayedFrom: undefined,
   });
 }

@@ -85,13 +85,13 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
   const routings = new WeakMap<SequencerApi, RoutingOptions & { lane: string; limits: HttpLimits }>();
 
   app.post(`${prefix}/submit`, (request, reply) => submit(request, reply, false));
-  // A path of its own, so that an earlier release answers 404, and does not take the items without their condition.
+  // A path of its own, so that the items are never taken without their condition.
   app.post(`${prefix}/submit/after`, (request, reply) => submit(request, reply, true));
 
   async function submit(request: FastifyRequest, reply: FastifyReply, isConditional: boolean): Promise<unknown> {
     const api = apiOf(request);
     const parameters: SubmitParameters = new RequestParameters(request, isConditional ? 'submitAfter' : 'submit');
-    const order = orderOf(parameters, api, isConditional);
+    const order = orderOf(parameters, isConditional);
     const firstSentAt = firstSentAtOf(request, options.clock);
     const results = parameters.get('wait') === 'result';
     if (!routings.has(api)) routings.set(api, { ...options, api, lane: api.status().lane, limits: limitsOf(api) });
@@ -208,13 +208,13 @@ class HttpCaller implements Caller {
   }
 }
 
-function orderOf(parameters: SubmitParameters, api: SequencerApi, isConditional: boolean): BatchOrder | undefined {
+function orderOf(parameters: SubmitParameters, isConditional: boolean): BatchOrder | undefined {
   const { request } = parameters;
   const batch = parameters.get('batch');
   const stopsAtSetAside = parameters.get('stop') === 'set-aside';
-  if (isConditional && api.submitInOrder) return { batch, after: parameters.get('after'), stopsAtSetAside };
+  if (isConditional) return { batch, after: parameters.get('after'), stopsAtSetAside };
   // Ignoring `after` would accept the items without their condition.
-  if (new RequestParameters(request, 'submitAfter').has('after') || isConditional)
+  if (new RequestParameters(request, 'submitAfter').has('after'))
     throw malformed('the parameter "after" is not supported here', 'only /v1/submit/after orders two batches', [
       'POST /v1/submit?batch=NAME',
       'POST /v1/submit/after?batch=NAME&after=NAME',

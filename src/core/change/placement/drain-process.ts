@@ -98,8 +98,7 @@ export async function undoDrain(options: Omit<DrainOptions, 'wait' | 'confirm' |
   }
   throw unknown(
     `${id} is still draining after ${timeoutMs} ms`,
-    'a drain cannot be cancelled if a signal started it or the process runs release 0.1.0; if ' +
-      'neither applies, the process may be hung',
+    'a drain cannot be cancelled if a signal started it; otherwise, the process may be hung',
   );
 }
 

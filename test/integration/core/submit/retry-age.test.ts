@@ -43,7 +43,7 @@ class ForgetfulSequencer extends FakeSequencer {
     return this.window;
   }
 
-  async submitInOrder(items: Item[], { retryAgeMs: ageMs, after }: BatchOrder): Promise<SubmitOutcome[]> {
+  override async submitInOrder(items: Item[], { retryAgeMs: ageMs, after }: BatchOrder): Promise<SubmitOutcome[]> {
     if (after !== undefined)
       return items.map(() => ({ outcome: 'refused', reason: 'not-leader', why: 'one at a time' }));
     this.offers.push({ keys: items.map(({ key }) => key).join(' '), ageMs });
