@@ -68,8 +68,7 @@ local function doubt_about_locks()
   return after(LONGEST_LOCK_MS) .. (sees and ' sees' or ' blind')
 end
 
--- A record of the first release names the data in another form. From now on a sequencer of that version sees this node as
--- restarted.
+-- A stored record without `+` names the data in another form (common/run_id.lua). The claim rewrites it.
 local renamed = not string.find(record[3], '+', 1, true) and run_id(server, replication)
 local field = node_field(record[2], config)
 local doubt = here ~= config and field ~= node_id and doubt_about_locks()

@@ -6,7 +6,7 @@
 -- `part` is '' (all entries), `active` (those that are not removed), `named` (those of the names in `selector`) or
 -- `removed` (one page after the cursor in `selector`). A cursor is `<incarnation>/<index> <position>`. `last` is the
 -- cursor of the newest removal, or '' if no index was used, and `next` is the cursor after the page. `removed`,
--- and `active` with the selector `indexed`, first rebuild an index that an older release or an edit by hand has made
+-- and `active` with the selector `indexed`, first rebuild an index that a write without it or an edit by hand has made
 -- incomplete. Each call does one step of that, and returns no entries until it is done. No other call writes.
 -- The node remembers the registry when the mark is the incarnation, or when that is the bootstrap's (it has a dot).
 -- docs/PROTOCOL.md section 2.

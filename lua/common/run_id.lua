@@ -1,7 +1,7 @@
 -- The name of this server's data: `<run id>+<master_replid>`, the server process and the history of its data. The
 -- second part changes whenever another server's data may have replaced this server's data. No value ever comes back.
 -- The name is '' for a replica and for a server that does not show both ids; `nameless` is then the error to return.
--- A record of the first release has no `+`. It is compared in its own form until the next claim notes the new form.
+-- A stored record may have no `+`. It is compared in its own form until the next claim notes the new form.
 local nameless = { err = 'READONLY a replica has no data of its own' }
 local function unsupported(why)
   nameless = { err = 'UNSUPPORTED ' .. why, unsupported = true }

@@ -12,7 +12,7 @@ import type { Applied } from '../ports/state-history.js';
 import { UnparsedAnswer, UnparsedResults, parseLine } from './child-line.js';
 
 export const NEWEST_PROTOCOL = 2;
-/** The optional messages that a child may send. An earlier release would treat them as garbage. */
+/** The optional messages that a child may send. */
 export const SEQUENCER_FEATURES = 'availability';
 const MAX_REASON_LENGTH = 300;
 const HEAD_LENGTH = 1000;
@@ -239,7 +239,7 @@ function parseHello({ protocol, height, features: list, version }: Record<string
     return garbage(
       `a hello message with protocol ${excerpt(words(protocol))}; this release supports protocols 1 and 2`,
     );
-  // Earlier releases ignored this field, so no value of it may end a child.
+  // This field is only informative, so no value of it may end a child.
   const isNamed = (typeof version === 'string' && version !== '') || typeof version === 'number';
   const named = isNamed ? { version: firstBytes(String(version), MAX_VERSION_BYTES) } : {};
   if (protocol === 1)

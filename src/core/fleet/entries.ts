@@ -28,9 +28,9 @@ export interface LaneEntry {
   place?: { on: string; pinned: boolean };
   /** The purge mark of a removed lane, which names the chain that stores must delete (purge-mark.ts). */
   purge?: string;
-  /** When the lane was removed, if a later purge has changed `atMs`. Releases before 0.7.0 drop it. */
+  /** When the lane was removed, if a later purge has changed `atMs`. A stored entry may lack it. */
   removedAtMs?: number;
-  /** Of a removed lane. Absent if that is unknown. Releases before 0.6.0 ignore it, and drop it when they copy it. */
+  /** Of a removed lane. Absent if that is unknown. */
   finalBlock?: FinalBlock;
   /** The group that stores and executes the lane, or to which it is moving. Absent if it is unassigned (groups.ts). */
   group?: string;
@@ -50,7 +50,7 @@ export const HASH_PREFIX_CHARACTERS = 16;
 export interface FinalBlock {
   height: Height;
   hashPrefix: string;
-  /** Null if the lane has no items, and absent if that is unknown. Releases before 0.8.0 drop it. */
+  /** Null if the lane has no items, and absent if that is unknown. */
   lastItem?: LastItem | null;
 }
 

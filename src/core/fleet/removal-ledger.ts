@@ -18,7 +18,7 @@ export interface LoggedRemoval {
   position: number;
   /** The lane's newest entry. */
   entry: LaneEntry;
-  /** The name also has an earlier position. Releases before 0.7.0 did not record that. */
+  /** The name also has an earlier position. A stored entry may lack this mark. */
   isRepeat: boolean;
 }
 

@@ -28,7 +28,7 @@ export interface LeaderChange {
   epoch: Epoch;
   /**
    * Why the previous term ended. `lost`: its leader crashed or was cut off. `recovery`: a recovery followed it.
-   * `first`: there was no previous term. A release before 0.4.0 records no cause, which gives `released` if its lease
+   * `first`: there was no previous term. A term without a recorded cause gives `released` if its lease
    * cannot have expired, or else `unknown`.
    */
   cause: 'handover' | 'shutdown' | 'failure' | 'lost' | 'recovery' | 'first' | 'released' | 'unknown';
@@ -100,7 +100,7 @@ export type SeqEvent =
   | { type: 'fatal-error'; code: ErrorCode; reason: string }
   | { type: 'stopped'; code: StopCode; reason: string };
 
-/** Why a new store lacks old blocks. Only releases before 0.8.0 log `no-leader`. */
+/** Why a new store lacks old blocks. `no-leader` occurs only in recorded events. */
 export type HistorySkipCause = 'no-space' | 'no-source' | 'no-leader';
 
 export type EmitEvent = (event: SeqEvent) => void;

@@ -23,7 +23,7 @@ export interface SequencerStatus {
   /** Highest synced block in the local store. */
   height: Height;
   hash: Hash;
-  /** The lowest block of the local store, and the lowest that its remembered keys need. Absent in 0.1.0. */
+  /** The lowest block of the local store, and the lowest that its remembered keys need. */
   firstHeight?: Height;
   keysFrom?: Height;
   /** Present only while the store is below this height, and so may lack remembered keys. */

@@ -17,7 +17,7 @@ export interface StoreReader {
   readonly lane: string;
   /** The newest generation of the cluster that its sequencer served. 0 when it was not recorded. */
   readonly generation: number;
-  /** The configuration with which the lane's agreed settings last changed. Release 0.1.0 kept none. */
+  /** The configuration with which the lane's agreed settings last changed. A store may have none. */
   readonly config: string | undefined;
   readonly earlierWindows?: EarlierWindow[] | undefined;
   /** Whether a sequencer of the lane had a child when this store's last looked. Undefined: it does not know. */
@@ -72,11 +72,11 @@ export interface StoreFolder {
   readonly roster: string | undefined;
   /** That record was written into another file, so this directory is a copy of the store that the roster names. */
   readonly isCopy?: boolean | undefined;
-  /** The id of the sequencer that ran on it last. Earlier releases and restores record none. */
+  /** The id of the sequencer that ran on it last. A store may have none, as after a restore. */
   readonly owner?: string | undefined;
   /** When it was restored from a backup, if it was. */
   readonly restoredAtMs?: number | undefined;
-  /** Releases before 0.5.0 record none. */
+  /** A store may have none. */
   readonly nodeList?: NodeListRecord | undefined;
   chainOf(lane: string): Omit<StoreReader, 'close'> | undefined;
   close(): Promise<void>;

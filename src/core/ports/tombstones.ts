@@ -13,7 +13,7 @@ export interface TombstoneReader {
   get(name: string): Tombstone | undefined;
   /**
    * In the order in which they were written. Positions begin at 1. A tombstone that has changed appears again, with
-   * `isRepeat` unless a release before 0.7.0 wrote it.
+   * `isRepeat` if the stored entry has that mark.
    */
   after(position: number): Iterable<{ position: number; tombstone: Tombstone; isRepeat?: true }>;
   /** Up to `count` of those that were written last. */

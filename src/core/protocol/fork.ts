@@ -28,7 +28,7 @@ export function losslessFromText({ generation, timeUs = '0' }: Provenance, last:
 
 /**
  * The oldest generation since which every recovery has read all stores on its roster. `automaticSince` is that of the
- * setting `lossless`, which is all that release 0.3.0 records. That release carries `lossless-from` on unread.
+ * setting `lossless`, which some stored configurations have alone, or beside an outdated `lossless-from`.
  */
 export function losslessStart(
   automaticSince: number,

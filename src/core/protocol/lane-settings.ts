@@ -52,7 +52,7 @@ function optionalText(stored: string): LaneSetting<string | undefined> {
 
 export const LARGEST_BLOCK_BYTES: number = 16_777_216;
 
-/** Only these may be left to the first leader (open-settings.ts), because older releases drop other marks. */
+/** Only these may be left to the first leader (open-settings.ts), because 0.9.0 drops other marks. */
 const OPENABLE = {
   dedupMs: numeric({
     stored: 'dedup-ms',
@@ -93,7 +93,7 @@ const OPENABLE = {
 type OpenableName = keyof typeof OPENABLE;
 export const OPENABLE_SETTINGS = Object.keys(OPENABLE) as readonly OpenableName[];
 
-/** In the order of the stored text. Add new settings at the end, where older releases write back unknown ones. */
+/** In the order of the stored text. Add new settings at the end, where a peer writes back unknown ones. */
 const TABLE = {
   ...OPENABLE,
   /** What builds the blocks of the lane, and the format of their data (producers.ts). '' until it is known. */

@@ -18,7 +18,7 @@ export function settingsFrom(chosen: ChosenSettings): AgreedSettings {
   return { ...DEFAULT_AGREED, ...values, ...(open.length > 0 && { open }) };
 }
 
-/** Release 0.1.0 changes a value and keeps the mark. So only a marked setting that still has its default is open. */
+/** A stored setting may have a changed value and still its mark. So only one that has its default is open. */
 export function isOpen(settings: AgreedSettings | null, name: NumericName): boolean {
   return (
     settings === null ||

@@ -47,7 +47,7 @@ type Beginning = Pick<AgreedSettings, 'began' | 'fence'>;
 const BEGAN = /^(\d{1,10})@(\d{1,15}):([0-9a-f]{16})(?::(\d{1,19}))?$/;
 const HASH_DIGITS = 16;
 
-/** The agreed setting `began`. It names its generation, because older releases carry it into the next one unread. */
+/** The agreed setting `began`. It names its generation, because a stored value may be that of an earlier one. */
 export function beganText(generation: number, { height, hash }: { height: Height; hash: Hash }, us?: bigint): string {
   return `${generation}@${height}:${hash.slice(0, HASH_DIGITS)}${us === undefined ? '' : `:${us}`}`;
 }
@@ -66,7 +66,7 @@ export function generationBegun({ began = '' }: Pick<AgreedSettings, 'began'>): 
   return Number(BEGAN.exec(began)?.[1] ?? 1);
 }
 
-/** Undefined for a generation that an older release began. `hash` is the first digits, and empty for a genesis. */
+/** Undefined if `began` does not name this generation. `hash` is the first digits, and empty for a genesis. */
 export function beginningOf(generation: number, began = ''): { height: Height; hash: string } | undefined {
   if (generation === 1) return { height: 0, hash: '' };
   const [, of, height, hash = ''] = BEGAN.exec(began) ?? [];

@@ -102,9 +102,9 @@ export interface Head {
   height: Height;
   hash: Hash;
   config: string;
-  /** Absent in a post of release 0.2.0, and for a head that cannot be read. */
+  /** Absent for a head that cannot be read, and in some stored heartbeats. */
   provenance?: Provenance | undefined;
-  /** In an answer: whether the block at the head matches its hash. Absent before release 0.5.0. */
+  /** In an answer: whether the block at the head matches its hash. */
   isIntact?: boolean | undefined;
 }
 
@@ -131,7 +131,7 @@ export interface Post extends Membership {
   failure?: string | undefined;
   /** How far its running recovery is, once that takes long. */
   progress?: string | undefined;
-  /** What it holds of the lost lanes, for an operator's plan. No round relies on it. Absent in release 0.2.0. */
+  /** What it holds of the lost lanes, for an operator's plan. No round relies on it. */
   heads?: ReadonlyMap<string, Head> | undefined;
   /** The lanes in which it lacks blocks that a store that is gone may have acknowledged. */
   lacks?: readonly string[] | undefined;
@@ -340,6 +340,6 @@ export function recovererOf(lane: string, answers: ReadonlyMap<string, Answer>):
   const chosen = highest[[...lane].reduce((sum, letter) => sum + letter.charCodeAt(0), 0) % highest.length]!;
   const headAt = (id: string): Head | undefined => answers.get(id)!.heads.get(lane);
   if (headAt(chosen)?.isIntact !== false) return chosen;
-  // Older releases ignore `isIntact`. Only stores that report it give up or take over a lane, so no two recover it.
+  // Only stores that report `isIntact` give up or take over a lane, so no two recover it.
   return highest.find((id) => headAt(id)?.isIntact && headAt(id)?.hash === headAt(chosen)?.hash) ?? chosen;
 }

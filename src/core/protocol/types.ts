@@ -530,7 +530,7 @@ export interface NodeView extends HeadFacts {
   pending: string;
   /**
    * While something is pending: a value of the node's own, new in each incarnation. A copy of old calls does not know
-   * it. Absent in a record of the first release.
+   * it. A stored record may lack it.
    */
   challenge?: string;
   /** The configuration that this node knows, as text (configuration.ts); '' when it knows none. */

@@ -15,7 +15,7 @@ export interface Attempt {
 }
 
 /**
- * The `lastItem` of an attempt that is assumed for a run of a release before 0.8.0, which recorded none. Items are
+ * The `lastItem` of an attempt that is assumed for resume state that records no attempts. Items are
  * committed in order, so the attempt cannot have committed anything after the first item that a later run adds.
  */
 export const UNKNOWN_LAST_ITEM = Number.MAX_SAFE_INTEGER;

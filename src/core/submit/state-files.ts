@@ -29,7 +29,7 @@ export interface ResumeState extends Checkpoint {
   /** The key prefix was made from this many bytes: the file when the first run began. Older state files lack it. */
   size?: number | null;
   /**
-   * The attempts that may have committed items after the checkpoint. Releases before 0.8.0 do not record them, so
+   * The attempts that may have committed items after the checkpoint. If the file does not have the field,
    * `readState` assumes one at the time when the file was written.
    */
   unconfirmed: readonly Attempt[];

@@ -96,7 +96,7 @@ export function tryParseMoment(text: string, nowMs: number): Moment | undefined 
   const ageMs = tryParseAge(text);
   if (ageMs === undefined) return tryParseTime(text, nowMs);
   const ms = nowMs - ageMs;
-  // Release 0.6.0 advised this form for Unix seconds.
+  // Ten digits with an s are more likely meant as Unix seconds than as an age.
   return /^\d{10}s$/.test(text) ? { ms, notice: `${text} is an age; for Unix seconds, omit the s` } : { ms };
 }
 

@@ -1,5 +1,4 @@
-// Reads the `# name:` comments of a token file. A comment never makes a file invalid, because releases before 0.6.0
-// accept any comment.
+// Reads the `# name:` comments of a token file. A comment never makes a file invalid.
 import { blanked } from '../../../core/text/printable.js';
 
 const MAX_NAME_LENGTH = 64;

@@ -160,7 +160,7 @@ function whyNoToken(word: string, line: string): string | undefined {
   return isPlaceholder(word) ? 'the line begins with a template variable that was not expanded' : undefined;
 }
 
-/** Releases up to 0.4.0 accept a token such as `lanes:3f9a7c21d0`, so the prefix alone proves nothing. */
+/** A token file may have a token such as `lanes:3f9a7c21d0`, so the prefix alone proves nothing. */
 function isLanesScopeAlone(line: string): boolean {
   const parts = line.trim().split(',');
   return /^\s|[*,]/.test(line) && parts.every((part) => laneScopeOf(part)?.scope === 'lanes');

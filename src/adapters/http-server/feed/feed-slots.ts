@@ -7,7 +7,7 @@ import { Shares } from '../limits/shares.js';
 /**
  * - `consumer`: reads items, or follows blocks live.
  * - `replication`: a sequencer or a backup that says so in a header.
- * - `range`: reads blocks that exist already, as sequencers up to 0.3.0 do, or reads from the backup.
+ * - `range`: reads blocks that exist already, or reads from the backup.
  */
 export const FEED_KINDS = ['consumer', 'replication', 'range'] as const;
 export type FeedKind = (typeof FEED_KINDS)[number];

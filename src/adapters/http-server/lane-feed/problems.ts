@@ -15,7 +15,7 @@ import { envelope, type HttpFailure } from '../../../core/routing/envelope.js';
 import type { FollowedLane, LaneFailure } from './followed-lane.js';
 import { hasLostItem } from './lane-end.js';
 
-/** Consumers of release 0.7.0 see only a problem's text, so that has more names than usual. */
+/** A consumer may log only a problem's text, so that has more names than usual. */
 const MAX_NAMES_IN_TEXT = 100;
 const RESUME_STEP =
   'undo what your application did with the items above resume.height, then save resume.cursor for the lane';

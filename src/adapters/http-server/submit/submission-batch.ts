@@ -1,6 +1,6 @@
 // The body of an NDJSON submission as files and HTTP libraries really send it: with a byte-order mark, with blank lines
 // at its end, and with one Idempotency-Key for the whole request. What is forwarded is the plain form with every key in
-// its line, so that a leader of an earlier release takes the same items under the same keys.
+// its line, so that the leader takes the same items under the same keys.
 import { createHash } from 'node:crypto';
 import type { Interruptible } from '../../../core/ports/interruptible.js';
 import type { Item } from '../../../core/ports/ports.js';

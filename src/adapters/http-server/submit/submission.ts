@@ -55,7 +55,7 @@ export function checkSize(item: Item, at: string, limits: HttpLimits, facts?: Er
 
 /**
  * Header bytes reach a program as Latin-1. A key is UTF-8 wherever it is given, so that one key in a header and in a
- * line of NDJSON is one key. The first release kept the Latin-1 text: an item that it sequenced keeps its receipt.
+ * line of NDJSON is one key. An item that is stored under the Latin-1 text keeps its receipt.
  */
 function keyedItem(value: string, data: Buffer, receipts?: Receipts): Item {
   if (Buffer.byteLength(value) === value.length) return { key: checkKey(value, 'Idempotency-Key'), data };

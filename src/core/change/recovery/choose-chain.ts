@@ -67,7 +67,7 @@ export function isAbandoned(one: Candidate, all: readonly Candidate[]): boolean 
     if (other.provenance.timeUs === undefined) return false;
     if (hashAt(one.chain, top.height) === top.hash) {
       const { abandoned } = parseConfiguration(other.config ?? '')?.settings ?? {};
-      // An abandoned store has the setting too, if a release before 0.8.0 has run on it since.
+      // An abandoned store may have the setting too, so the setting alone proves nothing.
       const isGivenUp = ({ provenance, chain }: Candidate): boolean =>
         hasAbandonedBlocks(provenance, topOf(chain).height, abandoned);
       return isGivenUp(one) && !isGivenUp(other);

@@ -60,7 +60,7 @@ function clustersOfFleet(
     ids.indexOf(ids[at]!) !== ids.lastIndexOf(ids[at]!) ||
     (result.outcome === 'plan' && result.plan.configuration.settings.autoRecover === true) ||
     stores.some((one) => one.lanes.includes(lane) && ((isFleet && wanted(lane)) || one.lanes.length > 1)) ||
-    // After a total loss, a backup of one lane restores a whole cluster, as it did in release 0.2.0.
+    // After a total loss, a backup of one lane restores a whole cluster.
     stores.some((one) => one.lanes.includes(lane) && one.restoredAtMs !== undefined) ||
     [...knownLanes.processes.values(), ...knownLanes.stored.values()].some((names) => names.has(lane));
   return (listed.length > 0 ? listed : lanes.filter(isOfFleet)).map(({ cluster }) => cluster);

@@ -61,7 +61,7 @@ export interface StoreEvidence {
   denial?: AccessDenial | undefined;
   /** A quorum has just confirmed that its sequencer leads. */
   leads?: boolean;
-  /** The configuration with the settings that its sequencer last worked by. Stores of release 0.1.0 have none. */
+  /** The configuration with the settings that its sequencer last worked by. A store may have none. */
   config?: string | undefined;
   /** Absent: it has not said, and its name is all that is known of its generation. */
   provenance?: Provenance | undefined;

@@ -202,7 +202,7 @@ export function unreadProcesses(
 
 interface ProcessLanes {
   running: Set<string>;
-  /** Undefined: it does not say, as in release 0.2.0. */
+  /** Undefined: it does not say. */
   stored: Map<string, Head> | undefined;
 }
 

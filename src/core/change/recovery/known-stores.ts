@@ -13,7 +13,7 @@ import type { Retention, RosterEvidence, StoreEvidence } from './evidence.js';
 import type { LocalStoreFolder } from './read-store.js';
 
 export interface KnownStore {
-  /** Its `dir` is empty where release 0.2.0 has announced it. */
+  /** Its `dir` is empty if the roster does not record it. */
   seat: Seat & { isRunning: boolean };
   /** Of its sequencer; empty when that has none. */
   url: string;

@@ -54,7 +54,7 @@ export function stepsToApply(plan: Planned, command: GivenStep, idleHere: readon
   const plans = recovers.flatMap(({ result }) => (result?.outcome === 'plan' ? result.plan : []));
   const confirm = recovers.length > 0 && digest.slice(0, 8);
   const confirmed = withFlags(command, { 'accept-possible-loss': needsAcceptance, confirm });
-  // Scripts written for 0.3.0 take the confirmation for durable nodes from `next`.
+  // Scripts take the confirmation for durable nodes from `next`.
   const apply =
     needsAcceptance || (dataLoss.risk === 'possible' && !areNodesDurable)
       ? advice('only if you accept the risk of data loss', confirmed)

@@ -220,8 +220,8 @@ async function blocksFrom(
   const batch: { block: Block; entryEpoch: number }[] = [];
   try {
     for await (const { height, hash, parent, timestamp, data } of source.readKnown(from, to, (at) => linkAt(at).hash)) {
-      // A store has epoch 0 for a block that only its successor proved. Readers of release 0.1.0 tail after the id
-      // `height-0`, so they would never get such an entry.
+      // A store has epoch 0 for a block that only its successor proved. A reader that tails after the id
+      // `height-0` would never get such an entry.
       batch.push({ block: { height, hash, parent, timestamp, data }, entryEpoch: linkAt(height).epoch || plan.epoch });
     }
   } catch (error) {

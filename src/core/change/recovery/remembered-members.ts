@@ -12,7 +12,7 @@ import type { RosterEvidence } from './evidence.js';
 
 /**
  * Undefined where the nodes know the members as well as the stores, or have a quorum. Where they know no members at
- * all, those of the default lane count: release 0.2.0 kept no change of members in a store.
+ * all, those of the default lane count: a store may have no record of a change of members.
  */
 export function rememberedConfiguration(
   replies: readonly NodeReply<NodeView>[],
@@ -57,7 +57,7 @@ export function unlistedMembers(stored: Configuration | null, planned: Configura
   const listed = unlisted.map(({ id, url }) => `${id}=${url}`).join(' ');
   const { members } = stored!;
   const shared = planned.members.filter(({ id, url }) => memberOf(stored, id)?.url === url).length;
-  // Other servers are no older list. Neither may one exchanged node be: a store of release 0.2.0 has kept no change.
+  // Other servers are no older list. Neither may one exchanged node be: a store may have no record of the change.
   const isOlder = shared > 0 && (shared === planned.members.length || unlisted.length >= quorumFor(stored!));
   const remedy = advice(
     `if these nodes are still members, and this is not a restore drill, add them to your node list: ${listed}`,

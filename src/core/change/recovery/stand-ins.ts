@@ -18,7 +18,7 @@ export interface Answering {
 export function whyStandIn(node: Answering, configuration: Configuration | null): string {
   const { id, url, view, isAlsoAtAgreed, hearsProcess } = node;
   const member = memberOf(configuration, id);
-  // A record without a configuration is of version 0.1.0. A sequencer announces itself on its own nodes alone.
+  // A stored record may have no configuration. A sequencer announces itself on its own nodes alone.
   if (member === undefined)
     return view.cluster !== '' || view.sequencers.length > 0 || hearsProcess
       ? ''

@@ -74,7 +74,7 @@ export class UnusedCluster {
   /** Empties the nodes. The registry goes last, so that an interrupted run finds the remaining lanes again. */
   async discard(command: GivenStep): Promise<void> {
     const { at, mistake } = this;
-    // The confirmation may have taken minutes, and a sequencer of an earlier release ignores the reports.
+    // The confirmation may have taken minutes, and a sequencer may have used the cluster since.
     const now = await findMistakenInit(at, mistake.cluster, await readViews(at));
     if (now?.usage !== 'unused')
       throw new SeqError({

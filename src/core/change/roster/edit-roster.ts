@@ -403,7 +403,7 @@ export async function rosterAfterRecovery(
 ): Promise<void> {
   const home = await findLane(access, DEFAULT_LANE);
   if (home.configuration === null || !(isRosterUsed || home.configuration.settings.autoRecover)) return;
-  // Stores of release 0.3.0 drop bounds and forks, so the command would wait in vain until they have synced those.
+  // Bounds and forks are left out, so that the command does not wait until the stores have synced them.
   const { members = [], bounds: _bounds, forks: _forks, ...roster } = known ?? { switched: 1 };
   // A store learns who is forgotten only together with the generation that has forgotten them. If this is a drill,
   // production then recognises that store's roster as foreign (I17).

@@ -398,7 +398,7 @@ export class RosterSync {
   }
 }
 
-/** A foreign heartbeat must not outlive the quorum that has exposed it, or reach a reader of an earlier release. */
+/** A foreign heartbeat must not outlive the quorum that has exposed it. */
 function obsoleteHeartbeats({ posts, ignored = [] }: RosterReading, { gone, stores }: Roster): string[] {
   const foreign = ignored.flatMap(({ post, isProven }) => (isProven && !stores.has(post.id) ? post.id : []));
   return [...posts.flatMap(({ id }) => (gone.has(id) ? id : [])), ...new Set(foreign)];

@@ -46,7 +46,7 @@ function addressesIn(folder: StoreFolder, lane: string): StoreAddresses {
 
 function isUnjoinedCopy({ roster, isCopy, nodeList, restoredAtMs, owner }: StoreFolder): boolean {
   if (hasJoinedRoster({ text: roster, isCopy })) return false;
-  // Stores of earlier releases have no node list.
+  // A store need not have a node list.
   return nodeList?.isCopy ?? (isCopy === true || (restoredAtMs !== undefined && owner === undefined));
 }
 

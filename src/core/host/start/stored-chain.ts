@@ -97,7 +97,7 @@ async function readHeldChain(
       const foreign = findForeignLineage(folder, lanes, listed);
       const origin = foreign ? `, and was last recovered on other servers (${foreign.urls.join(', ')})` : '';
       const text = `the store ${dir} holds ${height} blocks of cluster ${stored.cluster}${origin}`;
-      // A store of a release before 0.5.0 has no node list, and the list may spell the members' addresses differently.
+      // A store may have no node list, and the list may spell the members' addresses differently.
       const addresses = [folder.nodeList?.urls, lineageOf({ config: stored.config })?.urls];
       const ranHere = foreign === undefined && addresses.some((urls = []) => areSameServers(urls, listed));
       const chain = { cluster: clusterIdOf(stored.cluster), height, ranHere };

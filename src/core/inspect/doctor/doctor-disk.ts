@@ -53,7 +53,7 @@ function ofDisk(one: Presence, leader: Presence | undefined, lacksBackup: boolea
   const lastsMs = stops || !perDay ? Infinity : (free / perDay) * DAY_MS;
   const isShort = (bytes: number, ms: number): boolean => free < bytes || lastsMs < ms;
   const severity = isShort(256 * MIB, 2 * HOUR_MS) ? 'CRIT' : isShort(1024 * MIB, 2 * DAY_MS) ? 'WARN' : 'INFO';
-  // An earlier release does not tell its size.
+  // Without the size of the store, there is nothing to report.
   if (severity === 'INFO' && size === undefined) return [];
   const pace = measured === undefined ? 'at the write rate of the newest blocks' : 'at the write rate of the last hour';
   const full = new Date((factOf(one, 'seenAtMs') ?? 0) + Math.min(lastsMs, FAR_MS)).toISOString().slice(0, 10);

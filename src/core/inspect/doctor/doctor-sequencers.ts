@@ -51,7 +51,7 @@ const FINDINGS = {
     check: 'sequencers',
     explanation: {
       meaning: 'The lane has not recorded its --producer setting yet.',
-      causes: ['no sequencer has led the lane, or only one of an old release'],
+      causes: ['no sequencer has led the lane yet'],
       todo: ['nothing; the next leader records its own setting'],
     },
   },
@@ -154,7 +154,7 @@ function ofReleases(nodes: readonly CheckedNode[]): Found[] {
   return [{ code: 'UPGRADE_PENDING', what, fix: seq('cluster upgrade', { 'dry-run': true }) }];
 }
 
-/** Has the lane agreed on a producer? Only a lane of an older version, or one that nobody has led yet, has not. */
+/** Has the lane agreed on a producer? Its next leader records one if it has not. */
 function ofProducer(nodes: readonly CheckedNode[]): Found[] {
   const agreed = newest(...viewsOf(nodes).map(({ config }) => config))?.settings.producer;
   if (agreed !== '') return [];

@@ -1,5 +1,5 @@
 // Builds the list of a lane's terms (docs/PROTOCOL.md section 9). The term log is the source. Heights that it does not
-// cover, because a release before 0.4.0 led there, are described by what the nodes and the stores still hold. Pure.
+// cover are described by what the nodes and the stores still hold. Pure.
 import type { StoredTerm } from '../../ports/ports.js';
 import { generationOf } from '../../format/chain/generation.js';
 import {

@@ -41,7 +41,7 @@ export interface LaneRow
   renewal?: Renewal | undefined;
   /** Blocks a second. Null when it was not measured. */
   rate: number | null;
-  /** Null when the lane has no leader, or its leader runs an older release. */
+  /** Null when the lane has no leader, or its leader has published no load. */
   load: LoadSummary | null;
   /** Committed blocks that the slowest node or living sequencer lacks. Null when the height is unknown. */
   lag: number | null;

@@ -90,7 +90,7 @@ export class HistoryWatch {
     return this.mark.trustedFrom;
   }
 
-  /** Why this state neither leads, answers nor votes. Children of earlier releases name no version, and go on. */
+  /** Why this state neither leads, answers nor votes. A child that names no version goes on. */
   get obstacle(): string | undefined {
     const rewrite = this.reported;
     return rewrite?.replayed.version === undefined
@@ -104,7 +104,7 @@ export class HistoryWatch {
     if (rewrite === undefined || load === 'none') return false;
     const { isOfLoad, recorded, replayed } = rewrite;
     const mayBeReplaced = unconfirmed !== undefined && unconfirmed.version !== recorded.version;
-    // Under a child of an earlier release, changed logic must not reach further back than it did there.
+    // A child that names no version may have changed its logic, so its load is not blamed for a difference.
     const mayBeOfLoad = (load === 'unchecked' || mayBeReplaced) && replayed.version !== undefined;
     return isOfLoad === true || (mayBeOfLoad && differences(recorded, replayed).includes('digest'));
   }
@@ -256,7 +256,7 @@ export class HistoryWatch {
     if (height > agreed && !disputed && this.obstacle === undefined) this.note({ agreed: height });
   }
 
-  /** The verdict that the store remembers was acted on when it came, unless an earlier release gave it. */
+  /** The verdict that the store remembers was acted on when it came, unless its mark has no agreed height. */
   started(dispute: Dispute | null): void {
     if (!isOpen(dispute) || this.mark.agreed === 0) this.disputed(dispute);
   }

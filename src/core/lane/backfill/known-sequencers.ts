@@ -26,7 +26,7 @@ export interface KnownSequencer {
 }
 
 export class KnownSequencers {
-  /** False if a sequencer may be missing, as when an earlier release began the backfill. */
+  /** False if a sequencer may be missing, as when the stored backfill has no list of them. */
   isComplete: boolean;
   private readonly known = new Map<string, KnownSequencer>();
   private saved: string;

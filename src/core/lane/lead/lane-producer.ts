@@ -1,5 +1,5 @@
 // Checks that this sequencer's producer is the one that its lane has agreed on (docs/PROTOCOL.md section 10). A lane
-// agrees on one producer and its format. If it has not yet, because an older version made it or none was named, its
+// agrees on one producer and its format. If it has not yet, because its configuration names none, its
 // existing blocks decide. The first leader then records the producer on the nodes, like any other change of the agreed
 // settings.
 import type { ChainStore } from '../../ports/ports.js';

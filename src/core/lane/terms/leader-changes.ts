@@ -18,7 +18,7 @@ export interface ChangeContext {
   last: KnownLeader | null;
   /** The terms that were seen to hold the lease since then, oldest first. */
   seen: readonly KnownLeader[];
-  /** The store's newest terms. They stand in for the records that an earlier release does not write. */
+  /** The store's newest terms. They stand in for the records that the term log lacks. */
   stored: readonly StoredTerm[];
 }
 

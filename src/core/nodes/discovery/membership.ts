@@ -26,8 +26,8 @@ export interface Answer {
 }
 
 /**
- * The newest configuration that the nodes of this cluster know. Null in two cases: none of them knows one (a cluster of
- * version 0.1.0, or none was made yet), or the answers do not settle whose nodes these are. Then the named nodes count.
+ * The newest configuration that the nodes of this cluster know. Null in two cases: none of them knows one (a cluster
+ * without a membership record, or no cluster), or the answers do not settle whose nodes these are. Then the named nodes count.
  */
 export function configurationAmong(answers: readonly Answer[], expectedCluster = ''): Configuration | null {
   const found = newestOf(answers, expectedCluster);

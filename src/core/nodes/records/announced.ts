@@ -14,7 +14,7 @@ export interface Announced {
 export const RECORD_TTL_MS = 3000;
 const COUNTDOWN_SLACK_MS = 100;
 
-/** How long the record lives without a renewal. Records of the first release do not state it. */
+/** How long the record lives without a renewal. A record need not state it. */
 export function recordTtl(record: Pick<Presence, 'extra'>): number {
   return factOf(record, 'recordTtlMs') ?? RECORD_TTL_MS;
 }

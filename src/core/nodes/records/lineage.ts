@@ -30,7 +30,7 @@ export interface Servers {
   known: readonly Lineage[];
 }
 
-/** `generation` is needed where release 0.2.0 may have written the configuration. Undefined: it cannot be parsed. */
+/** `generation` is needed because a stored configuration may not name it. Undefined: it cannot be parsed. */
 export function lineageOf({ config = '', generation }: { config?: string; generation?: number }): Lineage | undefined {
   const configuration = parseConfiguration(config);
   if (configuration === null) return undefined;

@@ -84,7 +84,7 @@ export function giveUpChainStep(reports: readonly SeenReport[]): NextStep {
 
 /**
  * Adds a sequencer to the index of an empty lane, with a heartbeat that expires at once. A recovery then asks for its
- * store, and earlier releases see that the lane had a chain.
+ * store, and the index shows that the lane had a chain.
  */
 export async function rememberSequencer(
   nodes: readonly NodePort[],

@@ -189,7 +189,7 @@ function findSequencer(id: string, view: KnownSequencers): SequencerRow | Absent
   return [...view.sequencers, ...view.absent].find((one) => one.id === id);
 }
 
-/** Undefined for a sequencer of an older release, and after the nodes have lost their data. */
+/** Undefined if the sequencer has published no settings, as after the nodes have lost their data. */
 export function launchOf(id: string, view: KnownSequencers, hosts: readonly SequencerRow[] = []): Launch | undefined {
   return [...view.sequencers, ...view.absent, ...hosts].find((one) => one.id === id && one.launch)?.launch;
 }

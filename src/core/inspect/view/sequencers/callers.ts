@@ -9,7 +9,7 @@ import {
 import type { SequencerRow } from './presence.js';
 
 export interface CallerSummary {
-  /** The busiest first. Null when no running sequencer reports its callers, as in releases before 0.6.0. */
+  /** The busiest first. Null when no running sequencer reports its callers. */
   callers: (CallerRow & { sequencers: string[] })[] | null;
   /** The slowest first, and null in the same case. */
   consumers: (ConsumerRow & { sequencer: string })[] | null;

@@ -10,7 +10,7 @@ export interface Heights {
 }
 
 export interface CopyFacts {
-  /** Present with `--backup`. `saved` is null before the first round, and for a release before 0.8.0. */
+  /** Present with `--backup`. `saved` is null before the first round. */
   backup?: { ageMs: number; saved: Heights | null; lost: Heights | null };
   /** What a leader retains on the nodes beyond the ordinary range. */
   uncopied?: { blocks: number; bytes: number; lastsMs: number | null };
