@@ -54,6 +54,6 @@ if type(first) == 'table' then return first end
 must('SET', lock_key, owner, 'PX', ttl_ms)
 must('SET', epoch_key, writer_epoch_text)
 must('HSET', admission_key, 'incarnation', nonce, 'claimant', owner)
--- I14: the former incarnation may have held a lease of `seq lock`. There are none below format level 2.
-if record[2] ~= node_id then must('HSET', admission_key, 'locks_doubt', after(LONGEST_LOCK_MS) .. ' blind') end
+-- I14: the former incarnation may have held a lease of `seq lock`.
+must('HSET', admission_key, 'locks_doubt', after(LONGEST_LOCK_MS) .. ' blind')
 return { 'accepted', nonce, string.format('%d', head), string.format('%d', head_epoch), head_hash, string.format('%d', floor), floor_hash }

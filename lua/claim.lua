@@ -71,7 +71,7 @@ end
 -- A stored record without `+` names the data in another form (common/run_id.lua). The claim rewrites it.
 local renamed = not string.find(record[3], '+', 1, true) and run_id(server, replication)
 local field = node_field(record[2], config)
-local doubt = here ~= config and field ~= node_id and doubt_about_locks()
+local doubt = here ~= config and doubt_about_locks()
 if acquiring or writer_epoch > epoch or here ~= config or renamed or field ~= record[2] then
   local first = redis.pcall('HDEL', admission_key, 'claimant')
   if type(first) == 'table' then return first end

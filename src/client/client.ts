@@ -199,7 +199,7 @@ export class SequencerClient {
    * Removes a lane permanently. Its name cannot be used again. Its data is kept unless `purge` is set, which also works
    * for a lane that is already removed.
    *
-   * Rejects as `addLane` does, with LANE_NOT_FOUND, and with FORMAT_TOO_LOW for a purge before `seq cluster upgrade`.
+   * Rejects as `addLane` does, and with LANE_NOT_FOUND.
    */
   async removeLane(name: string, options?: RemoveLaneOptions): Promise<RemovedLane> {
     const id = laneNameOf(name);

@@ -13,8 +13,8 @@ const BIG = '9000000000000000001';
 const GENESIS = genesisHash('c1', '');
 const term = { owner: LEADER, epoch: 1 };
 
-const config = (turn: number, ids: string, memory = 'boot', level = 'format=2 '): string =>
-  `${turn === 0 ? 0 : 1}.${turn} dedup-ms=1 dedup-items=1 max-block=1024 ${level}| ` +
+const config = (turn: number, ids: string, memory = 'boot'): string =>
+  `${turn === 0 ? 0 : 1}.${turn} dedup-ms=1 dedup-items=1 max-block=1024 format=5 | ` +
   ids
     .split(' ')
     .map((id) => `${id}=${memory}@redis://${id}`)
@@ -154,10 +154,5 @@ describe.each(['memory', 'redis'])('contract: locks on %s', (kind) => {
     await subject.interfere('restart');
     for (const call of [READ, hold('take', A), hold('renew', A, '1'), vouch('0.0')])
       expect(said(call, await node.call(call, LIMIT_MS))).toBe('NOT_ADMITTED');
-  });
-
-  test('at format level 1 an admission notes nothing new', async () => {
-    const calls = [...readmit(config(1, 'r1 r2 r3', 'n', '')), READ];
-    expect(await play(config(0, 'r1 r2 r3', 'boot', ''), calls)).toEqual(['ok', 'ok', '0']);
   });
 });

@@ -406,12 +406,12 @@ describe.skipIf(redisMajor() < 7)('the next block', () => {
     }
   });
 
-  test('the record is raised to format level 2 under a term → its blocks still need no script', async () => {
+  test('the record is raised to format level 5 under a term → its blocks still need no script', async () => {
     await redis.flushall();
     const node = openNode(server);
     try {
       await lead(node, blocks.slice(0, 2));
-      await must(other, { script: 'raise_format', level: 2 });
+      await must(other, { script: 'raise_format', level: 5 });
       for (const height of [3, 4]) await must(node, write(at(height)));
       const before = await stats();
       for (const height of [5, 6]) await must(node, write(at(height)));

@@ -108,7 +108,6 @@ class LockWorld extends VirtualCluster {
     super({ nodes: search.nodes ?? 3 + Math.floor(random.unit() * 3), timing: TIMING });
     for (const { state, mutant } of this.servers) {
       Object.assign(mutant, search.mutant);
-      Object.assign(state.record!, { level: 2, config: state.record!.config.replace(' |', ' format=2 |') });
       if (search.withoutClocks) state.locks = { fence: 10n ** 18n, busyUntilMs: 0, leases: new Map() };
     }
     this.start('a');

@@ -101,8 +101,8 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'format level, format, level',
-      'The version of the data format on the nodes. Each level needs a minimum release of `seq`, and some ' +
-        'features need a minimum level. `seq cluster upgrade` raises it, and it cannot be lowered.',
+      'The version of the data format on the nodes. This release runs and changes only lanes of level 5. ' +
+        '`seq cluster upgrade` raises a lower level, and it cannot be lowered.',
       'docs/UPGRADING.md',
     ),
     term(

@@ -62,9 +62,12 @@ export const OPERATOR = {
   },
   FORMAT_TOO_LOW: {
     meaning:
-      'This feature needs a higher format level, because it writes data that older releases cannot read. At the ' +
-      'current level, those releases can still lead the cluster.',
-    causes: ['an older release created the cluster, and its format level was never raised'],
+      'The data on the nodes has a format level below 5. This release can read such a lane, but does not run or ' +
+      'change it, because older releases can still lead it.',
+    causes: [
+      'an older release created the cluster, and its format level was never raised',
+      '`seq cluster upgrade` was interrupted',
+    ],
     todo: ['run `seq cluster upgrade --dry-run` to see what would change', 'then run `seq cluster upgrade`'],
   },
   OLDER_SEQUENCER: {

@@ -7,6 +7,8 @@ import { SeqError } from '../../core/errors/errors.js';
 import { asDryRun } from '../../core/errors/given-step.js';
 import type { GivenStep } from '../../core/errors/steps.js';
 import { LANES_AT_ONCE } from '../../core/fleet/lanes-held.js';
+import { requireCurrentLevel } from '../../core/format/versions/level.js';
+import { acceptedViews } from '../../core/nodes/discovery/found-cluster.js';
 import { countText, namesText } from '../../core/text/names-text.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import {
@@ -55,7 +57,10 @@ export async function changeEachLane(
   change: LaneChange,
   request: ChangeRequest,
 ): Promise<ResultOf<'lanes'>> {
-  const planned = await lanes.read('open', (lane) => change.plan(lane));
+  const planned = await lanes.read('open', async (lane) => {
+    if (!request.dryRun) requireCurrentLevel(acceptedViews(lane), lane.quorum);
+    return change.plan(lane);
+  });
   const digest = digestOfLanes(planned.map(({ name, plan }) => ({ name, digest: plan?.digest })));
   const { routineReason } = change;
   if (request.dryRun) return plannedLanesResult(lanes.result(planned, routineReason), planned, digest, request.command);

@@ -23,7 +23,7 @@ export default class ClusterSet extends ChangeCommand<'cluster.set'> {
       'fit the largest item. After a change of --producer, sequencers that use a different --producer ' +
       'exit.',
     '--auto-recover on is recommended. It covers the default lane and the lanes created by seq lane ' +
-      'add, and needs format level 2. The stores of the running sequencers become the initial list of ' +
+      'add. The stores of the running sequencers become the initial list of ' +
       'stores that automatic recovery waits for (the roster). See docs/RECOVERY.md.',
   ].join('\n');
   static override examples = [

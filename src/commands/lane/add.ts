@@ -2,7 +2,6 @@ import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { fleetOf } from '../../core/fleet/lane-access.js';
 import { laneNames, refuseLaneFlag } from '../../cli/command/lane-names.js';
-import { acceptedViews } from '../../core/nodes/discovery/found-cluster.js';
 import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
 import { addedResult } from '../../cli/present/cluster/lanes.js';
 import type { ResultOf } from '../../cli/present/result.js';
@@ -61,7 +60,7 @@ export default class LaneAdd extends ChangeCommand<'lane.add'> {
     const done = await addLanes({
       ...fleet,
       names,
-      ...(await newLaneDefaults(fleet, cluster.configuration, acceptedViews(cluster))),
+      ...(await newLaneDefaults(fleet, cluster.configuration)),
       random,
       reason,
       operator,

@@ -17,7 +17,7 @@ export default class LaneFreeze extends FreezeCommand {
     'New items get 503 LANE_FROZEN with the reason and Retry-After, and clients retry until their own timeout. A ' +
       "committed key still gets its receipt. Reads, failovers, backups, empty blocks, timers and a producer's own " +
       'content continue, so the chain can still grow.',
-    'A freeze needs format level 5 and a leader. --timeout (60s) limits each wait for a lane.',
+    'A freeze needs a leader. --timeout (60s) limits each wait for a lane.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lane freeze orders --for 10m --reason "schema migration" --yes',

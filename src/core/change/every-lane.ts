@@ -8,7 +8,9 @@ import { SeqError } from '../errors/errors.js';
 import { namesText } from '../text/names-text.js';
 import { ProgressCounter, type BeginPhase } from '../text/progress.js';
 import { mapConcurrently } from '../base/concurrency.js';
-import { findLane, type FoundLane, type LaneAccess } from '../nodes/discovery/find-lane.js';
+import { requireCurrentLevel } from '../format/versions/level.js';
+import { quorumOf } from '../protocol/quorum.js';
+import { findLane, memberViews, type FoundLane, type LaneAccess } from '../nodes/discovery/find-lane.js';
 import { LANES_AT_ONCE } from '../fleet/lanes-held.js';
 
 /** `Result`: what the change says in detail about one lane. */
@@ -33,6 +35,8 @@ export interface LaneChange<Result = unknown> {
   holdsHome?(lane: LaneOutcome<Result>): boolean;
   /** The home lane is changed before the others, and they are left as they are if that fails. */
   isHomeFirst?: boolean;
+  /** The change also works on a lane that needs `seq cluster upgrade`. */
+  acceptsLowerLevel?: boolean;
 }
 
 export interface LaneOutcome<Result = unknown> extends Omit<LanePlan<Result>, 'state'> {
@@ -181,7 +185,12 @@ async function planLane<Result>(
   before: readonly LaneOutcome<Result>[],
 ): Promise<LaneOutcome<Result>> {
   signal.throwIfAborted();
-  const outcome = await change.plan(await findLane(access, lane), before).then(
+  const found = await findLane(access, lane);
+  const planFound = async (): Promise<LanePlan<Result> | null> => {
+    if (!change.acceptsLowerLevel) requireCurrentLevel(memberViews(found), quorumOf(found.members.length));
+    return change.plan(found, before);
+  };
+  const outcome = await planFound().then(
     (plan): LaneOutcome<Result> =>
       plan === null ? { lane, state: 'not-needed', text: '' } : { lane, state: 'planned', ...plan },
     (error: unknown): LaneOutcome<Result> => ({ lane, ...refusal(error, signal) }),

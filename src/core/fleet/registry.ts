@@ -65,8 +65,7 @@ export interface NodeLanes {
 export interface Registry extends Judged {
   /** The version of the configuration whose members were counted. '' when there is none. */
   version: string;
-  /** The format level and the members' addresses in that configuration. */
-  level: number;
+  /** The members' addresses in that configuration. */
   urls: readonly string[];
   members: number;
   answers: ReadonlyMap<string, NodeLanes>;
@@ -112,7 +111,6 @@ export async function surveyRegistry(at: RegistryNodes, scope: RegistryScope = {
   return {
     ...judgeLanes(remembering, members.length),
     version: configuration === null ? '' : versionText(configuration.version),
-    level: configuration?.settings.level ?? 1,
     urls: members.map(({ url }) => url),
     members: members.length,
     answers,

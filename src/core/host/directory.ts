@@ -57,7 +57,7 @@ export interface LaneAdmin {
   readonly fleet?: FleetDirectory | undefined;
   /** Throws BAD_LANE, LANE_NOT_SERVED, LANE_REMOVED, LANE_LIMIT, or an error of `seq lane add`. */
   add(lane: string, actor: LaneActor): Promise<{ created: boolean; warnings: string[] }>;
-  /** Throws BAD_LANE, LANE_NOT_SERVED, LANE_NOT_FOUND, FORMAT_TOO_LOW, or an error of `seq lane rm`. */
+  /** Throws BAD_LANE, LANE_NOT_SERVED, LANE_NOT_FOUND, or an error of `seq lane rm`. */
   remove(lane: string, actor: LaneActor, options: { purge: boolean }): Promise<LaneRemoval>;
 }
 

@@ -1,7 +1,6 @@
 // A freeze of a lane, and its text in the configuration (docs/PROTOCOL.md, I19). A lane is frozen for as long as its
 // configuration has this setting. Clocks only decide when the leader removes the setting.
 
-export const FREEZE_LEVEL: number = 5;
 /** Percent-encoding can triple these, and a setting has at most 1024 characters. */
 const MAX_BYTES = { by: 64, reason: 256 };
 

@@ -88,13 +88,13 @@ export function lockScript(
 }
 
 export function doubtAfterAdmission(record: MemoryRecord, now: number, mutant: LockMutant): void {
-  if (record.level === undefined || mutant.noDoubtAfterAdmission) return;
+  if (mutant.noDoubtAfterAdmission) return;
   record.locksDoubt = { untilMs: Math.floor(now) + LONGEST_LOCK_MS, sees: false };
 }
 
 /** `before`: the configuration that the record had before this claim. */
 export function doubtAfterClaim(record: MemoryRecord, before: string, now: number, mutant: LockMutant): void {
-  if (record.level === undefined || before === record.config || !before.includes('|')) return;
+  if (before === record.config || !before.includes('|')) return;
   const idsOf = (config: string): string[] => config.slice(config.indexOf('|')).match(/ [^ =]+=/g) ?? [];
   const joins = !idsOf(before).includes(` ${record.node}=`) && !mutant.noDoubtAfterAdmission;
   const removed = idsOf(before).filter((id) => !idsOf(record.config).includes(id)).length;

@@ -351,6 +351,7 @@ async function laneOptions(
     names: knownLanes.names,
     again: asDryRun(request.command),
     change: {
+      acceptsLowerLevel: true,
       plan: async (found, others) =>
         request.vouched?.lanes.includes(found.lane) === false ||
         (found.lane !== request.home && wasRemoved(found, knownLanes, request))

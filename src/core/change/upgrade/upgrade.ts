@@ -133,7 +133,11 @@ function lanesOptions(options: UpgradeOptions, names: readonly string[]): EveryL
     wanted: () => true,
     // A lane that cannot be raised must not keep older processes in the whole cluster.
     leavesLanes: true,
-    change: { plan: async (found) => planLane(found, options), make: (found) => raiseLane(found, options) },
+    change: {
+      acceptsLowerLevel: true,
+      plan: async (found) => planLane(found, options),
+      make: (found) => raiseLane(found, options),
+    },
   };
 }
 

@@ -139,8 +139,11 @@ const LANE_PARAMETERS = {
   lane: { ...text(`${LANE_NAME_RULE}.`), in: 'path' },
   cluster: text('The expected ID.GENERATION. A process of another cluster responds with 421 WRONG_CLUSTER.'),
 } as const;
-const laneErrors = (conflicts: string): Route['responses'] => ({
-  409: { description: `LANE_NOT_SERVED, ${conflicts}, or a fault that needs an operator.`, content: json('Error') },
+const laneErrors = (...conflicts: string[]): Route['responses'] => ({
+  409: {
+    description: `${['LANE_NOT_SERVED', ...conflicts].join(', ')}, or a fault that needs an operator.`,
+    content: json('Error'),
+  },
   504: { description: 'OUTCOME_UNKNOWN: repeat the request at any process.', content: json('Error') },
 });
 
@@ -429,7 +432,7 @@ const TABLE = {
         next: ["send ?purge=true to delete the lane's data, or omit the parameter to keep it"],
       },
     },
-    responses: { ...ok('The lane is removed.', 'RemovedLane'), ...laneErrors('FORMAT_TOO_LOW') },
+    responses: { ...ok('The lane is removed.', 'RemovedLane'), ...laneErrors() },
     errors: [400, 404, 421, 503],
   },
   getOpenApi: {

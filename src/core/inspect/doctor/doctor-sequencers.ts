@@ -2,7 +2,7 @@
 // (docs/PROTOCOL.md sections 2 and 10). Pure. A sequencer that says nothing about a subject is not compared in it.
 import { advice, seq, type NextStep } from '../../errors/steps.js';
 import { remarksOn } from '../../format/heartbeat/child-report.js';
-import { FORMAT_LEVEL } from '../../format/versions/level.js';
+import { agreedLevelOf, FORMAT_LEVEL } from '../../format/versions/level.js';
 import { factOf, type FactName } from '../../format/heartbeat/presence.js';
 import { releasesOf, releasesText } from '../../format/versions/skew.js';
 import { producerText } from '../../protocol/producers.js';
@@ -40,7 +40,7 @@ const FINDINGS = {
     severity: 'INFO',
     check: 'release',
     explanation: {
-      meaning: 'Every sequencer supports a higher format level than the cluster uses.',
+      meaning: 'The nodes have a format level at which this release neither runs nor changes the lane.',
       causes: [],
       todo: ['run `seq cluster upgrade --dry-run`'],
     },
@@ -132,26 +132,27 @@ function ofSequencers(nodes: readonly CheckedNode[]): Found[] {
   ];
 }
 
-/** An upgrade that is under way: the sequencers differ in their release, or the format level is not raised yet. */
+/** An upgrade that is under way: the format level is not raised yet, or the sequencers differ in their release. */
 function ofReleases(nodes: readonly CheckedNode[]): Found[] {
   const views = viewsOf(nodes);
+  const level = agreedLevelOf(views);
+  const what = `the format level is ${level}, but this release needs level ${FORMAT_LEVEL}`;
+  const isPending = level < FORMAT_LEVEL && views.some(({ config }) => config !== '');
+  const pending: Found[] = isPending ? [{ code: 'UPGRADE_PENDING', what, fix: seq('cluster upgrade') }] : [];
+  return [...pending, ...ofSequencerReleases(views)];
+}
+
+function ofSequencerReleases(views: ReturnType<typeof viewsOf>): Found[] {
   const sequencers = releasesOf(views).filter(({ version }) => version !== '');
   if (new Set(sequencers.map(({ version }) => version)).size > 1) {
     const what = `the sequencers run different releases: ${releasesText(sequencers)}`;
     return [{ code: 'RELEASES_DIFFER', what, fix: advice('install the newest of these releases on every host') }];
   }
-  const agreed = newest(...views.map(({ config }) => config))?.settings;
-  const level = agreed?.level ?? 1;
-  const known = sequencers[0]?.level;
-  if (agreed === undefined || known === undefined || (known === level && known === FORMAT_LEVEL)) return [];
-  if (known !== FORMAT_LEVEL) {
-    const what = `the sequencers run ${releasesText(sequencers)}, which is not the release of this command`;
-    return [
-      { code: 'RELEASES_DIFFER', severity: 'INFO', what, fix: advice('use one release for commands and sequencers') },
-    ];
-  }
-  const what = `the format level is ${level}, and every sequencer supports level ${known}`;
-  return [{ code: 'UPGRADE_PENDING', what, fix: seq('cluster upgrade', { 'dry-run': true }) }];
+  if ((sequencers[0]?.level ?? FORMAT_LEVEL) === FORMAT_LEVEL) return [];
+  const what = `the sequencers run ${releasesText(sequencers)}, which is not the release of this command`;
+  return [
+    { code: 'RELEASES_DIFFER', severity: 'INFO', what, fix: advice('use one release for commands and sequencers') },
+  ];
 }
 
 /** Has the lane agreed on a producer? Its next leader records one if it has not. */
