@@ -53,10 +53,17 @@ export class ChainWriter {
         await node.call({ script: 'promote_leader', owner: this.owner, expectedEpoch, ttlMs: this.ttlMs }, LIMIT_MS),
       );
     this.epoch += 1;
-    const config = this.config === undefined ? {} : { config: this.config };
-    for (const node of on)
-      must(await node.call({ script: 'claim', owner: this.owner, epoch: this.epoch, ...config }, LIMIT_MS));
+    for (const node of on) must(await this.claim(node));
     await this.announce(on);
+  }
+
+  /** A writer that was given no configuration learns it from the refusal, as a sequencer does. */
+  private async claim(node: NodePort): Promise<ReplyTo<NodeCall>> {
+    const config = this.config === undefined ? {} : { config: this.config };
+    const reply = await node.call({ script: 'claim', owner: this.owner, epoch: this.epoch, ...config }, LIMIT_MS);
+    if (reply.outcome !== 'refused' || reply.reason !== 'CONFIG_STALE' || this.config !== undefined) return reply;
+    this.config = reply.detail.actual ?? '';
+    return this.claim(node);
   }
 
   /**

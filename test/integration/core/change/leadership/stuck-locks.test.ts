@@ -31,7 +31,6 @@ beforeEach(async () => {
   a = new ChainWriter(nodes, CLUSTER, '', 'seq-a', 60_000);
   b = new ChainWriter(nodes, CLUSTER, '', 'seq-b', 60_000);
   await a.bootstrapConfigured();
-  b.config = a.config!;
   await a.lead();
   await a.write();
   Object.assign(b.chain, { height: a.chain.height, hash: a.chain.hash });
