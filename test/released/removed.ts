@@ -5,6 +5,10 @@ export const REMOVED: readonly RegExp[] = [
   /^command (completion ids|store downgrade) \| is gone$/,
   /^application: seq store downgrade .*\| is gone$/,
 
+  // Flags and their variables.
+  /^command run \| --adopt-nodes$/,
+  /^variables( of flags)? \| SEQ_ADOPT_NODES$/,
+
   // Exports and files of the package.
   /^(import|types of) seqctl\/dist\/index\.js \| is gone$/,
   /^import seqctl \| (blockHash|genesisHash|makeBlock|quorumOf|checkTiming|usableLeaseMs|invariant|InvariantError)$/,
