@@ -2,11 +2,11 @@
 // docs/UPGRADING.md on real processes. The previous release runs a recorded cluster, whose format level is that of the
 // release that wrote it. Under keyed load, the level is raised, and each host goes to this build and back.
 import { expect, test } from 'vitest';
-import { builtRelease, FOURTH, PREVIOUS, SECOND } from '../../scripts/releases.mjs';
+import { builtRelease, FIRST, FOURTH, PREVIOUS, SECOND } from '../../scripts/releases.mjs';
 import { root } from '../support/spawn-seq.js';
 import { blocksOf, placesOf, readData, receiptsOf, type ClusterData } from './data.js';
 import { KeyedLoad } from './keyed-load.js';
-import { recordedLevel, restoreCluster } from './recorded-cluster.js';
+import { migrateCluster, recordedLevel, restoreCluster } from './recorded-cluster.js';
 import { answerOf, onStage, PATIENT, routesOf, type Stage } from './stage.js';
 
 /** The first one has the recorded store. */
@@ -46,6 +46,7 @@ test.each([
   { name: 'fleet', commit: SECOND, level: 1 },
   { name: 'named-lane', commit: FOURTH, level: 3 },
   { name: 'fleet', commit: FOURTH, level: 3 },
+  { name: 'named-lane', commit: FIRST, level: 1, migratesStopped: true },
 ])('$name at level $level: host by host, and back → no item is lost or doubled', { timeout: 600_000 }, (row) =>
   onStage(async (stage) => {
     const previous = builtRelease(PREVIOUS);
@@ -56,6 +57,8 @@ test.each([
     const ask = async (program: string, ...args: string[]) =>
       JSON.parse(await stage.succeed(program, [...args, ...PATIENT, '-o', 'json'])).data;
 
+    // The previous release must also continue from a migration in which no sequencer took part.
+    if (row.migratesStopped) await migrateCluster(stage, row.commit, data, inLane);
     const hosts = new Hosts(stage, data.flags);
     for (const id of HOSTS) await hosts.install(id, previous);
     const loads = data.lanes.map(({ route }) => new KeyedLoad(hosts.addresses, route));
@@ -63,10 +66,8 @@ test.each([
     await awaitReceipts();
 
     const { lanes } = await ask(root, 'cluster', 'upgrade', '--yes', ...(row.name === 'named-lane' ? inLane : []));
-    for (const { name } of data.lanes)
-      expect(lanes).toContainEqual(
-        expect.objectContaining({ lane: name, state: row.level < 5 ? 'changed' : 'not-needed' }),
-      );
+    const state = row.level === 5 || row.migratesStopped ? 'not-needed' : 'changed';
+    for (const { name } of data.lanes) expect(lanes).toContainEqual(expect.objectContaining({ lane: name, state }));
     await awaitReceipts();
 
     for (const program of [root, previous]) {
