@@ -55,7 +55,7 @@ test('nothing starts or changes until all nodes are adopted with their settings'
   const early = await start('a', only(nodes, 'r1', 'r2', 'r3'));
   await until('the refusal', async () => early.ended() ?? undefined);
   expect(early.log.join('\n')).toMatch(/FORMAT_TOO_LOW.*seq cluster upgrade/s);
-  for (const words of ['hold --for 1m', 'lane add tile'])
+  for (const words of ['resume', 'stepdown --yes', 'lane add tile'])
     expect(await codeOf(nodes, ...words.split(' ')), words).toBe('FORMAT_TOO_LOW');
   expect(await said(nodes, 'status')).toContain('seq cluster upgrade');
   expect(await codeOf(nodes, 'cluster', 'upgrade', '--yes')).toBe('EXPECTATION');

@@ -124,6 +124,16 @@ describe('a change of every lane', () => {
     expect(await story(names, more)).toBe(expected);
   });
 
+  test.each([
+    { format: 4, admission: 'admitted', expected: 'FORMAT_TOO_LOW' },
+    { format: 4, admission: 'restarted', expected: 'asked -' },
+    { format: 5, admission: 'admitted', expected: 'asked -' },
+  ])('every lane: $admission nodes of level $format → $expected', async ({ format, admission, expected }) => {
+    const config = `1.0 dedup-ms=1 dedup-items=1 max-block=1024 format=${format} | r1=m@1 r2=m@2 r3=m@3`;
+    const view = { admission, config, cluster: 'c.1', incarnation: 'm', pending: '', runId: 'x', admittedRunId: 'x' };
+    expect(await story([], { access: accessTo({ 1: view, 2: view, 3: view }) })).toBe(expected);
+  });
+
   test('every lane: a hundred fail → the rest is not begun', async () => {
     expect(await story([...new Array<string>(100).fill('fails'), 'b'], {})).toBe('asked NO_LEADER');
   });
