@@ -5,11 +5,13 @@ import { EXIT, SeqError } from '../../core/errors/errors.js';
 import type { CommittedBlock } from '../../core/ports/ports.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { laneAddresses } from '../../core/sequencer-api/sequencer-client.js';
+import type { ChainIdentity } from '../../core/read/chain-identity.js';
 import { readLocal, type LocalArchive, type OfflineRange } from '../../core/read/offline.js';
 import { peerArchives } from '../../core/read/peer-archives.js';
 import type { Archive } from '../../core/read/tail-archive.js';
 import type { CallerAccess } from './caller.js';
-import { thisMachine, type Machine } from './machine.js';
+import { openBackupChain, openStoreChain, type ChainRequest } from './local-chains.js';
+import type { Machine } from './machine.js';
 
 export interface ArchiveOptions {
   /** The store and the address of a process may serve many lanes. */
@@ -35,54 +37,57 @@ type Local = Pick<ArchiveOptions, 'lane' | 'store' | 'backup' | 'onClose' | 'sig
 
 const PEER_LIMIT_MS = 5000;
 
-/** The store and the backup that were named, each with its range. */
-async function localArchives(options: Local): Promise<LocalArchive[]> {
-  const { lane, store, backup, onClose, machine = thisMachine, signal = new AbortController().signal } = options;
-  const archives: LocalArchive[] = [];
-  if (store !== undefined) {
-    const { openStoreReader } = await import('../../adapters/store/lmdb-reader.js');
-    const folder = (await machine.storeReader())(store);
-    const reader = openStoreReader(store, lane, folder);
-    onClose(() => reader.close());
-    archives.push({
-      name: `the store ${store}`,
-      id: store,
-      owner: folder.owner,
-      first: () => reader.first(),
-      backfillTo: () => reader.backfillTo?.(),
-      head: () => reader.head().height,
-      async *read(from, to) {
-        yield* reader.range(from, to);
-      },
-    });
-  }
-  if (backup !== undefined) {
-    const { backupChain, openTarget } = await import('./backups.js');
-    const { first, head, read } = await backupChain(await openTarget(backup, signal, onClose), lane);
-    archives.push({
-      name: `the backup ${backup}`,
-      id: backup,
-      first: () => first,
-      head: () => head,
-      read: (from, to) => read(from, Math.min(to, head)),
-    });
-  }
-  return archives;
+async function storeArchive(dir: string, request: ChainRequest): Promise<LocalArchive & ChainIdentity> {
+  const chain = await openStoreChain(dir, request);
+  return {
+    name: `the store ${dir}`,
+    id: dir,
+    cluster: chain.cluster,
+    lane: chain.lane,
+    owner: chain.owner,
+    first: () => chain.first(),
+    backfillTo: () => chain.backfillTo?.(),
+    head: () => chain.head().height,
+    async *read(from, to) {
+      yield* chain.range(from, to);
+    },
+  };
 }
 
+async function backupArchive(target: string, request: ChainRequest): Promise<LocalArchive> {
+  const { first, head, read } = await openBackupChain(target, request);
+  return {
+    name: `the backup ${target}`,
+    id: target,
+    first: () => first,
+    head: () => head,
+    read: (from, to) => read(from, Math.min(to, head)),
+  };
+}
+
+/** Without nodes, the store says which chain the backup must hold. */
 export async function* readOffline(options: Local & OfflineRange): AsyncGenerator<CommittedBlock> {
-  yield* readLocal(await localArchives(options), options, (why) => backupForeign(options.backup ?? '', why));
+  const store = options.store === undefined ? undefined : await storeArchive(options.store, options);
+  const expected = { ...options, ...(store && { cluster: store.cluster, lane: store.lane }) };
+  const backup = options.backup === undefined ? undefined : await backupArchive(options.backup, expected);
+  const archives = [store, backup].flatMap((archive) => archive ?? []);
+  yield* readLocal(archives, options, (why) => backupForeign(options.backup ?? '', why));
 }
 
 export async function openArchives(options: ArchiveOptions): Promise<Archive[]> {
   const { store, backup, onLaneAbsent } = options;
-  const open = (source: Pick<Local, 'store' | 'backup'>): Promise<Archive[]> =>
-    localArchives({ ...options, ...source }).catch((error: unknown) => {
+  const request = { ...options, cluster: options.view.cluster };
+  const open = async (path: string | undefined, opener: typeof backupArchive): Promise<Archive[]> => {
+    if (path === undefined) return [];
+    try {
+      return [await opener(path, request)];
+    } catch (error) {
       if (onLaneAbsent === undefined || !(error instanceof SeqError) || error.exit !== EXIT.notFound) throw error;
-      onLaneAbsent(source.store ?? source.backup ?? '');
+      onLaneAbsent(path);
       return [];
-    });
-  const archives = [...(await open({ store, backup: undefined })), ...(await open({ store: undefined, backup }))];
+    }
+  };
+  const archives = [...(await open(store, storeArchive)), ...(await open(backup, backupArchive))];
   const access = { limitMs: PEER_LIMIT_MS, followsMoves: options.followsMoves ?? false, ...(await options.access()) };
   const peers = await laneAddresses(options.peers, { ...access, lane: options.lane }, PEER_LIMIT_MS);
   return [...archives, ...peerArchives(peers, options.view.sequencers, options.announced, access)];

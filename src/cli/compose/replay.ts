@@ -8,6 +8,7 @@ import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import type { RegistryCopy } from '../../core/ports/ports.js';
 import { entriesOf } from '../../core/fleet/entries.js';
 import { systemClock } from '../../core/base/system-clock.js';
+import { openBackupChain, openStoreChain } from './local-chains.js';
 
 interface Place extends Pick<ReplayRequest, 'store' | 'backup' | 'signal'> {
   onClose(close: () => Promise<void> | void): void;
@@ -49,8 +50,7 @@ async function listLanes({ store, backup = '', signal, onClose }: Place): Return
 }
 
 async function storeSource(dir: string, lane: string, onClose: Place['onClose']): Promise<Source> {
-  const reader = (await import('../../adapters/store/lmdb-reader.js')).openStoreReader(dir, lane);
-  onClose(() => reader.close());
+  const reader = await openStoreChain(dir, { lane, onClose });
   return {
     name: `the store ${dir}`,
     chain: reader,
@@ -68,11 +68,7 @@ async function storeSource(dir: string, lane: string, onClose: Place['onClose'])
 }
 
 async function backupSource({ backup = '', signal, onClose }: Place, lane: string): Promise<Source> {
-  const { backupChain, openTarget } = await import('./backups.js');
-  const { note, first, head, snapshots, read, history } = await backupChain(
-    await openTarget(backup, signal, onClose),
-    lane,
-  );
+  const { note, first, head, snapshots, read, history } = await openBackupChain(backup, { lane, signal, onClose });
   return {
     name: `the backup ${backup}`,
     chain: note,
