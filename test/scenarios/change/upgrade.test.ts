@@ -57,7 +57,7 @@ class Site extends VirtualCluster {
           return node;
         };
         upgradeCluster({
-          nodes: servers.map(({ id }) => ({ id, url: `memory://${id}` })),
+          nodes: servers.map((server) => new MemoryNode(server, IDENTITY, clock)),
           openLaneNode,
           clock,
           random: seededRandom(++this.runs),

@@ -1,5 +1,5 @@
-// The first configuration of a lane whose nodes have no membership record (docs/PROTOCOL.md section 8). No node can tell
-// whether a list of nodes is complete, and two lists could fork the chain. So the operator must declare the list. Pure.
+// The first configuration of a lane whose nodes have no membership record (docs/PROTOCOL.md section 8). No node can
+// tell whether a list of nodes is complete, and two lists could fork the chain. So the operator declares it. Pure.
 import { SeqError } from '../../errors/errors.js';
 import { advice, blank, seq } from '../../errors/steps.js';
 import { nodeListDigest } from '../../format/heartbeat/node-list-digest.js';
@@ -21,11 +21,11 @@ export function adoptedConfiguration(found: FoundLane, settings: ChosenSettings 
       ? [{ port: { id, url }, view: reply.value }]
       : [],
   );
-  const missing = found.members.filter(({ id }) => !seen.some(({ port }) => port.id === id));
+  const missing = found.members.filter(({ id }) => !seen.some(({ port }) => port.id === id)).map(({ id }) => id);
   if (missing.length > 0)
     throw new SeqError({
       code: 'NO_QUORUM',
-      message: `--adopt-nodes needs every node, but these are unreachable or not admitted: ${missing.map(({ id }) => id).join(', ')}`,
+      message: `--adopt-nodes needs every node, but these are unreachable or not admitted: ${missing.join(', ')}`,
       why: "the membership record names the copy of each node's data that counts",
       changed: 'nothing',
       next: [seq('status')],
