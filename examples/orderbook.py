@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # A limit order book with price-time priority, one for each lane. It needs seqapp.py beside it.
-#   seq run … --eager --apply -- python3 examples/orderbook.py
+#   seq run … --apply -- python3 examples/orderbook.py
 # An item is {"side": "buy", "price": 101, "size": 5}. Its result has its id, its trades and the size that rests.
 # A query is {"depth": 3}: the best orders of both sides.
 import bisect, hashlib, json

@@ -31,7 +31,7 @@ export default class Run extends SeqCommand<'run'> {
     '<%= config.bin %> run -c prod --id seq-a --store /var/lib/seq/a --http 127.0.0.1:7070',
     '<%= config.bin %> run -c prod --id seq-a --keep 30d --backup /mnt/backup/seq',
     '<%= config.bin %> run --again --store /var/lib/seq/a',
-    '<%= config.bin %> run -c prod --id seq-a --http 127.0.0.1:7070 --eager --apply -- python3 orderbook.py',
+    '<%= config.bin %> run -c prod --id seq-a --http 127.0.0.1:7070 --apply -- python3 orderbook.py',
     '<%= config.bin %> run -c prod --id seq-a --producer exec -- node ledger.mjs',
     '<%= config.bin %> run --id seq-a --node r1=redis://10.0.0.1 --node r2=redis://10.0.0.2 --node r3=redis://10.0.0.3',
   ];

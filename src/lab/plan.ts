@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { seq } from '../core/errors/steps.js';
 import { SeqError } from '../core/errors/errors.js';
 import { checkTiming, DEFAULT_TIMING } from '../core/timings/config.js';
+import { isEager } from '../core/timings/pace.js';
 import { lanePattern } from '../core/fleet/pattern.js';
 import type { ProcessSpec } from './processes.js';
 import type { Persistence } from './redis-server.js';
@@ -44,6 +45,13 @@ export const DEFAULT_SETTINGS: LabSettings = {
 
 /** A fleet has a standby left after a kill. Its lanes rest, so a block is made as soon as there is work. */
 export const FLEET_SETTINGS: LabSettings = { ...DEFAULT_SETTINGS, sequencers: 3, eager: true };
+
+/** A lab of one lane paces its blocks as `seq run` does with the same flags. */
+export function singleLaneDefaults({ eager, blockTimeMs, application }: Partial<LabSettings>): LabSettings {
+  const hasExecProducer = application !== undefined && application.runArgs[0] !== '--apply';
+  return { ...DEFAULT_SETTINGS, eager: isEager({ eager, hasBlockTime: blockTimeMs !== undefined, hasExecProducer }) };
+}
+
 export const LAB_LANES = 'tile-*';
 
 export type ProcessKind = 'redis' | 'sequencer';

@@ -49,7 +49,7 @@ export interface PrivateClusterOptions extends Partial<LabSettings> {
   logTo?: (name: string) => string | undefined;
   /** false: nodes stay pristine and no sequencer is started. */
   bootstrap?: boolean;
-  /** The cluster is made with `--auto-recover`. */
+  /** Without this, the cluster is made with `--no-auto-recover`. */
   autoRecover?: boolean;
   /** Runs the commands of `ask` and of the set-up. By default, each gets a new process. */
   runCommand?: RunCommand;
@@ -453,7 +453,7 @@ export class PrivateCluster {
         '--node-timeout',
         '2s',
         ...agreedArgs(this.options.runArgs ?? []),
-        ...(this.options.autoRecover ? ['--auto-recover'] : []),
+        ...(this.options.autoRecover ? [] : ['--no-auto-recover']),
         ...agreed.flatMap((node) => ['--node', node]),
       ],
       { env: this.environment(), limitMs: 20_000 },

@@ -13,7 +13,7 @@ import { fleetLimitMs, waitForLeaders } from './fleet/leaders.js';
 import { freePort } from './free-port.js';
 import {
   checkSettings,
-  DEFAULT_SETTINGS,
+  singleLaneDefaults,
   FLEET_SETTINGS,
   laneNames,
   lanesOf,
@@ -169,7 +169,7 @@ function afterRestart(there: LabState | null): LabState | null {
 function agree(there: LabState | null, wanted: Partial<LabSettings>): LabState {
   if (there === null) {
     const settings = {
-      ...((wanted.lanes ?? wanted.pattern) === undefined ? DEFAULT_SETTINGS : FLEET_SETTINGS),
+      ...((wanted.lanes ?? wanted.pattern) === undefined ? singleLaneDefaults(wanted) : FLEET_SETTINGS),
       ...wanted,
     };
     checkSettings(settings);

@@ -15,7 +15,7 @@ export interface Change {
 /** The script that creates the cluster and its lanes. */
 export function provisioningOf({ initFlags, autoRecover, lanes, ownLanes }: Deployment): string[][] {
   return [
-    ['cluster', 'init', ...initFlags, ...(autoRecover ? ['--auto-recover'] : [])],
+    ['cluster', 'init', ...initFlags, ...(autoRecover ? [] : ['--no-auto-recover'])],
     ...(lanes.length > 0 ? [['lane', 'add', ...lanes]] : []),
     ...ownLanes.map((lane) => ['cluster', 'init', '--lane', lane, ...initFlags]),
   ];

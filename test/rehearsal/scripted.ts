@@ -20,7 +20,7 @@ export const DEPLOYMENT: Deployment = {
   ownLanes: [],
   sequencers: [{ lanes: '*' }, { lanes: '*' }],
   initFlags: [],
-  runFlags: ['--eager'],
+  runFlags: [],
   namesWindow: false,
   fleetAloneMs: 0,
   isSpread: true,

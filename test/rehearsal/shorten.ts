@@ -28,7 +28,7 @@ function simpler(story: Story): Story[] {
     { persistence: 'none' },
     { namesWindow: false },
     { isSpread: false },
-    { initFlags: [], runFlags: ['--eager', '--rest'], itemBytes: 8, maxmemory: undefined },
+    { initFlags: [], runFlags: ['--rest'], itemBytes: 8, maxmemory: undefined },
   ];
   return [
     ...lists.map((list) => ({ ...story, events: list })),

@@ -150,8 +150,10 @@ export async function view({ url }: { url: string }): Promise<NodeView> {
   }
 }
 
+/** Most callers replace stores freely or recover by hand, so automatic recovery is off unless `more` turns it on. */
 export async function initialise(nodes: Nodes, more: string[] = []): Promise<void> {
-  const made = await runSeq(newHome(), ['cluster', 'init', ...flagsOf(nodes), '--node-timeout', '2s', ...more]);
+  const flags = more.includes('--auto-recover') ? more : ['--no-auto-recover', ...more];
+  const made = await runSeq(newHome(), ['cluster', 'init', ...flagsOf(nodes), '--node-timeout', '2s', ...flags]);
   if (made.code !== 0) throw new Error(made.stderr);
 }
 

@@ -89,11 +89,11 @@ export const VERDICTS = {
     todo: ['run `seq status`', 'if the nodes have lost their data, run `seq cluster recover --dry-run`'],
   },
   CHAIN_EXISTS: {
-    meaning: 'The nodes are empty, but a running sequencer has a chain that was committed on these nodes.',
-    causes: ['all nodes lost their data at once'],
+    meaning: 'The nodes have lost a chain that a sequencer or a store on this host still has.',
+    causes: ['all nodes lost their data at once', '`seq cluster init` was run again after that'],
     todo: [
       "run `seq cluster recover --dry-run` to plan rebuilding the nodes from the sequencers' stores",
-      'if you no longer want the old chain, first stop the sequencers that hold it',
+      'if you no longer want the old chain, stop the sequencers that hold it, and give them a new --store',
     ],
   },
   NODE_ADDRESS: {

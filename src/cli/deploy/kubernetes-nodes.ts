@@ -18,6 +18,8 @@ import {
 import { nodeList, type Service } from './service.js';
 
 export const NODE_VOLUME_BYTES = 5 * 2 ** 30;
+/** Twice what one lane needs with the default retention, rounded up. The volume holds three times as much. */
+const MAXMEMORY_GIB = 1;
 const PORT = 6379;
 const DATA = '/data';
 const TLS = '/run/tls';
@@ -100,6 +102,7 @@ function redisContainer({ env, lane }: Service, image: string, tls: boolean) {
     ...(tls ? ['port 0', `tls-port ${PORT}`, ...certificate] : [`port ${PORT}`]),
     `dir ${DATA}`,
     'appendonly yes',
+    `maxmemory ${MAXMEMORY_GIB}gb`,
     'maxmemory-policy noeviction',
     'notify-keyspace-events Exg',
     // Without rights for the default user, Redis 7.0 skips every transaction when it loads its append-only file.
@@ -124,7 +127,8 @@ function redisContainer({ env, lane }: Service, image: string, tls: boolean) {
       // The probe sees one lane. The other lanes of a fleet get a minute more.
       successThreshold: 'SEQ_LANES' in env ? 13 : 1,
     },
-    resources: { requests: { cpu: '250m', memory: '1Gi' } },
+    // Redis forks to rewrite its append-only file.
+    resources: { requests: { cpu: '250m', memory: `${2 * MAXMEMORY_GIB}Gi` } },
     volumeMounts: [
       { name: 'store', mountPath: DATA },
       { name: 'alternate', mountPath: ALTERNATE.folder, readOnly: true },

@@ -2,6 +2,7 @@
 import type { Launch } from '../../core/errors/launch.js';
 import type { GivenSettings, RunHistory } from '../../core/base/run-history.js';
 import type { OwnSummary } from '../../core/format/node-records/settings-summary.js';
+import { isEagerByDefault } from '../../core/timings/pace.js';
 import { defaultText, SETTINGS } from '../support/flags/settings-table.js';
 
 /** These bounds keep a summary below the size that the nodes accept. */
@@ -40,7 +41,11 @@ export function ownSummary(history: RunHistory, launch: Launch): OwnSummary {
 }
 
 function publishedSettings(settings: GivenSettings): Record<string, string> {
-  const entries = Object.entries(settings).map(([name, text]) => [name, publishedValue(name, text)]);
+  // The default of `eager` depends on other settings and on the release, so sequencers compare its effective value.
+  const { eager, ...others } = settings;
+  const isEager = eager === undefined ? isEagerByDefault(settings) : eager === 'true';
+  const effective = { ...others, ...(isEager && { eager: 'true' }) };
+  const entries = Object.entries(effective).map(([name, text]) => [name, publishedValue(name, text)]);
   return Object.fromEntries(entries.filter(([, text]) => text !== undefined)) as Record<string, string>;
 }
 

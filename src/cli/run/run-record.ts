@@ -149,8 +149,10 @@ function givenSettings(sources: Sources, { lane }: ClusterSettings): GivenSettin
 /** A setting in the form that a record has. Undefined if it is not set. Throws for an invalid value. */
 export function recordedText(sources: Sources, name: SettingName): string | undefined {
   const { value, origin } = setting(sources, name);
-  if (origin === 'default' || value === false || value === '' || isDeepStrictEqual(value, [])) return undefined;
-  const { type } = declarationOf(name);
+  const { type, default: initial } = declarationOf(name);
+  // A switch that may be on by default must stay off in a repeated start.
+  const isOffAnyway = value === false && initial === false;
+  if (origin === 'default' || isOffAnyway || value === '' || isDeepStrictEqual(value, [])) return undefined;
   const text = exactText(type as SettingType<unknown>, value);
   if (type.placeholder === 'FILE') return resolveAsShown(text, sources.env);
   // A backup stays where it is when a link to the current directory changes.

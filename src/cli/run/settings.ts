@@ -6,13 +6,14 @@ import { advice, blank, seq } from '../../core/errors/steps.js';
 import type { ErrorCode } from '../../core/errors/error-codes.js';
 import { readdirSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { checkTiming, DEFAULT_TIMING, type Timing } from '../../core/timings/config.js';
+import { isEager } from '../../core/timings/pace.js';
 import { EXIT, SeqError } from '../../core/errors/errors.js';
 import { stateHome } from '../../core/base/home.js';
 import type { SnapshotEvery } from '../../core/ports/snapshots.js';
 import { chosenSettings } from '../../core/host/start/agreed-settings.js';
-import type { StartSettings } from '../../core/host/start/ports.js';
+import type { DefaultStore, StartSettings } from '../../core/host/start/ports.js';
 import { targetOf } from '../../core/net/http-call.js';
 import type { LogLevel } from '../../adapters/log/log.js';
 import { lanePattern } from '../../core/fleet/pattern.js';
@@ -166,7 +167,11 @@ export async function runSettings(
     peers,
     version,
     pid: process.pid,
-    eager: get('eager'),
+    eager: isEager({
+      eager: get('eager'),
+      hasBlockTime: setting(sources, 'block-time').origin !== 'default',
+      hasExecProducer: exec !== null && !exec.applies,
+    }),
     maxQueueMs: get('max-queue-time'),
     maxAckMs: get('max-apply-time'),
     rests: get('rest') || lanes !== '',
@@ -194,20 +199,24 @@ export async function runSettings(
 }
 
 /** The settings that a start report needs. They can be read although other settings are wrong. */
-export type RunIdentity = Pick<RunSettings, 'id' | 'hostname' | 'lanes' | 'storeDir' | 'formerStores'>;
+export type RunIdentity = Pick<
+  RunSettings,
+  'id' | 'hostname' | 'lanes' | 'storeDir' | 'formerStores' | 'defaultStores'
+>;
 
 export function runIdentity(sources: Sources): RunIdentity {
   const id = idOf(setting(sources, 'id').value ?? hostname());
   const store = setting(sources, 'store').value;
+  const root = (): string => join(stateHome(sources.env), 'seq', 'run');
+  const defaultStores = (): DefaultStore[] => (store !== '' ? [] : storesBelow(root(), id));
   return {
     id,
     hostname: hostname(),
     lanes: setting(sources, 'lanes').value ?? '',
     storeDir: (clusterId, lane) =>
-      store !== ''
-        ? store
-        : join(stateHome(sources.env), 'seq', 'run', lane === DEFAULT_LANE ? clusterId : `${clusterId}-${lane}`, id),
-    formerStores: () => (store !== '' ? [] : storesBelow(join(stateHome(sources.env), 'seq', 'run'), id)),
+      store !== '' ? store : join(root(), lane === DEFAULT_LANE ? clusterId : `${clusterId}-${lane}`, id),
+    formerStores: () => defaultStores().flatMap(({ dir }) => (basename(dir) === id ? dir : [])),
+    defaultStores,
   };
 }
 
@@ -224,10 +233,24 @@ function backupOf(target: string, everyMs: number, keepMs: number | undefined): 
   return target === '' ? null : { target: checkTarget(target), everyMs, keepMs };
 }
 
-function storesBelow(place: string, id: string): string[] {
+function storesBelow(place: string, ownId: string): DefaultStore[] {
+  const directoriesIn = (dir: string): string[] =>
+    (readIfExists(() => readdirSync(dir, { withFileTypes: true })) ?? []).flatMap((one) =>
+      one.isFile() ? [] : one.name,
+    );
+  const idsIn = (dir: string): string[] => {
+    try {
+      return directoriesIn(dir);
+    } catch {
+      // This sequencer's store may be there. Whoever needs it reports the error.
+      return [ownId];
+    }
+  };
   try {
-    const clusters = readIfExists(() => readdirSync(place)) ?? [];
-    return clusters.map((cluster) => join(place, cluster, id)).filter(mayExist);
+    return directoriesIn(place).flatMap((name) => {
+      const [cluster = '', ...lane] = name.split('-');
+      return idsIn(join(place, name)).map((id) => ({ dir: join(place, name, id), cluster, lane: lane.join('-') }));
+    });
   } catch (cause) {
     throw new SeqError({
       code: 'STORE_UNREADABLE',

@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
-import { advice, seq, type NextStep } from '../../core/errors/steps.js';
+import { advice } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { isStoreDeleted } from '../../cli/compose/deleted-store.js';
 import { marginText } from '../../core/inspect/view/nodes/restart-safety.js';
@@ -14,11 +14,15 @@ import { systemClock, systemRandom } from '../../core/base/system-clock.js';
 import { lowValues } from '../../cli/config/rules.js';
 import { setting } from '../../cli/config/settings.js';
 
+const PREFER_LANE_ADD = advice(
+  'automatic recovery cannot cover this lane; for more lanes in a cluster, seq lane add is recommended',
+);
+
 export default class ClusterInit extends SeqCommand<'cluster.init'> {
   static override summary = 'Create a cluster on empty Redis servers';
   static override description = [
-    'The recommended set-up is --auto-recover, so that the cluster comes back by itself after a power cut, and ' +
-      'seq lane add for more lanes. A lane that is created here with --lane is not recovered automatically.',
+    'The cluster comes back by itself after a power cut, and so do the lanes of seq lane add. A lane that is ' +
+      'created here with --lane is not recovered automatically.',
     'Every node must respond and hold no seq data in this lane; otherwise nothing changes. The ' +
       'command overwrites nothing, so it needs no confirmation. If it is interrupted, run it again.',
     'All sequencers share the de-duplication window, the block size and the kind of block producer ' +
@@ -26,16 +30,17 @@ export default class ClusterInit extends SeqCommand<'cluster.init'> {
       'the values that you leave out here.',
   ].join('\n');
   static override examples = [
-    '<%= config.bin %> cluster init --auto-recover --node r1=redis://10.0.0.1 --node ' +
+    '<%= config.bin %> cluster init --node r1=redis://10.0.0.1 --node ' +
       'r2=redis://10.0.0.2 --node r3=redis://10.0.0.3',
-    '<%= config.bin %> cluster init -c prod --auto-recover --dry-run',
+    '<%= config.bin %> cluster init -c prod --dry-run',
   ];
   static override flags = {
     'dry-run': Flags.boolean({ char: 'n', helpGroup: 'CHANGE', description: 'check everything, write nothing' }),
     ...laneSettingFlags({ showDefaults: true }),
     'auto-recover': Flags.boolean({
+      allowNo: true,
       description:
-        'recommended: after a power cut, the sequencers rebuild the nodes by themselves if no data would be lost',
+        'after a power cut, the sequencers rebuild the nodes by themselves if no data would be lost (default: on, except with --lane)',
     }),
     producer: Flags.string({
       helpValue: 'batch|exec',
@@ -51,7 +56,9 @@ export default class ClusterInit extends SeqCommand<'cluster.init'> {
     const around = await this.surroundings();
     const agreed = readGivenAgreedSettings('cluster init', around.sources);
     const found = await this.cluster({ members: 'as-listed' });
-    if (flags['auto-recover'] && found.identity.lane !== DEFAULT_LANE)
+    const isDefaultLane = found.identity.lane === DEFAULT_LANE;
+    const autoRecover = flags['auto-recover'] ?? isDefaultLane;
+    if (autoRecover && !isDefaultLane)
       throw usageError('--auto-recover applies to the whole cluster, so it cannot be combined with --lane', [
         advice('initialise the cluster without --lane, and then add the lane with seq lane add'),
       ]);
@@ -71,7 +78,7 @@ export default class ClusterInit extends SeqCommand<'cluster.init'> {
       clock: systemClock,
       random: systemRandom,
       dryRun: flags['dry-run'],
-      settings: { ...firstSettings(agreed), autoRecover: flags['auto-recover'] },
+      settings: { ...firstSettings(agreed), autoRecover },
       changing: () => {
         this.changing();
         this.step('writing to every node');
@@ -101,19 +108,9 @@ export default class ClusterInit extends SeqCommand<'cluster.init'> {
         made.how === 'planned'
           ? givenCommand('cluster:init', this.argv)
           : runStep({ producer: agreed.producer.value }, { id: 'seq-a', http }),
-        ...(flags['auto-recover'] ? [] : [recommendation(found.identity.lane, made.how === 'planned')]),
+        ...(isDefaultLane ? [] : [PREFER_LANE_ADD]),
       ],
       meta: { nodesAsked: made.nodes.length, nodesAnswered: made.nodes.length, quorum: made.quorum },
     };
   }
-}
-
-function recommendation(lane: string, isPlan: boolean): NextStep {
-  if (lane !== DEFAULT_LANE)
-    return advice(
-      'automatic recovery cannot cover this lane; for more lanes in a cluster, seq lane add is recommended',
-    );
-  const why = 'so that the cluster comes back by itself after a power cut';
-  if (isPlan) return advice(`--auto-recover is recommended, ${why}`);
-  return advice(`recommended once the sequencers run, ${why}`, seq('cluster set', { 'auto-recover': 'on' }));
 }

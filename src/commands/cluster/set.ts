@@ -22,7 +22,7 @@ export default class ClusterSet extends ChangeCommand<'cluster.set'> {
     'After a change of --max-block-bytes, restart the sequencers one at a time. The limit must still ' +
       'fit the largest item. After a change of --producer, sequencers that use a different --producer ' +
       'exit.',
-    '--auto-recover on is recommended. It covers the default lane and the lanes created by seq lane ' +
+    'Automatic recovery is on in a new cluster. It covers the default lane and the lanes created by seq lane ' +
       'add. The stores of the running sequencers become the initial list of ' +
       'stores that automatic recovery waits for (the roster). See docs/RECOVERY.md.',
   ].join('\n');

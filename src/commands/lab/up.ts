@@ -48,8 +48,7 @@ export default class LabUp extends SeqCommand<'lab.up'> {
       parse: async (text) => (/[*?]/.test(text) ? text : parseCount(text, '--lanes', 1, 'a pattern with * or ?, or ')),
     })({
       helpValue: 'N|PATTERN',
-      description:
-        'number of lanes, or a pattern for lanes created later; also makes 3 sequencers and --eager the default',
+      description: 'number of lanes, or a pattern for lanes created later; also makes 3 sequencers the default',
     }),
     persist: Flags.string({
       helpValue: 'none|everysec|always',
@@ -58,7 +57,11 @@ export default class LabUp extends SeqCommand<'lab.up'> {
     }),
     ttl: durationFlag({ description: 'duration of the leader lease (default: 3s)' }),
     'block-time': durationFlag({ description: 'maximum time between blocks (default: 1s)' }),
-    eager: Flags.boolean({ allowNo: true, description: 'produce a block as soon as an item arrives' }),
+    eager: Flags.boolean({
+      allowNo: true,
+      description:
+        'produce a block as soon as an item arrives (default: on, except for one lane with --block-time or --producer exec)',
+    }),
     watch: Flags.boolean({ description: 'open seq watch afterwards' }),
     tui: Flags.boolean({ description: 'same as --watch' }),
     apply: settingFlag('apply'),

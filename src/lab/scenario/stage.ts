@@ -50,7 +50,7 @@ function requireSuitable(name: ScenarioName, { settings, phase, kept, processes 
     );
   if ((settings.eager ? 0 : settings.blockTimeMs) < minBlockTimeMs)
     throw unsuitable(
-      `a lab without --eager, and with a block time of at least ${minBlockTimeMs} ms`,
+      `a lab that was started with --block-time ${minBlockTimeMs}ms or more, and without --eager`,
       'this lab would empty its queue before you could examine it',
     );
   if (settings.sequencers < minSequencers)

@@ -21,7 +21,7 @@ test.runIf(process.platform === 'linux').each([
   const store = join(home, 'store');
   const flags = ['--node', `r1=${server.url}`, '--node-timeout', '1s', ...lane];
   const init = async (): Promise<string> => {
-    const { stdout } = await runSeq(home, ['cluster', 'init', '-o', 'json', ...flags]);
+    const { stdout } = await runSeq(home, ['cluster', 'init', '--no-auto-recover', '-o', 'json', ...flags]);
     return (JSON.parse(stdout) as { error: { code: string } | null }).error?.code ?? 'OK';
   };
   const start = (...more: string[]) => {

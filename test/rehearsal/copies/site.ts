@@ -32,7 +32,7 @@ export class CopiesSite extends ScriptedSite {
   async setUp(): Promise<void> {
     const { nodes, lanes, sequencers, autoRecover } = this.deployment;
     for (let at = 1; at <= nodes; at++) this.listed.set(`r${at}`, await this.startServer(`r${at}`));
-    await this.succeed('cluster', 'init', ...this.scope, ...(autoRecover ? ['--auto-recover'] : []));
+    await this.succeed('cluster', 'init', ...this.scope, ...(autoRecover ? [] : ['--no-auto-recover']));
     for (const duty of sequencers) await this.add(duty);
     this.startAll();
     // A new lane is assigned to one of the groups that are running.

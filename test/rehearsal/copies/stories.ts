@@ -17,7 +17,7 @@ const USAGE = `npm run rehearse -- --copies [--from SEED] [--seeds N] [--only SE
   --trace    prints each story as it happens, with the logs of the sequencers`;
 
 /** The cap holds about 140 of a story's blocks. */
-const RUN_FLAGS = ['--eager', '--rest', '--retain-uncopied', '64KiB'];
+const RUN_FLAGS = ['--rest', '--retain-uncopied', '64KiB'];
 const BACKUP_FLAGS = ['--backup', '/backup', '--backup-every', '1h'];
 const BLOCK_PAUSE_MS = 5;
 /** The leader has published what it trimmed by then. */

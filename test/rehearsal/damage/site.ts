@@ -18,7 +18,7 @@ export class DamageSite extends ScriptedSite {
   async setUp(): Promise<void> {
     const { nodes, lanes, ownLanes, sequencers, autoRecover } = this.deployment;
     for (let at = 1; at <= nodes; at++) this.listed.set(`r${at}`, await this.startServer(`r${at}`));
-    await this.succeed('cluster', 'init', ...(autoRecover ? ['--auto-recover'] : []));
+    await this.succeed('cluster', 'init', ...(autoRecover ? [] : ['--no-auto-recover']));
     for (const lane of ownLanes) await this.succeed('cluster', 'init', '--lane', lane);
     if (lanes.length > 0) await this.succeed('lane', 'add', ...lanes);
     this.lanes = [...lanes, ...ownLanes];

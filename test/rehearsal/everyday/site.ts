@@ -29,7 +29,7 @@ export class EverydaySite extends ScriptedSite {
   async setUp(): Promise<void> {
     const { nodes, lanes, sequencers, autoRecover, initFlags } = this.deployment;
     for (let at = 1; at <= nodes; at++) this.listed.set(`r${at}`, await this.startServer(`r${at}`));
-    await this.succeed('cluster', 'init', ...initFlags, ...(autoRecover ? ['--auto-recover'] : []));
+    await this.succeed('cluster', 'init', ...initFlags, ...(autoRecover ? [] : ['--no-auto-recover']));
     for (const [at, duty] of sequencers.entries()) {
       const { id } = await this.add(duty);
       if (this.layout === 'groups') this.flags.set(id, { group: at < 2 ? 'one' : 'two' });

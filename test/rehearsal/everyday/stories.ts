@@ -22,7 +22,7 @@ const USAGE = `npm run rehearse -- --everyday [--from SEED] [--seeds N] [--only 
 const FLEET = { lanes: '*' };
 
 function drawDeployment(layout: Layout, faults: readonly string[], random: Prng): Deployment {
-  const common = { ...DEPLOYMENT, autoRecover: random.chance(0.3), runFlags: ['--eager', '--rest'] };
+  const common = { ...DEPLOYMENT, autoRecover: random.chance(0.3), runFlags: ['--rest'] };
   if (layout === 'one lane')
     return { ...common, sequencers: Array.from({ length: random.int(2, 3) }, () => ({ lane: '' })) };
   // A drain retires a process on purpose, and a fleet of one is OK, as a single sequencer is.

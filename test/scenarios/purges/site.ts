@@ -6,7 +6,7 @@ import type { Service } from '../../rehearsal/site.js';
 export class PurgeSite extends ScriptedSite {
   async setUp(): Promise<void> {
     for (const id of ['r1', 'r2', 'r3']) this.listed.set(id, await this.startServer(id));
-    await this.succeed('cluster', 'init', ...(this.deployment.autoRecover ? ['--auto-recover'] : []));
+    await this.succeed('cluster', 'init', ...(this.deployment.autoRecover ? [] : ['--no-auto-recover']));
     await this.succeed('lane', 'add', 'gone', 'live');
     for (const duty of this.deployment.sequencers) await this.add(duty);
     this.startAll();

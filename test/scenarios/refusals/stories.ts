@@ -11,7 +11,7 @@ class RefusalSite extends ScriptedSite {
   async setUp(): Promise<void> {
     const { lanes, ownLanes, sequencers, autoRecover } = this.deployment;
     for (const id of ['r1', 'r2', 'r3']) this.listed.set(id, await this.startServer(id));
-    await this.succeed('cluster', 'init', ...(autoRecover ? ['--auto-recover'] : []));
+    await this.succeed('cluster', 'init', ...(autoRecover ? [] : ['--no-auto-recover']));
     await this.succeed('lane', 'add', ...lanes);
     for (const lane of ownLanes) await this.succeed('cluster', 'init', '--lane', lane);
     this.lanes = [...lanes];

@@ -47,7 +47,7 @@ export class SettingsSite extends ScriptedSite {
   /** In a fleet, a and b are group one, which has the lane l1. Group two has l2. */
   async setUp(): Promise<void> {
     for (const id of ['r1', 'r2', 'r3']) this.listed.set(id, await this.startServer(id));
-    await this.succeed('cluster', 'init');
+    await this.succeed('cluster', 'init', ...(this.deployment.autoRecover ? [] : ['--no-auto-recover']));
     for (const duty of this.deployment.sequencers) await this.add(duty);
     this.startAll();
     await this.stage.sleep(2000);

@@ -10,7 +10,7 @@ class TransitionSite extends ScriptedSite {
   async setUp(): Promise<void> {
     const { lanes, sequencers, autoRecover } = this.deployment;
     for (const id of ['r1', 'r2', 'r3']) this.listed.set(id, await this.startServer(id));
-    await this.succeed('cluster', 'init', ...(autoRecover ? ['--auto-recover'] : []));
+    await this.succeed('cluster', 'init', ...(autoRecover ? [] : ['--no-auto-recover']));
     if (lanes.length > 0) await this.succeed('lane', 'add', ...lanes);
     this.lanes = [...lanes];
     for (const duty of sequencers) await this.add(duty);

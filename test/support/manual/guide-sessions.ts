@@ -59,7 +59,7 @@ export const SESSIONS: Session[] = [
   {
     name: 'a lab with one lane',
     steps: [
-      'seq lab up --eager',
+      'seq lab up',
       wait('healthy', '-c lab'),
       { page: 'README.md', block: "echo 'buy 3'", skip: /^(npm|alias) /, prints: /1 item is sequenced/ },
       'seq context use lab',
@@ -188,15 +188,17 @@ export const SESSIONS: Session[] = [
     name: 'child processes',
     hasServers: true,
     steps: [
-      'seq context set prod --node r1=$R1,r2=$R2,r3=$R3 --use && seq cluster init && seq lane add book tile-1',
-      `seq run --id seq-a --store a ${ANY_PORT} --eager --apply -- node sum.mjs`,
+      // Each example has a new store, which automatic recovery would hold back.
+      'seq context set prod --node r1=$R1,r2=$R2,r3=$R3 --use && seq cluster init --no-auto-recover',
+      'seq lane add book tile-1',
+      `seq run --id seq-a --store a ${ANY_PORT} --apply -- node sum.mjs`,
       `echo 5 | seq submit --results && ${STOP_JOBS}`,
       `seq run --id seq-a --store a ${ANY_PORT} --eager --lanes 'tile-*' -- node examples/world.mjs tiles`,
       `echo 'A enter' | seq submit --lane tile-1 && ${STOP_JOBS}`,
       {
         page: 'docs/EXEC.md',
         block: 'seq snapshot',
-        replace: { '-c prod': '-c prod --lane book', '--apply': `--store b ${ANY_PORT} --eager --apply` },
+        replace: { '-c prod': '-c prod --lane book', '--apply': `--store b ${ANY_PORT} --apply` },
       },
       `echo '{"side":"buy","price":1,"size":1}' | seq submit --lane book --results`,
       heightOfLastItem('--lane book'),

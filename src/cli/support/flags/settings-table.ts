@@ -117,8 +117,16 @@ export const RUN_GROUPS = {
     ),
   },
   BLOCK: {
-    'block-time': declare(DURATION, DEFAULT_TIMING.blockTimeMs, 'maximum time between blocks', EVERYWHERE),
-    eager: declare(SWITCH, false, 'produce a block as soon as an item arrives', SERVICE),
+    'block-time': declare(
+      DURATION,
+      DEFAULT_TIMING.blockTimeMs,
+      'time between blocks; if set, items wait for it unless --eager is given',
+      EVERYWHERE,
+    ),
+    eager: declare(optional(SWITCH), undefined, 'produce a block as soon as an item arrives', {
+      ...SERVICE,
+      defaultHelp: 'on, except with --block-time or --producer exec',
+    }),
     'max-queue-time': declare(
       types.durationFrom(1),
       DEFAULT_MAX_QUEUE_MS,

@@ -96,8 +96,6 @@ export async function bootstrap(options: BootstrapOptions): Promise<BootstrapRes
 
   options.changing?.();
   await withdrawReports(obsolete, options);
-  // First: a cluster with this setting has no leader before a roster is allowed.
-  if (options.settings?.autoRecover && options.lane === DEFAULT_LANE) await beginRoster(options);
   const open = seen.filter(({ view }) => view.admission !== 'admitted').map(({ port }) => port);
   // One node first. When two bootstraps meet, only the one that gets this node goes on. The other has written nothing.
   const [gate, ...rest] = seen.filter(({ view }) => !isPrepared(view)).sort((a, b) => (a.port.id < b.port.id ? -1 : 1));
@@ -112,6 +110,9 @@ export async function bootstrap(options: BootstrapOptions): Promise<BootstrapRes
   await prepare(rest, gate ? [gate.port.id] : []);
   const prepared = await confirm(options, nonce, 'prepared');
   let config = firstOf(prepared, nonce, options);
+  // A cluster with this setting has no leader before a roster is allowed. The nodes allow it for one cluster only, so a
+  // bootstrap that has lost the gate must not get here.
+  if (options.lane === DEFAULT_LANE && parseConfiguration(config)?.settings.autoRecover) await beginRoster(options);
   if (options.mayRace && [...prepared.values()].every(({ admission }) => admission === 'bootstrap')) {
     // Concurrent runs may propose different settings. The text that one node has stored decides for all of them.
     const first = nodes.reduce((a, b) => (a.id < b.id ? a : b));

@@ -105,10 +105,16 @@ export class OwnMembership {
     const { id, roster } = this.synced;
     const absent = absentStores({ roster, posts: seen.posts }).filter((one) => one.id !== id);
     const waits = 'its store is not registered for automatic recovery yet';
+    const forget = `seq store forget ${absent.map((one) => one.id).join(' ')}`;
+    if (absent.length > 0 && absent.every(({ name }) => name === this.who.name))
+      return (
+        `${waits}; run ${forget} if it replaces ${absent.map(describeRosterStore).join(' and ')} for good; ` +
+        'otherwise start this sequencer with that store'
+      );
     if (absent.length > 0)
       return (
         `${waits}; start the sequencer with ${absent.map(describeRosterStore).join(', or ')}; ` +
-        `only if that store is permanently lost, run seq store forget ${absent.map((one) => one.id).join(' ')}`
+        `only if that store is permanently lost, run ${forget}`
       );
     if (seen.founding || seen.posts.some((post) => isMember(post, roster))) return waits;
     return (

@@ -57,6 +57,7 @@ export class RosterSync {
   /** The forks that this store has found. The next turn syncs and posts them. */
   private reported = EMPTY_ROSTER;
   private readonly loggedForeign = new Set<string>();
+  private loggedJoinWait = '';
   private readonly over = new AbortController();
   private turning: Promise<void> | null = null;
   private seen: RosterReading | null = null;
@@ -269,6 +270,7 @@ export class RosterSync {
         event: 'roster',
       });
     if (isNews || seen.trouble !== '') return isNews;
+    this.logJoinWait(seen);
     this.settle();
     await rounds.turn(seen, this.over.signal);
     const { call, answer, lost } = rounds.heartbeatFields;
@@ -314,6 +316,18 @@ export class RosterSync {
     await this.home.follow(this.own.now.roster);
     if (this.home.isLost) this.logRecoveryWait(await this.home.withNodes((nodes) => this.posts.exchange(nodes)));
     return this.home.hasVotingQuorum;
+  }
+
+  /** Without a running member, a new store joins only after an operator has acted. */
+  private logJoinWait(seen: RosterReading): void {
+    const { joined, roster } = this.own.now;
+    const hasMember = seen.posts.some((post) => post.isLive && isMember(post, roster));
+    const isFounding = seen.founding && absentStores({ roster, posts: seen.posts }).length === 0;
+    const isStuck = !joined && isOn(roster) && !hasMember && !isFounding && this.home.hasVotingQuorum;
+    const why = isStuck ? this.own.whyNotJoined(seen) : '';
+    if (why !== '' && why !== this.loggedJoinWait)
+      this.host.ports.log.line('warn', `this sequencer cannot lead, because ${why}`, { event: 'roster' });
+    this.loggedJoinWait = why;
   }
 
   /** A member that runs says itself what its recovery waits for. */

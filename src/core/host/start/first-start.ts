@@ -13,6 +13,7 @@ import { firstSettings } from './agreed-settings.js';
 import { recoveryStep, storeWithChain } from './stored-chain.js';
 import type { StartPorts, StartSettings } from './ports.js';
 import type { FoundCluster } from '../../nodes/discovery/found-cluster.js';
+import { refuseSecondChain } from './second-chain.js';
 import { announceWait } from './wait.js';
 
 const PEER_LIMIT_MS = 1000;
@@ -24,6 +25,7 @@ const BOOTSTRAP_AGAIN: readonly ErrorCode[] = [
   'ALREADY_INITIALISED',
   'WRONG_CLUSTER',
   'NODE_UNREACHABLE',
+  'OUTCOME_UNKNOWN',
 ];
 
 /** Makes a cluster of empty nodes. Closes `cluster`: the caller opens it again under its new identity. */
@@ -52,6 +54,7 @@ export async function firstBootstrap(
   if (signal.aborted) return;
   const nodes = await cluster.reopen(name);
   try {
+    await refuseSecondChain({ nodes, limitMs: settings.timing.nodeTimeoutMs, clock }, name, settings, ports);
     const result = await bootstrap({
       nodes,
       cluster: name,
@@ -64,7 +67,7 @@ export async function firstBootstrap(
         ...firstSettings(settings.agreed),
         // A fleet only holds the default lane, so its producer is not that lane's.
         ...(settings.lanes !== '' && { producer: '' }),
-        ...(settings.bootstrapWith.length > 0 && cluster.identity.lane === DEFAULT_LANE && { autoRecover: true }),
+        ...(cluster.identity.lane === DEFAULT_LANE && { autoRecover: true }),
       },
     });
     log.line('info', `created cluster ${result.cluster} from ${result.nodes.length} empty nodes`, {

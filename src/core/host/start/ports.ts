@@ -13,10 +13,19 @@ import type { ErrorCode } from '../../errors/error-codes.js';
 /** Stands for the lane in the default directory of a process with --lanes. No lane can have this name. */
 export const FLEET_STORE = '+lanes';
 
+export interface DefaultStore {
+  dir: string;
+  /** The cluster id and the lane that the path names. */
+  cluster: string;
+  lane: string;
+}
+
 export interface StartSettings extends HostSettings {
   storeDir(cluster: string, lane: string): string;
   /** The stores that this sequencer has at the usual place. [] when its store is named. */
   formerStores(): string[];
+  /** The stores of all sequencers at the usual place. [] when this sequencer's store is named. */
+  defaultStores(): DefaultStore[];
   /** The node list comes from the record of the last start, so the members may have changed since. */
   repeatsNodes?: boolean;
   bootstrap: boolean;

@@ -3,12 +3,10 @@
 import { SeqError } from '../../errors/errors.js';
 import type { ClusterIdentity } from '../../ports/ports.js';
 import { advice, seq, type NextStep } from '../../errors/steps.js';
-import { ifInitialisedByMistake, type StoreFolder } from '../../ports/store-folder.js';
+import type { StoreFolder } from '../../ports/store-folder.js';
 import { clusterIdOf, familyOf } from '../../format/chain/generation.js';
 import type { ReportedChain, StartReport } from '../../format/node-records/start-report.js';
 import { areSameServers, lineageOf } from '../../nodes/records/lineage.js';
-import type { FoundCluster } from '../../nodes/discovery/found-cluster.js';
-import { parseConfiguration } from '../../protocol/configuration.js';
 import { FLEET_STORE, type StartPorts, type StartSettings } from './ports.js';
 import { findForeignLineage } from './store-origin.js';
 import { readOwnStore, storeDirFor } from './own-store.js';
@@ -116,41 +114,4 @@ export function recoveryStep({ dir, isFromElsewhere }: StoredChain): NextStep {
   const recover = seq('cluster recover', { store: dir, 'dry-run': true });
   if (!isFromElsewhere) return recover;
   return advice('check the node list, and recover only if these nodes replace those servers for good', recover);
-}
-
-/**
- * A sequencer without --store gets a new directory in every cluster. So nothing else would show that these nodes were
- * initialised after they had lost a chain that this machine still has.
- */
-export async function warnOfFormerChain(
-  { identity, nodes }: Pick<FoundCluster, 'identity' | 'nodes'>,
-  settings: StartSettings,
-  ports: StartPorts,
-): Promise<void> {
-  const id = clusterIdOf(identity.cluster);
-  const former = settings.formerStores();
-  if (former.includes(settings.storeDir(id, settings.lanes === '' ? identity.lane : FLEET_STORE))) return;
-  for (const dir of former) {
-    let folder: StoreFolder | undefined;
-    try {
-      folder = ports.readStore(dir);
-      const chain = (settings.lanes === '' ? [identity.lane] : folder.lanes)
-        .flatMap((lane) => folder?.chainOf(lane) ?? [])
-        .find((one) => clusterIdOf(one.cluster) !== id && one.head().height > 0);
-      const members = parseConfiguration(chain?.config ?? '')?.members ?? [];
-      if (!members.some(({ url }) => nodes.some((node) => node.url === url))) continue;
-      const text =
-        `this sequencer is starting a new store, although ${dir} holds blocks of cluster ${chain!.cluster}, ` +
-        'which ran on these nodes';
-      ports.log.line('warn', `${text}; ${ifInitialisedByMistake(dir)}`, { code: 'STORE_FOREIGN' });
-    } catch (error) {
-      if (!(error instanceof SeqError)) throw error;
-      if (error.code !== 'STORE_NOT_FOUND')
-        ports.log.line('warn', `an earlier store of this sequencer may hold a chain: ${error.message}`, {
-          code: error.code,
-        });
-    } finally {
-      await folder?.close();
-    }
-  }
 }

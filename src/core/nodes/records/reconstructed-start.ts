@@ -3,6 +3,7 @@ import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { blank, seq, type AdviceStep, type Blank } from '../../errors/steps.js';
 import { GUARDS, type PublishedSummary } from '../../format/node-records/settings-summary.js';
 import { NUMERIC_SETTINGS } from '../../protocol/lane-settings.js';
+import { isEagerByDefault } from '../../timings/pace.js';
 
 const FILE_FLAGS = [...GUARDS, 'http-key'];
 /** The lane's agreed settings apply without a flag, and may have changed since. */
@@ -10,8 +11,9 @@ const OMITTED: readonly string[] = ['id', 'store', 'child', ...NUMERIC_SETTINGS.
 
 /** File names and the child's command are never published, so they are blanks. */
 export function reconstructStart({ id, host, settings, storeDeleted }: PublishedSummary, store: string): AdviceStep {
+  const omitted = isEagerByDefault(settings) ? [...OMITTED, 'eager'] : OMITTED;
   const known = Object.entries(settings)
-    .filter(([name]) => !OMITTED.includes(name))
+    .filter(([name]) => !omitted.includes(name))
     .map(([name, text]) => [name, flagValue(name, text)] as const);
   const { child, lane = DEFAULT_LANE } = settings;
   const ofChild = child === 'exec' ? { producer: 'exec' } : { apply: child === 'apply' };

@@ -13,7 +13,7 @@ endAllAfterEach();
 
 const LANE = ['--lane', 't1'];
 const FLEET = [
-  ['cluster', 'init', '--auto-recover'],
+  ['cluster', 'init'],
   ['lane', 'add', 't1'],
 ];
 
@@ -42,7 +42,7 @@ async function printed(nodes: Nodes, ...args: string[]): Promise<string> {
 }
 
 test.each([
-  ['one lane', [['cluster', 'init']], [], [['watch', '--once']]],
+  ['one lane', [['cluster', 'init', '--no-auto-recover']], [], [['watch', '--once']]],
   ['a separate lane', [['cluster', 'init', ...LANE]], LANE, [['status', ...LANE]]],
   [
     'a fleet',
@@ -136,7 +136,7 @@ test('a new disk commits while the old sequencer is paused → two chains are re
 
 test('a sequencer with a chain is refused for a missing file → init refuses until the nodes are flushed', async () => {
   const nodes = { r1: await redis() };
-  await done(nodes, 'cluster', 'init');
+  await done(nodes, 'cluster', 'init', '--no-auto-recover');
   const old = await run(nodes, []);
   await old.submit('', 'k');
   await old.kill();

@@ -9,7 +9,7 @@ import { AgedCluster } from '../../../support/states/aged-cluster.js';
 const HELD_AT = 10;
 
 test.each([
-  ['a lane of a fleet', ['cluster init', 'lane add t'], ['--lanes', 't']],
+  ['a lane of a fleet', ['cluster init --no-auto-recover', 'lane add t'], ['--lanes', 't']],
   ['the only lane of its servers', ['cluster init --lane t'], ['--lane', 't']],
 ])('the source of a backfill in %s is declared lost, and returns', { timeout: 240_000 }, async (_, create, lane) => {
   const cluster = await AgedCluster.create({ blocks: 1 });

@@ -103,7 +103,8 @@ test('a declared restart step → text without a command, even if it looks like 
 });
 
 test.each<[Record<string, string>, string]>([
-  [{ http: 'h:1', keep: '30d', eager: 'true', 'dedup-window': '2h' }, '--http h:1 --keep 30d --eager -c prod'],
+  [{ http: 'h:1', keep: '30d', eager: 'true', 'dedup-window': '2h' }, '--http h:1 --keep 30d -c prod'],
+  [{ 'block-time': '200ms', eager: 'true' }, '--block-time 200ms --eager -c prod'],
   [
     { lane: 'own', 'http-token-file': 'set', child: 'apply' },
     '--lane own --http-token-file FILE --apply -c prod -- CMD',

@@ -228,6 +228,24 @@ test('a store that was renamed is still the original', async () => {
   expect((await settingsOf(await again(`${store}.moved`))).storeDir('', '')).toBe(`${store}.moved`);
 });
 
+test.each<[object, object, string[] | null, boolean]>([
+  [{}, {}, null, true],
+  [{ apply: true }, {}, ['cat'], true],
+  [{ lanes: '*' }, {}, null, true],
+  [{ 'block-time': 1000 }, {}, null, false],
+  [{}, { SEQ_BLOCK_TIME: '200ms' }, null, false],
+  [{ 'block-time': 200, eager: true }, {}, null, true],
+  [{ producer: 'exec' }, {}, ['cat'], false],
+  [{}, {}, ['cat'], false],
+  [{ producer: 'exec', eager: true }, {}, ['cat'], true],
+  [{}, { SEQ_EAGER: 'false' }, null, false],
+])('flags %j, variables %j, child %j → eager is %s, also with --again', async (flags, env, child, isEager) => {
+  const around = await shell(flags, { ...NODE, ...env });
+  const { eager, exec } = await settingsOf(around, child);
+  const { store } = remember(around, newStore(), exec);
+  expect([eager, (await settingsOf(await again(store))).eager]).toEqual([isEager, isEager]);
+});
+
 test('a start cannot be recorded → a warning, and --again does not repeat the one before it', async () => {
   const { store } = remember(await shell({}, NODE));
   fs.mkdirSync(`${recordOf(store)}.new`);

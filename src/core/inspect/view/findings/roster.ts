@@ -17,7 +17,7 @@ import { LATE_HEARTBEAT_MS } from '../sequencers/auto-recovery-outlook.js';
 import { hasLostWrites, idsOf, isSilent, list, members, nodeFaults, startStopped, type Facts } from './facts.js';
 import { verb } from '../text/words.js';
 import { observed, type Declarations, type Observation, type Reason, type Topic } from './topic.js';
-import { addSequencer, RECOVER_ALL, restart, type Intent } from './intents.js';
+import { RECOVER_ALL, restart, type Intent } from './intents.js';
 import { reviveNodes } from './revive.js';
 
 const FINDINGS = {
@@ -29,17 +29,14 @@ const FINDINGS = {
     explanation: {
       meaning:
         'Automatic recovery is not possible now, so a power cut would need a manual recovery. Automatic ' +
-        'recovery waits for every store on its list (the roster). Either one of those stores has no ' +
-        'running sequencer, or the list is empty.',
+        'recovery waits for every store on its list (the roster). One of those stores has no running sequencer.',
       causes: [
         "the store's sequencer was taken out of service",
         'the store was emptied, copied or restored from a backup',
         "the store's sequencer was started with another --store",
-        'the cluster is used only for `seq lock`, so no sequencer is running',
       ],
       todo: [
-        "start the store's sequencer again with that store; if the cluster is used only for locks, start " +
-          'any sequencer',
+        "start the store's sequencer again with that store",
         'only if the store is gone for good, run `seq store forget STORE`',
       ],
     },
@@ -221,6 +218,14 @@ export function joinRoster(facts: Facts, options: SummarizeOptions): Intent[] {
   if (seen === undefined || running.length === 0 || running.some((post) => isMember(post, seen.roster))) return [];
   const stores = absentStores(seen);
   if (stores.length === 0 && seen.founding) return [];
+  const names = runningSeats(seen).map(({ name }) => name);
+  // Their sequencers run with other stores, so there is nothing left to start.
+  if (stores.length > 0 && stores.every(({ name }) => names.includes(name))) {
+    const elsewhere = stores.filter((seat) => !isReplaced(seat, seen));
+    if (elsewhere.length === 0) return [{ kind: 'forget-stores', stores }];
+    const condition = `if ${list(elsewhere.map(describeRosterStore))} will not be used again`;
+    return [{ kind: 'forget-stores', stores, condition }, ...elsewhere.map(returnToStore)];
+  }
   const replacedLast = stores.toSorted((a, b) => Number(isReplaced(a, seen)) - Number(isReplaced(b, seen)));
   return [
     ...replacedLast.map((seat) => bringBack(seat, seen)),
@@ -239,11 +244,6 @@ function rosterFindings(facts: Facts, options: SummarizeOptions): Observation[] 
   const { roster: seen } = options;
   if (seen === undefined || !isOn(seen.roster) || members(facts).filter((n) => n.admitted).length < facts.quorum)
     return [];
-  if (facts.locksOnly && seen.roster.stores.size === 0) {
-    const reason = 'automatic recovery is on, but no sequencer is running, so a power cut would need a manual recovery';
-    const turnOff = advice('or, if the cluster serves only locks', seq('cluster set', { 'auto-recover': 'off' }));
-    return [observed('STORE_ABSENT', reason, [], [addSequencer({ id: options.newId ?? 'seq-a' }), essential(turnOff)])];
-  }
   const awayMs = (id: string): number => seen.posts.find((post) => post.id === id)?.ageMs ?? Infinity;
   const missed = absentStores(seen).filter(
     (seat) => awayMs(seat.id) > HOST_TIMES.recovery.restartMs || isReplaced(seat, seen),
@@ -291,13 +291,14 @@ function findSuccessor(seat: Seat & { id: string }, seen: RosterReading): Seat |
 
 /** Both stores are on the roster, so one of them must be forgotten whichever the sequencer keeps. */
 function chooseStore(seat: Seat & { id: string }): Intent[] {
+  return [returnToStore(seat), { kind: 'forget-stores', stores: [seat] }];
+}
+
+function returnToStore(seat: Seat): Intent {
   const text =
     `if ${seat.name} was given its current store by mistake, stop it, start it on ${seat.host} with the offline ` +
     'store, and forget the other one';
-  return [
-    essential(restartRunning(seat.name, text, seq('run', { again: true, store: seat.dir }))),
-    { kind: 'forget-stores', stores: [seat] },
-  ];
+  return essential(restartRunning(seat.name, text, seq('run', { again: true, store: seat.dir })));
 }
 
 /** For a host that will not come back. Only a leader shows that there is the quorum which the command needs. */

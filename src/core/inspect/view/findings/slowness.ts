@@ -82,13 +82,12 @@ const FINDINGS = {
         'receipts, and eventually BUSY or OUTCOME_UNKNOWN.',
       causes: [
         'a burst or a bulk import',
-        'the blocks are full, and without --eager there is only one per block time',
+        'the blocks are full, and a fixed pace (--block-time or --producer exec) allows only one per block time',
         'the child process, the nodes or the disk are at their limit',
       ],
       todo: [
         'after a burst, wait until the queue has drained',
-        'if the blocks are full, use --eager or a shorter --block-time, or run ' +
-          '`seq cluster set --max-block-bytes SIZE`',
+        'if the blocks are full, add --eager to a fixed pace, or run ' + '`seq cluster set --max-block-bytes SIZE`',
         'otherwise submit fewer items, or speed up the stage that the message names',
       ],
     },

@@ -2,9 +2,8 @@
 // All nodes have lost their data while nobody ran. A new cluster on them must never pass for the old one.
 import { expect, test } from 'vitest';
 import { ALL, cluster, done, LONG_MS, run, seq } from '../../../../support/stories/fleet-operator.js';
-import { afterTest, client, endAllAfterEach, flagsOf, redis, view } from '../../../../support/live-sequencers.js';
+import { client, endAllAfterEach, flagsOf, redis, view } from '../../../../support/live-sequencers.js';
 import { until } from '../../../../support/patience.js';
-import { startSequencer } from '../../../../support/sequencer-process.js';
 import { newHome, runSeq } from '../../../../support/spawn-seq.js';
 
 endAllAfterEach();
@@ -75,28 +74,6 @@ test(
     expect(error).toMatchObject({ code: 'STORE_FOREIGN', message: expect.stringContaining('the nodes hold') });
     const started = await runSeq(newHome(), ['run', '--id', 'a', ...ALL, '--store', fleet.store, ...flagsOf(nodes)]);
     expect([started.code, started.stdout + started.stderr]).toEqual([76, expect.stringContaining('STORE_FOREIGN')]);
-  },
-  LONG_MS,
-);
-
-test(
-  'a mistaken cluster init, and a sequencer without --store → it names the store that has the former chain',
-  async () => {
-    const nodes = await cluster(['t1']);
-    const home = newHome();
-    const start = () =>
-      startSequencer(home, ['--id', 'a', '--eager', '--ttl', '10s', '--node-timeout', '2s', ...flagsOf(nodes)]);
-    const before = start();
-    afterTest(() => before.child.kill('SIGKILL'));
-    await before.line(/^term renewed/);
-    await before.stop();
-    await Promise.all(Object.values(nodes).map((server) => client(server).flushall()));
-    await done(nodes, 'cluster', 'init');
-    const after = start();
-    afterTest(() => after.child.kill('SIGKILL'));
-    await after.line(
-      /is starting a new store, although \S+ holds blocks of cluster .* run seq cluster recover with --store \S+/,
-    );
   },
   LONG_MS,
 );

@@ -277,8 +277,7 @@ test('each absent store has its own entry in the timeline', () => {
   expect(found.map(({ subject }) => subjectFields(subject!).about)).toEqual(['store b', 'store c']);
 });
 
-test('automatic recovery is on in a cluster that serves only locks → turning it off is offered as advice', () => {
+test('automatic recovery is on in a cluster that serves only locks → no finding, because it has no chain to lose', () => {
   const facts = factsWith({ locksOnly: true, quorum: 1, nodes: [{ id: 'r1', admitted: true }] } as unknown as Facts);
-  const [found] = ROSTER.rule!({ facts, options: { roster: seenWith({}) } } as never);
-  expect(found!.next.at(-1)).toMatchObject({ kind: 'advice', command: seq('cluster set', { 'auto-recover': 'off' }) });
+  expect(ROSTER.rule!({ facts, options: { roster: seenWith({}) } } as never)).toEqual([]);
 });
