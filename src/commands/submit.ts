@@ -23,11 +23,14 @@ export default class Submit extends SeqCommand<'submit'> {
     'The items are committed in order, and each one only once. Each line is one item, without its newline. ' +
       'Empty lines and a last line without a newline count too. With --binary, each item is a 4-byte big-endian ' +
       'length followed by that many bytes.',
-    'Lines are submitted unchanged. The command warns about UTF-16, a byte-order mark, CR LF or CR line ' +
-      'endings, and blank lines. --text converts the input to UTF-8 with LF line endings.',
+    'Lines are submitted unchanged. The command refuses UTF-16 and input with a NUL byte near its start. It warns ' +
+      'about a byte-order mark, CR LF or CR line endings, and blank lines. --text converts the input to UTF-8 with ' +
+      'LF line endings.',
     "Each item's idempotency key is derived from the file's content and the line number, so submitting the same " +
       'file again within the de-duplication window adds nothing. To add it again on purpose, use a new ' +
       '--key-prefix. Piped input gets new keys on every run, unless you set --key-prefix.',
+    'If the input begins with lines that an earlier run on this machine has committed, and their keys have changed ' +
+      'or are forgotten, the command adds nothing and exits with 76. Use --resume to submit the rest.',
     'After a failover, items without a receipt are retried automatically under the same keys. If the command is ' +
       'interrupted, --resume continues after the last receipt, even if the file has grown. If a line without a ' +
       'receipt may be committed and its key may have been forgotten, the command adds nothing and exits with 80.',
@@ -83,6 +86,7 @@ export default class Submit extends SeqCommand<'submit'> {
       text: flags.text,
       keyPrefix: flags['key-prefix'],
       resume: flags.resume,
+      flags,
       env: process.env,
       signal: this.signal,
       progress: this.longReading('searched', 'blocks').at,
@@ -120,7 +124,10 @@ export default class Submit extends SeqCommand<'submit'> {
         onCheckpoint: (checkpoint) => job.checkpoint(checkpoint),
         onProgress: (progress) => meter.show(progress),
         wantsResults: flags.results,
-        onSettled: (items, settled) => outcomes.add(items, settled),
+        onSettled: (items, settled) => {
+          job.recordOutcomes(items, settled);
+          outcomes.add(items, settled);
+        },
         between: () => outcomes.flushed(),
         onSending: (lastItem) => {
           job.recordSending(lastItem);
@@ -151,6 +158,9 @@ export default class Submit extends SeqCommand<'submit'> {
       if (refusal === null) return null;
       if (!outcomes.streams) await this.presentBeforeFailure(result);
       throw refusal;
+    } catch (error) {
+      job.recordFailure();
+      throw error;
     } finally {
       meter.stop();
     }

@@ -155,14 +155,22 @@ export const CALLERS = {
     todo: ['submit the complete file with --resume, which continues after the last receipt'],
   },
   NOT_TEXT: {
-    meaning: 'The input could not be converted by --text. It starts like UTF-16, but is not valid UTF-16.',
-    causes: ['the file has another encoding', 'the file is binary data'],
-    todo: ['omit --text to submit the bytes unchanged', 'or convert the file to UTF-8 first'],
+    meaning: 'The input is not lines of text. It has a NUL byte near its start, or is UTF-16 that was not converted.',
+    causes: ['the file is compressed or binary', 'the file is UTF-16, and --text is missing or cannot decode it'],
+    todo: ['unpack the file, or convert it to UTF-8', 'use --text for UTF-16, or --binary for frames of any bytes'],
   },
   INPUT_CHANGED: {
     meaning: 'The submission cannot be resumed, because the part of the input that was already submitted has changed.',
     causes: ['the file was edited after the first run'],
     todo: ['restore the beginning of the file, and use --resume again', SUBMIT_MISSING_LINES],
+  },
+  ALREADY_SUBMITTED: {
+    meaning: 'An earlier run has committed lines of this input, and their keys would not prevent a second copy.',
+    causes: [
+      'the file was corrected or has grown, which changes its keys',
+      'the keys have left the de-duplication window',
+    ],
+    todo: ['use --resume to submit only the rest', 'or use a new --key-prefix to commit every line again on purpose'],
   },
   RESUME_UNSAFE: {
     meaning:

@@ -42,7 +42,7 @@ export async function earlierRun(resuming: Resuming): Promise<ResumeState | unde
 }
 
 /** The same lane of the same cluster, in this generation or before a recovery. */
-function isEarlier({ cluster, lane }: Pick<Run, 'cluster' | 'lane'>, run: Run): boolean {
+export function isEarlier({ cluster, lane }: Pick<Run, 'cluster' | 'lane'>, run: Run): boolean {
   return (
     lane === run.lane &&
     familyOf(cluster) === familyOf(run.cluster) &&
@@ -62,7 +62,7 @@ function refuseUnusable({ path, problem }: StateFile, run: Run): void {
 }
 
 /** A recovery keeps the beginning of the chain, and may leave out its end. */
-async function acrossRecovery(state: ResumeState, { run, remembers }: Resuming): Promise<ResumeState> {
+export async function acrossRecovery(state: ResumeState, { run, remembers }: Resuming): Promise<ResumeState> {
   const { keyPrefix, items } = state;
   if (items === 0 || (await remembers(`${keyPrefix}:${items}`))) return state;
   // Keys are forgotten oldest first. While the first is known, every line that was kept is recognised.
@@ -87,6 +87,6 @@ function unsafe(message: string, why: string, steps: NextStep[]): SeqError {
     message,
     why,
     changed: 'nothing',
-    next: [...steps, advice('to sequence the whole input as new items, omit --resume')],
+    next: [...steps, advice('to sequence the whole input as new items, omit --resume and use a new --key-prefix')],
   });
 }

@@ -1,5 +1,6 @@
 // What does `seq submit` read, under which keys, and from which position? Decided once the cluster is known, because a
 // run on one cluster says nothing about another. Keeps the state file that --resume continues from.
+import { dirname } from 'node:path';
 import { advice, blank, seq } from '../../core/errors/steps.js';
 import { duration } from '../../core/text/duration.js';
 import { amended, SeqError } from '../../core/errors/errors.js';
@@ -8,13 +9,23 @@ import { stateHome } from '../../core/base/home.js';
 import { isRecorded, withAttempt, type Attempt } from '../../core/submit/attempts.js';
 import { NOTHING_DONE, inputChanged, type Checkpoint } from '../../core/submit/checkpoint.js';
 import type { FoundChain, SubmitPlan } from '../../core/submit/submit.js';
-import { identifySource, keyPrefixOf, readSource, type SourceIdentity } from '../../core/submit/source.js';
-import { prepareState, readState, statePath, writeState, type ResumeState } from '../../core/submit/state-files.js';
-import { asLines, cautionOf, reportingForms } from '../../core/submit/text-form.js';
+import { identifySource, keyPrefixOf, type SourceIdentity } from '../../core/submit/source.js';
+import {
+  prepareState,
+  readState,
+  readStates,
+  statePath,
+  writeState,
+  type ResumeState,
+} from '../../core/submit/state-files.js';
+import { cautionOf, reportingForms, requireText } from '../../core/submit/text-form.js';
 import { usageError } from '../support/terminal/failure.js';
-import { earlierRun } from './earlier-run.js';
+import type { Outgoing, Settled } from '../../core/submit/call.js';
+import { acrossRecovery, earlierRun, isEarlier } from './earlier-run.js';
+import { openInput, type JobInput } from './job-input.js';
 import { inheritAttempts, type OlderRunInput } from './older-run.js';
-import { windowWarning } from './window-warning.js';
+import { repeatRefusal, type RepeatFlags } from './repeat-refusal.js';
+import { areKeysRemembered, findCorrected, findPrefixes, itemDigest, SAMPLE_ITEMS } from './repeated-lines.js';
 
 export interface SubmitInput {
   /** undefined or `-`: stdin. */
@@ -24,6 +35,8 @@ export interface SubmitInput {
   text: boolean;
   keyPrefix: string | undefined;
   resume: boolean;
+  /** For the command that a refusal prints. */
+  flags: RepeatFlags;
   env: NodeJS.ProcessEnv;
   signal: AbortSignal;
   /** For a search of the chain, which a resumed run may need. */
@@ -42,6 +55,10 @@ export interface SubmitJob {
   lastCheckpoint(): Checkpoint;
   plan(chain: FoundChain): Promise<SubmitPlan>;
   checkpoint(checkpoint: Checkpoint): void;
+  /** Call it before the checkpoint that covers these items. */
+  recordOutcomes(items: readonly Outgoing[], outcomes: readonly Settled[]): void;
+  /** Call it when the run fails. Only then is the state of a pipe without a --key-prefix worth keeping. */
+  recordFailure(): void;
   /** Call it before items are sent, because the process may be killed before their receipts arrive. */
   recordSending(lastItem: number): void;
   /** Replaces what `recordSending` has recorded, once it is known which attempts may have had an effect. */
@@ -82,6 +99,12 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
   let saved = NOTHING_DONE;
   let inherited: readonly Attempt[] = [];
   let attempts: readonly Attempt[] = [];
+  /** A repetition of a run must not make its state forget lines that are committed. */
+  let repeated = NOTHING_DONE;
+  let sample: string[] = [];
+  let hasRefusals = false;
+  let isSaving = !isUnnamedPipe;
+  const bytes = openInput(source, input.text, input.signal);
   const job: SubmitJob = {
     source,
     keyPrefix: '',
@@ -90,9 +113,22 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       const { cluster, lane, remembers, dedupWindow } = chain;
       const home = stateHome(input.env);
       const run = { cluster, lane, path: source.path, keyPrefix, binary: input.binary, text: input.text };
-      path = statePath(home, run);
+      path = statePath(home, { ...run, keyPrefix: keyPrefix ?? randomPrefix });
       const own = await readState(path);
-      const found = input.resume ? await earlierRun({ stateHome: home, run, own, remembers }) : undefined;
+      const resuming = { stateHome: home, run, own, remembers };
+      let found = input.resume ? await earlierRun(resuming) : undefined;
+      // A run that has begun may finish, because its lines cannot be submitted in any other way.
+      if (!input.binary && !found?.items) await requireText(bytes.preview());
+      // A key prefix that no earlier run has used says that the items are meant to be new.
+      const states = (await readStates(dirname(path)))
+        .flatMap((file) => file.state ?? [])
+        .filter((one) => isEarlier(one, run) && one.binary === input.binary)
+        .filter((one) => keyPrefix === undefined || one.keyPrefix === keyPrefix);
+      const begun = await findBegun(states, source, bytes, input);
+      // The input was copied or renamed, or a run under another name got further.
+      const [longest] = begun;
+      if (input.resume && longest && (!found || isOvertaken(found, longest, begun)))
+        found = longest.cluster === cluster ? longest : await acrossRecovery(longest, resuming);
       if (input.resume && !found)
         input.cautionNow(
           'this machine has no resume state from an earlier run, so all lines are sent. Lines that were ' +
@@ -105,9 +141,32 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       if (found && found.items === 0 && keyPrefix === undefined) await checkBegun(source, found, input);
       job.keyPrefix = found?.keyPrefix ?? keyPrefix ?? randomPrefix ?? (await ownPrefix(source, input));
       const earlier = found ?? (own.state?.keyPrefix === job.keyPrefix ? own.state : undefined);
+      if (!found) {
+        const underOwnPath = states.filter((one) => one.path === source.path && !begun.includes(one));
+        const corrected = await findCorrected(underOwnPath, () => bytes.preview());
+        const hasSameKeys = (one: ResumeState): boolean => one.keyPrefix === job.keyPrefix;
+        const repeats = [...begun, ...corrected];
+        const safe = repeats.filter((one) => hasSameKeys(one) && areKeysRemembered(one, dedupWindow, Date.now()));
+        const unsafe = repeats.find((one) => !safe.some(({ items }) => items >= one.items));
+        if (unsafe) {
+          const isOwn = unsafe.keyPrefix === own.state?.keyPrefix;
+          const repeat = {
+            earlier: unsafe,
+            hasSameKeys: hasSameKeys(unsafe),
+            isCorrected: corrected.includes(unsafe),
+            resumePrefix: isOwn ? keyPrefix : unsafe.keyPrefix,
+          };
+          // This run has sent nothing, so no advice may name its keys.
+          job.keyPrefix = '';
+          throw repeatRefusal(repeat, source.size === null ? undefined : input.file, input.flags);
+        }
+        if (earlier && begun.some((one) => hasSameKeys(one) && one.sha256 === earlier.sha256)) repeated = earlier;
+      }
+      const chunks = await chunksOf(source, bytes, input);
       const inheritance = found && (await inheritAttempts(found, chain, { ...input, source }));
-      const warning = inheritance ? inheritance.warning : earlier && windowWarning(earlier, dedupWindow, Date.now());
-      if (warning) input.cautionNow(warning);
+      if (inheritance?.warning) input.cautionNow(inheritance.warning);
+      sample = [...(found?.sample ?? [])];
+      hasRefusals = earlier?.hasRefusals ?? false;
       saved = earlier ?? NOTHING_DONE;
       inherited = inheritance?.attempts ?? earlier?.unconfirmed ?? [];
       state = {
@@ -119,25 +178,34 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
         binary: input.binary,
         size: found?.size ?? source.size,
       };
-      // A pipe without a name can never be resumed: nothing identifies its state file.
-      if (isUnnamedPipe) state = undefined;
-      else if (own.problem === 'newer') {
+      if (own.problem === 'newer') {
         state = undefined;
         input.warning(`progress is not saved for --resume, because ${path} was written by a newer version of seq`);
       } else
         await prepareState(path).catch((error: Error) => {
           state = undefined;
-          input.warning(`progress is not saved for --resume: ${error.message}`);
+          if (isSaving) input.warning(`progress is not saved for --resume: ${error.message}`);
         });
       // Saved before anything is sent. The keys of a first batch whose answer is never received must outlive this
       // process, and the file may grow meanwhile.
       if (own.state?.keyPrefix !== job.keyPrefix) job.checkpoint(saved);
       return {
-        input: await chunksOf(source, input),
+        input: chunks,
         binary: input.binary,
         keyPrefix: job.keyPrefix,
         ...(found ? { from: found, earlierAttempts: inherited } : {}),
       };
+    },
+    recordOutcomes(items, outcomes) {
+      for (const [at, outcome] of outcomes.entries()) {
+        if ('refused' in outcome) hasRefusals = true;
+        else if (sample.length < SAMPLE_ITEMS) sample.push(itemDigest(Buffer.from(items[at]!.data)));
+      }
+    },
+    recordFailure() {
+      if (isSaving || saved.items === 0) return;
+      isSaving = true;
+      job.checkpoint(saved);
     },
     recordSending(lastItem) {
       attempts = withAttempt(attempts, { lastItem, sentAtWallMs: Date.now() });
@@ -157,10 +225,11 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       const isOpen = ({ lastItem }: Attempt): boolean => lastItem > checkpoint.items;
       inherited = inherited.filter(isOpen);
       attempts = attempts.filter(isOpen);
-      if (!state) return;
+      if (!state || !isSaving) return;
       const unconfirmed = attempts.reduce((all, attempt) => withAttempt(all, attempt), inherited);
       try {
-        writeState(path, { ...checkpoint, ...state, unconfirmed });
+        const furthest = checkpoint.items < repeated.items ? repeated : checkpoint;
+        writeState(path, { ...furthest, ...state, unconfirmed, sample, hasRefusals });
       } catch (error) {
         state = undefined;
         input.warning(`progress is no longer saved for --resume: ${(error as Error).message}`);
@@ -179,6 +248,37 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
   return job;
 }
 
+/** The runs that have or may have committed the beginning of the input, the furthest first. */
+async function findBegun(
+  states: readonly ResumeState[],
+  source: SourceIdentity,
+  bytes: JobInput,
+  input: SubmitInput,
+): Promise<ResumeState[]> {
+  const hasSent = ({ items, unconfirmed }: ResumeState): boolean => items > 0 || unconfirmed.length > 0;
+  const isNamed = input.keyPrefix !== undefined;
+  // The key prefix is all that identifies a pipe.
+  if (isNamed && source.size === null) return states.filter(hasSent).sort((a, b) => b.items - a.items);
+  // Different files often have the same header line.
+  const candidates = states.filter(({ items, path }) => items > 1 || isNamed || (path !== '' && path === source.path));
+  const begun = await findPrefixes(candidates, () => bytes.preview());
+  for (const state of states) {
+    const { items, path, size, keyPrefix } = state;
+    if (items > 0 || !hasSent(state) || path !== source.path || !size || size > (source.size ?? 0)) continue;
+    // Without a receipt, only the keys say what the input was.
+    if (isNamed || keyPrefix === (await ownPrefix({ ...source, size }, input))) begun.push(state);
+  }
+  return begun;
+}
+
+/** Whether `longest` is a better place to resume than the state of the run with the same path and flags. */
+function isOvertaken(own: ResumeState, longest: ResumeState, begun: readonly ResumeState[]): boolean {
+  // After a recovery, the state of the new generation is right even if an older one got further.
+  if (longest.keyPrefix === own.keyPrefix && (longest.path === own.path || longest.cluster !== own.cluster))
+    return false;
+  return longest.items > own.items || !begun.some(({ sha256 }) => sha256 === own.sha256);
+}
+
 /** Other items are made of the same file with --text: they have keys of their own. */
 async function ownPrefix(source: SourceIdentity, { text, signal }: SubmitInput): Promise<string> {
   const prefix = await keyPrefixOf(source, signal);
@@ -186,11 +286,11 @@ async function ownPrefix(source: SourceIdentity, { text, signal }: SubmitInput):
 }
 
 /** A file is looked through first, so that its form is reported before its first item. A pipe can be read only once. */
-async function chunksOf(source: SourceIdentity, input: SubmitInput): Promise<AsyncIterable<Buffer>> {
-  const read = (): AsyncIterable<Buffer> => {
-    const chunks = source.path === '' ? (process.stdin as AsyncIterable<Buffer>) : readSource(source);
-    return input.text ? asLines(chunks) : chunks;
-  };
+async function chunksOf(
+  source: SourceIdentity,
+  { read }: JobInput,
+  input: SubmitInput,
+): Promise<AsyncIterable<Buffer>> {
   if (input.binary) return read();
   const examined = reportingForms(read(), (form) => input.caution(cautionOf(form)));
   if (source.size === null) return examined;

@@ -33,6 +33,10 @@ export interface ResumeState extends Checkpoint {
    * `readState` assumes one at the time when the file was written.
    */
   unconfirmed: readonly Attempt[];
+  /** Digests of the first items that were committed. */
+  sample?: readonly string[];
+  /** The application refused some of the items that the checkpoint counts. */
+  hasRefusals?: boolean;
 }
 
 /** With neither `state` nor `problem`, there is no such file. */
@@ -81,11 +85,19 @@ export async function readStates(folder: string): Promise<StateFile[]> {
   return files;
 }
 
-function isSound({ version, items, bytes, keyPrefix, sha256, unconfirmed = [] }: Record<string, unknown>): boolean {
+function isSound({
+  version,
+  items,
+  bytes,
+  keyPrefix,
+  sha256,
+  unconfirmed = [],
+  sample = [],
+}: Record<string, unknown>): boolean {
   const isCount = (value: unknown) => Number.isSafeInteger(value) && (value as number) >= 0;
   const isDigest = typeof sha256 === 'string' && /^[0-9a-f]{64}$/.test(sha256);
   const isAttempt = (one: Partial<Attempt> | null): boolean => isCount(one?.lastItem) && isCount(one?.sentAtWallMs);
-  if (!Array.isArray(unconfirmed) || !unconfirmed.every(isAttempt)) return false;
+  if (!Array.isArray(sample) || !Array.isArray(unconfirmed) || !unconfirmed.every(isAttempt)) return false;
   return version === 1 && isCount(items) && isCount(bytes) && typeof keyPrefix === 'string' && isDigest;
 }
 

@@ -1,23 +1,44 @@
-// Detects the encoding and line ends of a text input. Editors and other systems write UTF-16, a byte-order mark, CRLF
-// or CR. The bytes are sequenced unchanged, because they are the sender's data. But the user is warned before the first
-// item is sent, and `--text` converts the input to UTF-8 lines.
+// Checks that an input is lines of text. Its bytes are sequenced unchanged, because they are the sender's data, but the
+// user is warned of a byte-order mark, CR LF and CR before the first item is sent. `--text` converts it to UTF-8 lines.
 import { TextDecoder } from 'node:util';
 import { advice, blank, program } from '../errors/steps.js';
 import { SeqError } from '../errors/errors.js';
+import { declaredEncoding } from '../text/saved-text.js';
 
 /** What was found in the first bytes. CR LF and blank lines are looked for everywhere. */
-export type TextForm = 'utf-16le' | 'utf-16be' | 'byte-order-mark' | 'crlf' | 'cr' | 'blank-lines';
+export type TextForm = 'byte-order-mark' | 'crlf' | 'cr' | 'blank-lines';
 
 const BYTE_ORDER_MARK = Buffer.from([0xef, 0xbb, 0xbf]);
 const CR = 0x0d;
 const LF = 0x0a;
 /** Enough to see how the text is written. */
 const START_BYTES = 4096;
+/** As in git. */
+const NUL_SEARCH_BYTES = 8000;
 
-/** Empty: lines of bytes that need nothing. UTF-16 is reported alone, because nothing else can be seen in it. */
+/** Throws NOT_TEXT if the start of the input has a NUL byte or declares UTF-16. */
+export async function requireText(chunks: AsyncIterable<Buffer>): Promise<void> {
+  for await (const start of withStart(chunks)) {
+    const isUtf16 = declaredEncoding(start) !== 'utf-8';
+    if (!isUtf16 && !start.subarray(0, NUL_SEARCH_BYTES).includes(0)) return;
+    throw new SeqError({
+      code: 'NOT_TEXT',
+      message: isUtf16 ? 'the input is UTF-16' : 'the input is not text, because it has a NUL byte near its start',
+      why: 'cutting it at newline bytes would commit broken items, which cannot be removed',
+      changed: 'nothing',
+      next: isUtf16
+        ? [advice('add --text to convert the input to UTF-8 lines')]
+        : [
+            advice('unpack a compressed file first, as in: gzip -dk FILE'),
+            advice('convert UTF-16 without a byte-order mark first, as in: iconv -f UTF-16LE -t UTF-8 FILE'),
+            advice('use --binary for items of any bytes, each after its 4-byte big-endian length'),
+          ],
+    });
+  }
+}
+
+/** Empty: lines of bytes that need nothing. */
 export function textForms(start: Buffer): TextForm[] {
-  const wide = utf16Of(start);
-  if (wide !== null) return [wide];
   const forms: TextForm[] = [];
   if (start.subarray(0, 3).equals(BYTE_ORDER_MARK)) forms.push('byte-order-mark');
   const end = start.indexOf(LF);
@@ -31,21 +52,6 @@ function endsLinesWithCr(start: Buffer): boolean {
   return !start.includes(LF) && start.subarray(0, -1).includes(CR);
 }
 
-/** By its byte-order mark. Without one: ASCII has a zero byte beside each character, always on the same side. */
-function utf16Of(start: Buffer): 'utf-16le' | 'utf-16be' | null {
-  if (start[0] === 0xff && start[1] === 0xfe) return 'utf-16le';
-  if (start[0] === 0xfe && start[1] === 0xff) return 'utf-16be';
-  const pairs = Math.min(start.length, START_BYTES) >> 1;
-  if (pairs < 2) return null;
-  const zeros = [0, 0];
-  for (let at = 0; at < pairs * 2; at += 1) if (start[at] === 0) zeros[at & 1] = (zeros[at & 1] as number) + 1;
-  const [first, second] = zeros as [number, number];
-  // A zero byte on the other side is rare, but real: U+0100, or half of an emoji.
-  if (second * 2 > pairs && first * 8 < second) return 'utf-16le';
-  if (first * 2 > pairs && second * 8 < first) return 'utf-16be';
-  return null;
-}
-
 /** The warning for the user, with the remedy. */
 export function cautionOf(form: TextForm): string {
   const remedy =
@@ -57,9 +63,6 @@ export function cautionOf(form: TextForm): string {
 
 export function describeForm(form: TextForm): string {
   switch (form) {
-    case 'utf-16le':
-    case 'utf-16be':
-      return 'the input is UTF-16, so lines are split in the middle of characters and contain zero bytes';
     case 'byte-order-mark':
       return 'the input begins with a byte-order mark (EF BB BF), which becomes part of the first item';
     case 'crlf':
@@ -106,8 +109,8 @@ export async function* asLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<Bu
     for await (const chunk of withStart(chunks)) {
       if (first) {
         first = false;
-        const wide = utf16Of(chunk);
-        if (wide !== null) decoder = new TextDecoder(wide, { fatal: true });
+        const encoding = declaredEncoding(chunk);
+        if (encoding !== 'utf-8') decoder = new TextDecoder(encoding, { fatal: true });
         else if (chunk.subarray(0, 3).equals(BYTE_ORDER_MARK)) {
           yield chunk.subarray(3);
           continue;
@@ -162,10 +165,7 @@ function decoded(decoder: TextDecoder, chunk?: Buffer): Buffer {
       message: 'the input begins like UTF-16, but is not valid UTF-16',
       why: (error as Error).message,
       changed: 'unknown',
-      next: [
-        advice('omit --text to sequence the bytes unchanged'),
-        program('iconv', '-f', 'UTF-16', '-t', 'UTF-8', blank('FILE')),
-      ],
+      next: [program('iconv', '-f', 'UTF-16', '-t', 'UTF-8', blank('FILE'))],
     });
   }
 }

@@ -1,11 +1,15 @@
-// Reads the files that people write by hand, in the forms in which editors and shells save them. Items never pass
-// through here, because their bytes belong to the sender.
+// Reads the files that people write by hand, in the forms in which editors and shells save them.
 
 /** UTF-8, unless a byte-order mark says UTF-16, which Windows PowerShell writes by default. */
+export function declaredEncoding(start: Buffer): 'utf-8' | 'utf-16le' | 'utf-16be' {
+  const mark = start.toString('hex', 0, 2);
+  return mark === 'fffe' ? 'utf-16le' : mark === 'feff' ? 'utf-16be' : 'utf-8';
+}
+
+/** The byte-order mark of UTF-8 is kept, because it may be a part of a password. */
 export function decodeSavedText(bytes: Buffer): string {
-  const mark = bytes.toString('hex', 0, 2);
-  if (mark === 'fffe') return new TextDecoder('utf-16le').decode(bytes);
-  return mark === 'feff' ? new TextDecoder('utf-16be').decode(bytes) : bytes.toString();
+  const encoding = declaredEncoding(bytes);
+  return new TextDecoder(encoding, { ignoreBOM: encoding === 'utf-8' }).decode(bytes);
 }
 
 /** Also turns a CR without LF into LF. Not for a password, of which a CR may be a part. */

@@ -76,16 +76,14 @@ describe('seq submit', () => {
     },
   );
 
-  test('submit: UTF-16 and CR LF → sequenced as they are, told before the first item; --text → lines of UTF-8', async () => {
+  test('submit: UTF-16 → refused; CR LF → sequenced as it is, with a warning; --text → lines of UTF-8', async () => {
     const path = join(home, 'windows.txt');
     writeFileSync(path, Buffer.from('\ufeffeins\r\nzwei\r\n', 'utf16le'));
     const asIs = await submit([path]);
-    expect([asIs.code, asIs.stderr]).toEqual([0, expect.stringMatching(/^warning: the input is UTF-16, .*--text/)]);
-    expect(texts()[0]).toBe(Buffer.from('\ufeffeins\r', 'utf16le').toString('latin1'));
-    const before = texts().length;
+    expect([asIs.code, asIs.stderr, texts()]).toEqual([65, expect.stringMatching(/NOT_TEXT[^]*--text/), []]);
     const text = await submit([path, '--text', '-o', 'json']);
     expect(data(text.stdout)).toMatchObject({ items: 2, sequenced: 2, keyPrefix: expect.stringMatching(/^t-f-/) });
-    expect([texts().slice(before), JSON.parse(text.stdout).warnings]).toEqual([['eins', 'zwei'], []]);
+    expect([texts(), JSON.parse(text.stdout).warnings]).toEqual([['eins', 'zwei'], []]);
     expect(data((await submit([path, '--text', '--resume', '-o', 'json'])).stdout)).toMatchObject({ resumed: 2 });
     const crlf = await submit([file('dos.txt', 'a\r\nb\r\n'), '-o', 'json']);
     expect(JSON.parse(crlf.stdout).warnings).toEqual([expect.stringContaining('CR LF')]);
@@ -109,7 +107,7 @@ describe('seq submit', () => {
     expect((await submit(['--binary', path])).code).toBe(0);
     expect(texts()).toEqual(['\xff\n', '']);
     appendFileSync(path, Buffer.from([0, 0]));
-    expect((await submit(['--binary', path])).stderr).toContain('FRAME_TRUNCATED: frame 3');
+    expect((await submit(['--binary', path, '--resume'])).stderr).toContain('FRAME_TRUNCATED: frame 3');
     expect(JSON.parse((await submit(['--binary', path, '--resume', '-o', 'json'])).stdout).error).toMatchObject({
       code: 'FRAME_TRUNCATED',
       changed: 'nothing',

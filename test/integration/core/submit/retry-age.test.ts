@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { continueSteps } from '../../../../src/cli/submit/continue-steps.js';
-import { windowWarning } from '../../../../src/cli/submit/window-warning.js';
+import { areKeysRemembered } from '../../../../src/cli/submit/repeated-lines.js';
 import type { BatchOrder, DedupWindow, Item, SubmitOutcome } from '../../../../src/core/ports/ports.js';
 import { stepTexts } from '../../../../src/core/errors/step-lines.js';
 import { encodeItems } from '../../../../src/core/format/chain/items.js';
@@ -228,20 +228,24 @@ test('submit --resume is refused, and the cluster is known → a pipeline finds 
   );
 });
 
-test.each(['plain', 'json'])('submit -o %s: a rerun beyond the window → a warning before it sends', async (format) => {
+test.each([
+  ['a file', ['lines']],
+  ['a file with a key prefix', ['lines', '--key-prefix', 'p']],
+  ['a pipe with a key prefix', ['--key-prefix', 'p']],
+])('submit: %s again, beyond the window → 76, and --resume adds nothing', async (_, args) => {
   const leader = new ForgetfulSequencer();
   const home = newHome();
   writeFileSync(join(home, 'lines'), 'a\n');
-  const submit = ['submit', join(home, 'lines'), '--http', await serve(leader), '-o', format];
-  await runSeq(home, submit);
+  const submit = [
+    'submit',
+    ...args.map((arg) => (arg === 'lines' ? join(home, arg) : arg)),
+    '--http',
+    await serve(leader),
+  ];
+  const exitOf = async (...flags: string[]) => (await runSeq(home, [...submit, ...flags], { input: 'a\n' })).code;
+  await exitOf();
   leader.forget(0);
-  const { stderr } = await runSeq(home, submit, {
-    // The process ends at its first request, so it cannot print anything afterwards.
-    during(child) {
-      leader.intercept = () => void child.kill('SIGKILL');
-    },
-  });
-  expect(stderr).toMatch(/^warning: .*de-duplication window/);
+  expect([await exitOf(), await exitOf('--resume'), leader.items.length]).toEqual([76, 0, 1]);
 });
 
 /** Submits `text`, and leaves the state of a run of 0.7.0 that has received the receipts of `acknowledged` only. */
@@ -359,10 +363,10 @@ test.each([
   ['a rerun whose first lines are forgotten', [10, 12], [], true],
   ['a rerun after an old attempt without receipts', [], [{ lastItem: 1, sentAtWallMs: 0 }], true],
   ['a rerun after a run that sent nothing', [], [], false],
-])('submit: the warning before %s', (_name, heights, unconfirmed, warns) => {
+])('submit: the keys of %s', (_name, heights, unconfirmed, areForgotten) => {
   const [first = null] = heights.map((height) => ({ height, index: 0, epoch: 1 }));
-  const warning = windowWarning({ first, unconfirmed }, { evictedHeight: 10, lengthMs: 1000 }, 5000);
-  expect(warning !== undefined).toBe(warns);
+  const areRemembered = areKeysRemembered({ first, unconfirmed }, { evictedHeight: 10, lengthMs: 1000 }, 5000);
+  expect(areRemembered).toBe(!areForgotten);
 });
 
 test('trace: a forgotten key → not called missing, and --search finds it unless its block is trimmed', async () => {
