@@ -5,6 +5,11 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import module from 'node:module';
 import { fileURLToPath } from 'node:url';
 
+// Before anything is loaded: on SIGUSR1, Node.js would open its debugger. SIGUSR2 would end a sequencer, or the backup
+// process that it supervises, without a word.
+process.on('SIGUSR1', () => undefined);
+if (process.argv[2] === 'run' || process.connected) process.on('SIGUSR2', () => undefined);
+
 const defaulted = ['NODE_ENV', 'SHELL', 'HOME'].filter((name) => process.env[name] === undefined);
 process.env.NODE_ENV ??= 'production';
 const argv = process.argv.slice(2);

@@ -11,6 +11,9 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync, gzipSync } from 'node:zlib';
 
+// Without a listener, Node.js opens its debugger on this signal.
+process.on('SIGUSR1', () => {});
+
 const ZERO = `0x${'00'.repeat(32)}`;
 const suggestedFeeRecipient = process.env.FEE_RECIPIENT ?? ZERO.slice(0, 42);
 const ATTRIBUTES = { suggestedFeeRecipient, withdrawals: [], parentBeaconBlockRoot: ZERO };

@@ -13,6 +13,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 
+// Without a listener, Node.js opens its debugger on this signal.
+process.on('SIGUSR1', () => {});
+
 const GENESIS_TIME = 1_700_000_000;
 const BASE_FEE = '0x3b9aca00';
 const MOST_TRANSACTIONS = 100;

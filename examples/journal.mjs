@@ -10,6 +10,9 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 
+// Without a listener, Node.js opens its debugger on this signal.
+process.on('SIGUSR1', () => {});
+
 const CHECKPOINT_EVERY = 50;
 const TITLE_BYTES = 100;
 const [, , checkpoint = 'journal.json'] = process.argv;

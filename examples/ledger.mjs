@@ -16,6 +16,9 @@
 import { renameSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 
+// Without a listener, Node.js opens its debugger on this signal.
+process.on('SIGUSR1', () => {});
+
 const WORLD = 'world';
 const stateFile = process.env.LEDGER_STATE;
 const state = { height: 0, hash: '', accepted: 0, refused: 0, balances: new Map() };

@@ -10,6 +10,9 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
+// Without a listener, Node.js opens its debugger on this signal.
+process.on('SIGUSR1', () => {});
+
 const CHECK_EVERY_MS = 1000;
 const CHECK_TIMEOUT_MS = 2000;
 /** Space in a block for the signature and the other fields. */

@@ -10,6 +10,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
+// Without a listener, Node.js opens its debugger on this signal.
+process.on('SIGUSR1', () => {});
+
 const states = new Map();
 const say = (message) => process.stdout.write(`${JSON.stringify(message)}\n`);
 

@@ -18,6 +18,9 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { childDataOf, SequencerClient } from 'seqctl';
 
+// Without a listener, Node.js opens its debugger on this signal.
+process.on('SIGUSR1', () => {});
+
 const WIDTH = 6;
 const HEIGHT = 4;
 const COINS = 9;

@@ -4,6 +4,7 @@ import { Lanes, type Message } from './lanes.js';
 import { requireJson } from './state.js';
 import { tell } from './stderr.js';
 import type { Application } from './types.js';
+import { refuseDebuggerSignal } from '../core/base/no-debugger.js';
 import { watchRejections } from './unawaited.js';
 
 export type { Application, Block, Item } from './types.js';
@@ -12,8 +13,11 @@ const FUNCTIONS = ['initial', 'apply', 'query', 'save', 'load', 'digest', 'tick'
 const MOST_VERSION_BYTES = 64;
 
 const writeToSeq = process.stdout.write.bind(process.stdout);
-// A line that the program prints before it calls `serve` would already end it.
-if (process.env['SEQUENCER_PROTOCOL'] !== undefined) printToStderr();
+if (process.env['SEQUENCER_PROTOCOL'] !== undefined) {
+  refuseDebuggerSignal();
+  // A line that the program prints before it calls `serve` would already end it.
+  printToStderr();
+}
 
 /** Serves every lane that `seq` opens, and ends the process when stdin ends. Throws a TypeError for a wrong `app`. */
 export function serve<State extends object, Saved = State>(app: Application<State, Saved>): void {

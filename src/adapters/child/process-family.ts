@@ -16,7 +16,7 @@ const CHECK_EVERY_MS = 50;
  * before. It has a session of its own, so that nothing that is meant for the family reaches it.
  */
 const GUARD = `
-trap '' TERM INT HUP
+trap '' TERM INT HUP USR1 USR2
 read -r word && exit 0
 marked() {
   for file in /proc/[0-9]*/environ; do

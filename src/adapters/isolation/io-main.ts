@@ -1,4 +1,5 @@
 // The program of an I/O process (io-process.ts). It executes the calls of its sequencer, and ends with that sequencer.
+import { refuseDebuggerSignal } from '../../core/base/no-debugger.js';
 import type { SeqError } from '../../core/errors/errors.js';
 import type { Failure, Reply, Request, Service } from './messages.js';
 import { systemCalls } from './system-calls.js';
@@ -37,8 +38,9 @@ function endAfterLastCalls(): void {
   void Promise.all(running).then(end);
 }
 
+refuseDebuggerSignal();
 // A terminal and systemd signal the whole group, and the sequencer still logs while it stops.
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => undefined);
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR2'] as const) process.on(signal, () => undefined);
 process.on('message', (request: Request) => {
   const call = execute(request).then((reply) => {
     running.delete(call);

@@ -1,9 +1,12 @@
 // The program that ends the command of `seq lock` when `seq` cannot, because it was killed or is stopped. It runs in a
 // session of its own. Each line of its input says who the command is and when its lease ends. It ends the command when
 // `stopAt` passes or its input closes, and writes one line first, so that `seq` knows why the command ended.
+import { refuseDebuggerSignal } from '../../core/base/no-debugger.js';
 import { JobProcesses, systemTime, type Deadlines, type JobIdentity } from './job-processes.js';
 
 export type GuardOrder = JobIdentity & Deadlines;
+
+refuseDebuggerSignal();
 
 // `seq` may be killed before it has written a line, so the first order comes with the start.
 let order = JSON.parse(process.env['FIRST_ORDER']!) as GuardOrder;
@@ -32,7 +35,7 @@ function watchAfter(ms: number): void {
 }
 
 // A service manager signals every process of a service. `seq` passes that on, and the command must stay guarded.
-for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const)
+for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT', 'SIGUSR2'] as const)
   process.on(signal, () => undefined);
 process.stdout.on('error', () => undefined);
 process.stdin.setEncoding('utf8').on('close', endJob);

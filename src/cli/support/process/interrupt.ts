@@ -1,5 +1,6 @@
 // Signals and deadlines as one AbortSignal. The first Ctrl-C (or SIGTERM, SIGHUP) cancels. The second one ends the
 // process at once.
+import { refuseDebuggerSignal } from '../../../core/base/no-debugger.js';
 import { EXIT, type ExitCode } from '../../../core/errors/errors.js';
 import { isCalledByShell, sharesGroupWithParent } from './calling-shell.js';
 
@@ -89,8 +90,7 @@ function dieOfSigint(target: number): void {
 
 /** `end` ends the process at once with that code. bin/run.js provides it: nothing in src ends the process. */
 export function listenForSignals(end: (code: number) => void): void {
-  // Without a listener Node opens its debugger, through which any local user could run code.
-  process.on('SIGUSR1', () => undefined);
+  refuseDebuggerSignal();
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(name, () => {
       if (name === 'SIGINT' && ignoresSigint) return;
