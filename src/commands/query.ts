@@ -5,6 +5,7 @@ import { requireLane } from '../cli/compose/require-lane.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';
 import { throwNamingRedisPorts } from '../cli/submit/redis-port.js';
+import { csvCell } from '../core/text/printable.js';
 import { usageError } from '../cli/support/terminal/failure.js';
 import { durationFlag } from '../cli/support/flags/flags.js';
 import { advice } from '../core/errors/steps.js';
@@ -59,10 +60,11 @@ export default class Query extends SeqCommand<'query'> {
       .catch((error: unknown) => throwNamingRedisPorts(error, flags.http))
       // To the querier, --timeout looks like Ctrl-C.
       .finally(() => this.signal.throwIfAborted());
-    const text = `${fieldOf(body, 'answer')}\n`;
+    const json = `${fieldOf(body, 'answer')}`;
+    const text = `${json}\n`;
     return {
       data: { height, answer },
-      texts: { table: text, wide: text, plain: text, csv: text },
+      texts: { table: text, wide: text, plain: text, csv: `${csvCell(json)}\n` },
       ...meta(),
     };
   }

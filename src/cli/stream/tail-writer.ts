@@ -1,6 +1,6 @@
 // Writes a stream of blocks or items in one of the formats, in pieces of bounded size, and waits for a slow reader.
 // json and yaml are one document and therefore bounded. All other formats can run for ever in constant memory.
-import { csvQuoted } from '../../core/text/printable.js';
+import { csvText } from '../../core/text/printable.js';
 import { advice } from '../../core/errors/steps.js';
 import { SeqError } from '../../core/errors/errors.js';
 import type { CommittedBlock } from '../../core/ports/ports.js';
@@ -121,7 +121,7 @@ export class TailWriter {
 
   private row(cells: Record<string, string | number | undefined>): string {
     const values = this.columns.map((c) => String(cells[c.key]));
-    if (this.options.format === 'csv') return `${values.map(csvQuoted).join(',')}\n`;
+    if (this.options.format === 'csv') return `${values.map(csvText).join(',')}\n`;
     if (this.options.format === 'plain') return `${values.join('\t')}\n`;
     return `${values.map((v, at) => v.padEnd((this.columns[at] as Column).key.length)).join('  ')}\n`;
   }

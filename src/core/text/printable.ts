@@ -9,8 +9,11 @@ const CONTROL = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u20
 const UNESCAPED_IN_JSON = /[\u007f-\u009f]/g;
 /* eslint-enable no-control-regex */
 const NAMED: Readonly<Record<string, string>> = { '\t': '\\t', '\r': '\\r', '\n': '\\n' };
-/** A spreadsheet runs a cell that begins like this. A lone sign and a number, with or without a unit, are harmless. */
-const FORMULA = /^(?![+-]?(?:[\d.]+ ?[a-z%]{0,3})?$)[=+\-@\t]/;
+/**
+ * A spreadsheet runs a cell that begins like this, also after spaces that it trims, and with full-width signs. A lone
+ * sign and a number, with or without a unit, are harmless.
+ */
+const FORMULA = /^(?![+-]?(?:[\d.]+(?:[eE][+-]?\d+)? ?[a-z%]{0,3})?$)(?:\t|\s*[=+\-@\uff1d\uff0b\uff0d\uff20])/;
 
 function escaped(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
@@ -36,12 +39,16 @@ export function printableDocument(document: string): string {
   return document.replace(UNESCAPED_IN_JSON, escaped);
 }
 
-/** One cell of a CSV file. A leading apostrophe marks it as text for a spreadsheet. */
+/** One cell of a CSV file, for a text that may have control characters. */
 export function csvCell(text: string): string {
-  return csvQuoted(printableLines(FORMULA.test(text) ? `'${text}` : text));
+  return csvText(printableLines(text));
 }
 
-/** One cell of a CSV file that must read back unchanged. */
-export function csvQuoted(text: string): string {
-  return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+/**
+ * One cell of a CSV file. A leading apostrophe marks it as text for a spreadsheet. Some spreadsheets also split at a
+ * semicolon or a tab that is not in quotes.
+ */
+export function csvText(text: string): string {
+  const cell = FORMULA.test(text) ? `'${text}` : text;
+  return /[",;\t\r\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
 }

@@ -71,6 +71,10 @@ describe('text from outside', () => {
     ['-12.5', '-12.5'],
     ['+3 ms', '+3 ms'],
     ['-', '-'],
+    ['-1.5e-3', '-1.5e-3'],
+    ['  =1+1', "'  =1+1"],
+    ['\uff1d1+1', "'\uff1d1+1"],
+    ['a;=1+1', '"a;=1+1"'],
     ['a\u001b\r\nb', '"a\ufffd\ufffd\nb"'],
   ])('csv: %j → %j', (text, cell) => {
     expect(csvCell(text)).toBe(cell);
