@@ -246,7 +246,12 @@ test('a poison item → status and replay name it, and a fixed build goes on fro
       const { next = [], advice = [] } = (await operator.seq('status')).data;
       return [...next, ...advice].find((step: string) => step.startsWith('seq replay'));
     });
-    const { code, stdout, stderr } = await runSeq(newHome(), ['replay', '--json', ...line.split(' ').slice(2)]);
+    const { code, stdout, stderr } = await runSeq(newHome(), [
+      'replay',
+      '--json',
+      ...line.split(' ').slice(2, -1),
+      ...crashing,
+    ]);
     const failedAt = { height: String(receipt!.height), keys: ['poison'] };
     expect([code, JSON.parse(stdout).data, stderr]).toMatchObject([1, { failedAt }, expect.stringContaining('boom')]);
 

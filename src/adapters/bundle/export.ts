@@ -15,6 +15,7 @@ import { inspectWithProbes, probeNodes } from '../../core/inspect/view/inspect.j
 import { bounded } from '../../core/nodes/ask-all.js';
 import { heldRange, readChunks, type Chunk } from '../../core/inspect/stream/chunks.js';
 import type { MatrixOptions } from '../../core/inspect/stream/matrix.js';
+import { withoutChildSecrets } from './child-secrets.js';
 import type { BundleFacts, BundleLine } from './format.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 
@@ -91,7 +92,7 @@ export async function exportBundle(options: ExportOptions): Promise<Exported> {
       nodes: await Promise.all(
         nodes.map(async (node, at) => ({
           probes: [first[at], second[at]].map((one) => ({
-            reply: (one as NodeProbe).reply,
+            reply: withoutChildSecrets((one as NodeProbe).reply),
             rttMs: (one as NodeProbe).rttMs,
           })),
           audit: await asked(at, node.readAudit?.bind(node, AUDIT), options.limitMs),

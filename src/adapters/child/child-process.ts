@@ -9,7 +9,7 @@ import { StderrTail } from './stderr-tail.js';
 import { LineReader } from './lines.js';
 import { readInTurns } from './output-turns.js';
 import { ProcessFamily } from './process-family.js';
-import { shownSpawnError } from './shown-command.js';
+import { argumentMasker, shownSpawnError } from './mask-arguments.js';
 
 export interface ChildCommand {
   command: string;
@@ -35,6 +35,7 @@ export function childSpawner({ killAfterMs = KILL_AFTER_MS, ...command }: ChildC
 }
 
 class Child implements ChildProcess {
+  readonly maskArguments: (text: string) => string;
   private readonly pid: number | undefined;
   private readonly process: ChildProcessWithoutNullStreams;
   private readonly lines: LineReader;
@@ -51,6 +52,7 @@ class Child implements ChildProcess {
     events: ChildEvents,
   ) {
     const { command, args, cwd } = options;
+    this.maskArguments = argumentMasker(args);
     this.process = spawn(command, [...args], {
       env: { ...process.env, ...options.env, ...this.family.environment },
       cwd,
@@ -77,7 +79,7 @@ class Child implements ChildProcess {
       }
     });
     const log = this.logger();
-    const errors = new LineReader(LOG_LINE_BYTES, log, (start) => log(`${start.slice(0, 200)}…`));
+    const errors = new LineReader(LOG_LINE_BYTES, log, (start) => log(`${this.maskArguments(start).slice(0, 200)}…`));
     const errorsRead = readInTurns(this.process.stderr, options.clock, function* (chunk) {
       errors.push(chunk);
       yield;
@@ -157,7 +159,7 @@ class Child implements ChildProcess {
     let second = -1;
     let lines = 0;
     return (text) => {
-      this.words.add(text);
+      this.words.add(this.maskArguments(text));
       const now = Math.floor(this.options.clock.now() / 1000);
       if (now !== second) {
         if (lines > LOG_LINES_PER_SECOND) this.options.log(`(${lines - LOG_LINES_PER_SECOND} more lines left out)`);

@@ -20,12 +20,11 @@ export async function producersOf(
   storeDir: string,
 ): Promise<HostPorts['makeProducer']> {
   if (!exec) return ({ maxBlockBytes }) => batchProducer({ maxBlockBytes });
-  const [{ ChildHost }, { execProducer }, { applyProducer }, childSpawner, { shownCommand }] = await Promise.all([
+  const [{ ChildHost }, { execProducer }, { applyProducer }, childSpawner] = await Promise.all([
     import('../../core/child/child-host.js'),
     import('../../core/child/exec.js'),
     import('../../core/child/apply.js'),
     loadChildSpawner(),
-    import('../../adapters/child/shown-command.js'),
   ]);
   const manyLanes = lanes !== '';
   const host = new ChildHost({
@@ -42,7 +41,7 @@ export async function producersOf(
       log.line('info', text + pace, { event: 'loading', ready, total });
     },
   });
-  const replay = { store: resolve(storeDir), command: shownCommand([exec.command, ...exec.args]) };
+  const replay = { store: resolve(storeDir) };
   return ({ identity, store, backup, maxBlockBytes, emit }) => {
     // A fleet only holds the default lane. It is nothing of the child's.
     if (manyLanes && identity.lane === DEFAULT_LANE) return batchProducer({ maxBlockBytes });

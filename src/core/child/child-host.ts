@@ -349,7 +349,7 @@ export class ChildHost {
 
   private *read(run: Run, line: string): Interruptible {
     // A failed child may go on writing, and each line that is not JSON costs an exception.
-    if (!run.ending) this.hear(run, yield* readChildLine(line));
+    if (!run.ending) this.hear(run, yield* readChildLine(line, run.child.maskArguments));
   }
 
   private hear(run: Run, message: ChildMessage): void {

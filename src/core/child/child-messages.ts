@@ -159,7 +159,8 @@ export function parseChildLine(text: string): ChildMessage {
   return runToCompletion(readChildLine(text));
 }
 
-export function* readChildLine(text: string): Interruptible<ChildMessage> {
+/** `mask` is applied to what is quoted from the line. */
+export function* readChildLine(text: string, mask: Mask = (quoted) => quoted): Interruptible<ChildMessage> {
   let value: unknown;
   try {
     value = yield* parseLine(text);
@@ -168,11 +169,12 @@ export function* readChildLine(text: string): Interruptible<ChildMessage> {
     const head = headOf(text.slice(0, HEAD_LENGTH));
     if (head?.type === 'ack' && head.lane !== undefined)
       return { ...head, results: 'results that are not JSON, such as NaN,' };
-    return garbage(`a line that is not JSON: ${excerpt(text)}`);
+    return garbage(`a line that is not JSON: ${excerpt(mask(text))}`);
   }
-  if (typeof value !== 'object' || value === null) return garbage(`a line that is not an object: ${excerpt(text)}`);
+  if (typeof value !== 'object' || value === null)
+    return garbage(`a line that is not an object: ${excerpt(mask(text))}`);
   const message = value as Record<string, unknown>;
-  return { ...parseFields(message, text), ...(typeof message.lane === 'string' ? { lane: message.lane } : {}) };
+  return { ...parseFields(message, text, mask), ...(typeof message.lane === 'string' ? { lane: message.lane } : {}) };
 }
 
 /**
@@ -191,7 +193,9 @@ function headOf(start: string): ChildMessage | null {
   return head === undefined ? null : parseChildLine(`${head}}`);
 }
 
-function parseFields(message: Record<string, unknown>, line: string): ChildMessage {
+type Mask = (text: string) => string;
+
+function parseFields(message: Record<string, unknown>, line: string, mask: Mask): ChildMessage {
   switch (message.type) {
     case 'hello':
       return parseHello(message);
@@ -201,9 +205,9 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
       return { type: 'opened', height: message.height, ...digestOf(message.state), ...wishOf(message.wakeAt) };
     case 'failed':
     case 'snapshot-failed':
-      return { type: message.type, reason: excerpt(words(message.reason), MAX_REASON_LENGTH) };
+      return { type: message.type, reason: excerpt(mask(words(message.reason)), MAX_REASON_LENGTH) };
     case 'unavailable': {
-      const reason = excerpt(words(message.reason ?? 'no reason was given'), MAX_REASON_LENGTH);
+      const reason = excerpt(mask(words(message.reason ?? 'no reason was given')), MAX_REASON_LENGTH);
       return { type: 'unavailable', reason, ...(isCount(message.height) && { height: message.height }) };
     }
     case 'available':

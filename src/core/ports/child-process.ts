@@ -20,6 +20,8 @@ export interface ChildEvents {
 export interface ChildProcess {
   /** The last lines of its stderr. */
   readonly stderrTail: string | undefined;
+  /** Removes the child's arguments from a text that it wrote, before that text leaves the host. */
+  readonly maskArguments?: (text: string) => string;
   /** Returns false when the pipe is full: wait for `onDrain`. */
   send(line: string): boolean;
   /** Raises `maxLineBytes` by this many bytes, from the next line on. */

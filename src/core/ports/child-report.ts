@@ -2,13 +2,12 @@
 // into words.
 import type { Rewrite } from './state-history.js';
 
-/** What `seq replay` needs to give a child the same blocks again. */
+/** What `seq replay` needs to give a child the same blocks again, except the child's command: that stays on its host. */
 export interface ReplayPlan {
   store: string;
   /** The child had begun from a snapshot. */
   fromSnapshot: boolean;
-  /** Absent where it may hold a secret, or is too long. */
-  command?: readonly string[] | undefined;
+  command?: undefined;
 }
 
 export interface ChildFailure {

@@ -14,7 +14,7 @@ export function readChildReport(text: string): ChildReport | undefined {
   const { version, failure, behind, unavailable, busy, loading, warnings, snapshots, rewrite } = fields;
   const report: ChildReport = {};
   if (isText(version)) report.version = version;
-  if (isFailure(failure)) report.failure = failure;
+  if (isFailure(failure)) report.failure = withoutCommand(failure);
   if (isText(behind)) report.behind = behind;
   if (isText(unavailable)) report.unavailable = unavailable;
   if (busy === true) report.busy = busy;
@@ -28,18 +28,23 @@ export function readChildReport(text: string): ChildReport | undefined {
 function isFailure(value: unknown): value is ChildFailure {
   const fields = (value ?? {}) as Record<string, unknown>;
   const { why, lastWords = '', isOver, replay, otherLane = '', restartDelayMs = 0 } = fields;
-  const { store, command = [] } = (replay ?? {}) as Record<string, unknown>;
-  const canReplay = replay === undefined || (isText(store) && isTexts(command));
+  const { store } = (replay ?? {}) as Record<string, unknown>;
+  const canReplay = replay === undefined || isText(store);
   const hasTexts = isText(why) && isText(lastWords) && isText(otherLane);
   return hasTexts && typeof isOver === 'boolean' && Number.isFinite(restartDelayMs) && canReplay;
+}
+
+/** A stored record may have the child's command line in its plan, with any secret in it. */
+function withoutCommand({ replay, ...failure }: ChildFailure): ChildFailure {
+  return replay ? { ...failure, replay: { store: replay.store, fromSnapshot: replay.fromSnapshot } } : failure;
 }
 
 const isText = (value: unknown): value is string => typeof value === 'string';
 const isTexts = (value: unknown): value is string[] => Array.isArray(value) && value.every(isText);
 
-function replayStep(lane: string, { store, fromSnapshot, command }: ReplayPlan): NextStep {
+function replayStep(lane: string, { store, fromSnapshot }: ReplayPlan): NextStep {
   const flags = { store, lane: lane || undefined, 'from-snapshot': fromSnapshot === true };
-  return { ...seq('replay', flags), child: command ?? [blank('CMD')] };
+  return { ...seq('replay', flags), child: [blank('CMD')] };
 }
 
 /** What shows the cause of a failure: its replay, or the status of the lane that the child was serving. */

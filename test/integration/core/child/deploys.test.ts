@@ -134,7 +134,7 @@ test.each([
       const text = await (await fetch(`${a.url}${path}`, { headers: { authorization: `Bearer ${token}` } })).text();
       return text.includes(`it was applying block ${height}`) ? text : undefined;
     });
-  expect(await told('/readyz', 'for-everything')).toMatch(/it tastes bitter.*seq replay .*deployed-child/);
+  expect(await told('/readyz', 'for-everything')).toMatch(/it tastes bitter.*seq replay .* -- CMD/);
   expect(await told('/readyz', 'for-metrics')).not.toMatch(/bitter|deployed-child/);
   expect(await told(`/v1/${lane && `lanes/${lane}/`}status`, 'for-submitting')).not.toMatch(/bitter|deployed-child/);
   expect((await fetch(`${a.url}/readyz`)).status).toBe(401);

@@ -6,7 +6,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { RequestParameters } from '../../../../src/adapters/http-server/request-parameters.js';
 import { parseChildLine, readChildLine } from '../../../../src/core/child/child-messages.js';
 import { readInTurns } from '../../../../src/adapters/child/output-turns.js';
-import { shownCommand, shownSpawnError } from '../../../../src/adapters/child/shown-command.js';
+import { argumentMasker, shownSpawnError } from '../../../../src/adapters/child/mask-arguments.js';
 import { TimeSlicer, EventLoopCooldown } from '../../../../src/adapters/http-server/limits/time-slicer.js';
 import { withResults } from '../../../../src/adapters/http-server/submit/submit-results.js';
 import type { SequencerApi } from '../../../../src/core/ports/ports.js';
@@ -78,13 +78,17 @@ test.each([
 });
 
 test.each([
-  ['--token=x'],
-  ['--api-key'],
-  ['DB_PASSWORD=x'],
-  ['postgres://u:sesame@h/db'],
-  ['exec app --password x'],
-  ['cd d;TOKEN=x app'],
-])('shown command: it has %s → it is not shown', (word) => expect(shownCommand(['app', word])).toBeUndefined());
+  [['-p', 'sesame'], 'bad password sesame', 'bad password ***'],
+  [['-psesame'], 'bad password sesame', 'bad password ***'],
+  [['--pin=sesame'], 'bad pin sesame', 'bad pin ***'],
+  [['postgres://u:sesame@h/db'], 'postgres://u:sesame@h/db refused sesame', '*** refused ***'],
+  [['-c', 'exec app --pin "open sesame"'], 'app: open sesame is wrong', 'app: *** is wrong'],
+  [['-c', 'cd d;PIN=sesame app'], 'PIN is sesame', 'PIN is ***'],
+  [['ses"ame'], '["ses\\"ame"]', '["***"]'],
+  [['-n', '7'], 'block 7 failed', 'block 7 failed'],
+])('a child with the arguments %j writes %j → %j leaves the host', (args, text, masked) => {
+  expect(argumentMasker(args)(text)).toBe(masked);
+});
 
 test.each([
   ['./ledger', 'spawn ./ledger ENOENT'],
