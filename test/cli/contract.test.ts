@@ -264,12 +264,10 @@ describe('config file', () => {
 
   test('config show: settings of seq run, in a context or the environment → shown with their origin', async () => {
     const own = newHome();
-    const settings = ['keep=7d', 'eager=true', 'store=/data', 'peer=http://me:secret@a:1'].map(
-      (one) => `--setting=${one}`,
-    );
+    const settings = ['keep=7d', 'eager=true', 'store=/data'].map((one) => `--setting=${one}`);
     await runSeq(own, ['context', 'set', 'a', '--use', '--node', 'redis://127.0.0.1:1', ...settings]);
     const { stdout } = await runSeq(own, ['config', 'show', '-o', 'json'], {
-      env: { SEQ_LOG_LEVEL: 'debug', SEQ_LANES: 't-*' },
+      env: { SEQ_LOG_LEVEL: 'debug', SEQ_LANES: 't-*', SEQ_PEER: 'http://me:secret@a:1' },
     });
     expect(JSON.parse(stdout).data.settings).toEqual(
       expect.arrayContaining([

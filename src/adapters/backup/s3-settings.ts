@@ -11,6 +11,8 @@ import { tryHandshake, type CertificateSource } from '../../core/net/certificate
 import { LastValid } from '../../core/net/last-valid.js';
 import { caFault } from '../../core/net/pem.js';
 import { installResolver } from '../../core/net/resolver.js';
+import { baseUrlProblem } from '../../core/net/base-url.js';
+import { hostPartOf } from '../../core/text/address.js';
 
 const CONNECT_MS = 10_000;
 /** The longest silence of an open connection. */
@@ -45,7 +47,10 @@ async function ownEndpoint(): Promise<string | undefined> {
       sections?.[`services.${profile['services']}`]?.['s3.endpoint_url'] || profile['endpoint_url'],
     default: '',
   })();
-  return url || undefined;
+  if (url === '') return undefined;
+  // The errors of the SDK quote the address, and the failure of a backup is published on the nodes.
+  if (baseUrlProblem(url) === undefined) return url;
+  throw new Error(`the S3 endpoint "${hostPartOf(url)}" is not http://HOST[:PORT] or https://HOST[:PORT]`);
 }
 
 const bundles = new LastValid();
@@ -62,7 +67,7 @@ async function trustedAuthorities(): Promise<Buffer | undefined> {
 
 /** The certificates of an endpoint that the operator has set. Amazon renews its own. */
 export async function s3Certificates(): Promise<CertificateSource[]> {
-  const url = (await ownEndpoint()) ?? '';
+  const url = (await ownEndpoint().catch(() => undefined)) ?? '';
   if (!url.startsWith('https:') || !URL.canParse(url)) return [];
   const { hostname, port, host: source } = new URL(url);
   const host = hostname.replace(/[[\]]/g, '');

@@ -2,6 +2,7 @@
 // Logs, errors and tables get the redacted form, so that no secret leaves this file.
 import { advice } from '../../core/errors/steps.js';
 import { EXIT, SeqError } from '../../core/errors/errors.js';
+import { hostPartOf } from '../../core/text/address.js';
 
 export interface NodeUrl {
   id?: string;
@@ -24,19 +25,11 @@ function badUrl(text: string, why: string): SeqError {
   return new SeqError({
     code: 'BAD_NODE_URL',
     exit: EXIT.config,
-    message: `'${withoutPassword(text)}' is not a valid node address`,
+    message: `'${hostPartOf(text)}' is not a valid node address`,
     why,
     changed: 'nothing',
     next: [advice('write it as [ID=]redis://host:port[/db], rediss://host:port, unix:/path/to/socket, or host:port')],
   });
-}
-
-/** Cuts out everything between the scheme (or the start) and the last `@`, even when the rest is malformed. */
-function withoutPassword(text: string): string {
-  return text
-    .replace(/^([^=:/?@]+=)?([a-z][a-z0-9+.-]*:\/\/)?.*@/is, '$1$2')
-    .replace(/([?&](?:password|passwd|auth|token)=)[^&\s]*/gi, '$1')
-    .slice(0, 200);
 }
 
 function dbOf(text: string, digits: string): number {
@@ -60,10 +53,7 @@ export function parseNodeUrl(text: string): NodeUrl {
   const address = named?.[2] ?? text;
   const id = named?.[1];
   if (id !== undefined && !ID.test(id))
-    throw badUrl(
-      text,
-      `the node id '${id.slice(0, 70)}' must be made of only A-Z, a-z, 0-9, dot, underscore and hyphen`,
-    );
+    throw badUrl(text, 'the node id must be made of only A-Z, a-z, 0-9, dot, underscore and hyphen');
   const url = addressOf(text, address);
   return id === undefined ? url : { id, ...url };
 }

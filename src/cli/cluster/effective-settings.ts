@@ -3,6 +3,7 @@
 import { SeqError } from '../../core/errors/errors.js';
 import { NUMERIC_SETTINGS } from '../../core/protocol/lane-settings.js';
 import { setting, settingText, type Setting, type Sources } from '../config/settings.js';
+import { withoutInvalidAddress } from '../support/flags/address-flags.js';
 import { usesTls, withoutSecrets } from '../support/flags/node-url.js';
 import { defaultText, SETTINGS, type DeclaredSetting, type SettingName } from '../support/flags/settings-table.js';
 import type { NodeSettings, Surroundings } from './settings.js';
@@ -59,7 +60,7 @@ function commonSetting(sources: Sources, declared: DeclaredSetting): EffectiveSe
 
 /** A setting whose default depends on the command is shown only when it is set, and as it was written. */
 function asWritten({ name, value, origin, from }: EffectiveSetting): EffectiveSetting {
-  const text = withoutSecrets(String(value));
+  const text = withoutSecrets(withoutInvalidAddress(name, String(value)));
   return { name, origin, from, value: text === 'true' || text === 'false' ? text === 'true' : text };
 }
 

@@ -24,6 +24,7 @@ import type { ResultOf } from '../present/result.js';
 import { askOptions } from '../compose/target.js';
 import { CALLER_FLAGS } from '../compose/caller.js';
 import { ChangeCommand, type ChangeFlags } from './change-command.js';
+import { parsePeerFlag } from '../support/flags/address-flags.js';
 
 const HASH = /^[0-9a-fA-F]{8,64}$/;
 const hashFlag = Flags.custom<string>({
@@ -44,6 +45,7 @@ export const REPAIR_FLAGS = {
     description: 'the block to keep when blocks conflict at a height (repeat)',
   }),
   peer: Flags.string({
+    parse: parsePeerFlag,
     multiple: true,
     multipleNonGreedy: true,
     helpValue: 'URL',

@@ -3,6 +3,7 @@ import { advice, blank, seq } from '../../core/errors/steps.js';
 import type { ContextEntry, NodeEntry } from './config-types.js';
 import { usageError } from '../support/terminal/failure.js';
 import { asLane } from '../support/flags/setting-types.js';
+import { checkAddressSetting, checkSequencerAddress, withoutInvalidAddress } from '../support/flags/address-flags.js';
 import { parseNodeFlag, splitNodes } from '../support/flags/node-url.js';
 
 type Flags = Record<string, unknown>;
@@ -47,14 +48,22 @@ export function contextFromFlags(name: string, before: ContextEntry | undefined,
   const changed = Object.fromEntries(Object.entries(tls).filter(([, value]) => value !== undefined));
   if (Object.keys(changed).length > 0) entry.tls = { ...entry.tls, ...changed };
   const sequencers = flags['sequencer'] as string[] | undefined;
-  if (sequencers) entry.sequencers = sequencers;
+  if (sequencers) entry.sequencers = sequencers.map((url) => checkSequencerAddress(url, '--sequencer'));
   for (const pair of (flags['setting'] as string[] | undefined) ?? []) {
     const at = pair.indexOf('=');
     if (at < 1)
       throw usageError(`--setting ${pair}: expected NAME=VALUE`, [advice('for example, --setting nodeTimeout=200ms')]);
+    checkAddressSetting(pair.slice(0, at), pair.slice(at + 1));
     entry.settings = { ...entry.settings, [pair.slice(0, at)]: pair.slice(at + 1) };
   }
   return entry;
+}
+
+/** A password command may hold the password, and a setting that was written by hand may hold a connection string. */
+export function shownContext(entry: ContextEntry): ContextEntry {
+  const revive = (key: string, value: unknown): unknown =>
+    typeof value !== 'string' ? value : key === 'passwordCommand' ? '***' : withoutInvalidAddress(key, value);
+  return JSON.parse(JSON.stringify(entry), revive) as ContextEntry;
 }
 
 function nodeEntry(flag: string): NodeEntry {

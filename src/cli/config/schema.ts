@@ -9,7 +9,8 @@ import { SeqError } from '../../core/errors/errors.js';
 import { formatNewer } from '../../core/format/versions/newer.js';
 import { badConfig } from './config-errors.js';
 import type { ConfigFile } from './config-types.js';
-import { checkUrl } from '../support/flags/node-url.js';
+import { baseUrlProblem } from '../../core/net/base-url.js';
+import { checkUrl, isSentinelAddress } from '../support/flags/node-url.js';
 import { SETTINGS } from '../support/flags/settings-table.js';
 
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
@@ -17,6 +18,7 @@ const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 const optionalText = z.optional(z.string());
 const nonEmpty = z.string().check(z.minLength(1));
 const matching = (pattern: RegExp): z.ZodMiniString<string> => z.string().check(z.regex(pattern));
+const isSequencerAddress = (url: string): boolean => baseUrlProblem(url) === undefined;
 
 const secrets = {
   passwordFile: z.optional(nonEmpty),
@@ -33,7 +35,7 @@ const tls = z.strictObject({
 const sentinel = z.strictObject({
   ...secrets,
   name: nonEmpty,
-  nodes: z.array(z.string()).check(z.minLength(1)),
+  nodes: z.array(z.string().check(z.refine(isSentinelAddress, 'expected HOST:PORT'))).check(z.minLength(1)),
   username: optionalText,
 });
 const node = z.strictObject({
@@ -52,7 +54,7 @@ const context = z.strictObject({
   cluster: z.optional(matching(/^[A-Za-z0-9_-]+\.\d+$/)),
   username: optionalText,
   tls: z.optional(tls),
-  sequencers: z.optional(z.array(z.url())),
+  sequencers: z.optional(z.array(z.string().check(z.refine(isSequencerAddress, 'expected http://HOST:PORT')))),
   settings: z.optional(settings),
 });
 /** A file without `version` has this version, so the key is never written. */

@@ -3,6 +3,7 @@ import { SeqError } from '../../core/errors/errors.js';
 import { findViolations, lowValues } from '../config/rules.js';
 import { logLevelOf } from './settings.js';
 import { settingAs, settingText, type Sources } from '../config/settings.js';
+import { checkAddressSetting } from '../support/flags/address-flags.js';
 import {
   declarationOf,
   RUN_GROUPS,
@@ -49,6 +50,8 @@ export function checkServiceSettings(given: Sources, used: readonly SettingName[
   // Every service listens.
   const sources = { ...given, flags: { ...given.flags, http: 'HOST:PORT' } };
   const names = RUN_SETTINGS.filter((name) => declarationOf(name).service || used.includes(name));
+  // A printed service repeats the text of each setting.
+  for (const name of names) checkAddressSetting(name, String(settingText(given, name).value));
   const broken = findViolations(sources, names).map(({ rule, text, error }) => {
     if (error && REFUSED_IN_SERVICE.includes(rule.setting)) throw error;
     return error ? `the service will not start: ${text}` : `${text}; --${rule.setting} is ignored`;

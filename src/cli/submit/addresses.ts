@@ -2,10 +2,8 @@
 // those that sequencers announce on the nodes.
 import type { NodePort } from '../../core/ports/ports.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
-import { targetOf } from '../../core/net/http-call.js';
-import { advice } from '../../core/errors/steps.js';
 import type { SequencersOptions } from '../../core/submit/sequencers.js';
-import { usageError } from '../support/terminal/failure.js';
+import { checkSequencerAddress } from '../support/flags/address-flags.js';
 
 interface AskedCluster {
   nodes: readonly NodePort[];
@@ -17,10 +15,7 @@ interface AskedCluster {
 const LONGEST_NODE_LIMIT_MS = 5000;
 
 export function checkAddresses(urls: readonly string[] = []): void {
-  for (const url of urls) {
-    const target = targetOf(url, '/');
-    if (typeof target === 'string') throw usageError(`--http: ${target}`, [advice('--http http://HOST:PORT')]);
-  }
+  for (const url of urls) checkSequencerAddress(url, '--http');
 }
 
 /** `cluster` is absent where --http names the sequencers. `meta` is for the result of the command. */

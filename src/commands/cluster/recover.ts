@@ -30,6 +30,7 @@ import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
 import { findUnusedCluster } from '../../cli/compose/unused-cluster.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { parsePeerFlag } from '../../cli/support/flags/address-flags.js';
 
 export default class ClusterRecover extends ChangeCommand<'cluster.recover'> {
   static override summary = 'Restore the cluster after a quorum of nodes has restarted or lost its data';
@@ -72,6 +73,7 @@ export default class ClusterRecover extends ChangeCommand<'cluster.recover'> {
       }),
     ),
     peer: Flags.string({
+      parse: parsePeerFlag,
       multiple: true,
       multipleNonGreedy: true,
       helpValue: 'URL',

@@ -4,7 +4,7 @@ import { SeqCommand } from '../../cli/command/base-command.js';
 import { allKeys } from '../../cli/present/all-keys.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { configPath, updateConfig } from '../../cli/config/file.js';
-import { contextFromFlags } from '../../cli/config/context-edit.js';
+import { contextFromFlags, shownContext } from '../../cli/config/context-edit.js';
 import type { ConfigFile } from '../../cli/config/config-types.js';
 import { contextDigest, findOutdatedUnit, PRINT_AGAIN, type ContextSources } from '../../cli/deploy/renewal.js';
 import { completes } from '../../cli/support/flags/completes.js';
@@ -86,7 +86,13 @@ export default class ContextSet extends SeqCommand<'context.set'> {
     const unit = findOutdatedUnit(sourcesIn(config));
     const isChanged = !created && oldDigest !== contextDigest(sourcesIn(config));
     return {
-      data: { name: args.name, created, current: config.current === args.name, path, context: allKeys(entry!) },
+      data: {
+        name: args.name,
+        created,
+        current: config.current === args.name,
+        path,
+        context: allKeys(shownContext(entry!)),
+      },
       facts: [
         [created ? 'created' : 'changed', args.name],
         ['nodes', entry?.nodes.length],

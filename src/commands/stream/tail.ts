@@ -16,6 +16,7 @@ import type { TailLanesOptions } from '../../cli/stream/tail-lanes.js';
 import { parseCursor } from '../../core/format/chain/cursor.js';
 import { tailBlocks, tailFromCursor, tailSince, type TailOptions } from '../../core/read/tail.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
+import { parsePeerFlag } from '../../cli/support/flags/address-flags.js';
 
 export default class StreamTail extends SeqCommand<'stream.tail'> {
   static override summary = 'Print committed blocks, or their items, in order';
@@ -79,6 +80,7 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
         'read only --store or --backup, without contacting the nodes (the default if no cluster is configured)',
     }),
     peer: Flags.string({
+      parse: parsePeerFlag,
       multiple: true,
       multipleNonGreedy: true,
       helpValue: 'URL',

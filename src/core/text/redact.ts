@@ -1,5 +1,6 @@
 // Keeps secrets out of every log line: passwords inside URLs, bearer tokens, and configured secret values. A configured
 // value is masked wherever it occurs, for example in an error message of a library that quotes its input.
+import { withoutAddressOptions } from './address.js';
 import { printableLines } from './printable.js';
 import { withoutPasswords } from './url-password.js';
 
@@ -39,7 +40,8 @@ export function redactor(secrets: readonly string[]): Redact {
 
 /** For user input that a message quotes. An address in the wrong place may still hold a password, in any spelling. */
 export function masked(typed: string): string {
-  return redactor([])(typed).replace(/\S+/g, (word) => {
+  const withoutOptions = typed.replace(/[^\s'"]+/g, withoutAddressOptions);
+  return redactor([])(withoutOptions).replace(/\S+/g, (word) => {
     const colon = word.indexOf(':');
     const at = word.lastIndexOf('@');
     return colon >= 0 && at > colon ? `${word.slice(0, colon)}:***${word.slice(at)}` : word;

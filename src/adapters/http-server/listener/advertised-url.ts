@@ -4,7 +4,7 @@ import { createSocket } from 'node:dgram';
 import { isIP } from 'node:net';
 import { advice } from '../../../core/errors/steps.js';
 import { SeqError } from '../../../core/errors/errors.js';
-import { targetOf } from '../../../core/net/http-call.js';
+import { baseUrlProblem } from '../../../core/net/base-url.js';
 import { resolver } from '../../../core/net/resolver.js';
 import type { Listen } from './listen.js';
 import { isLoopback } from '../../../core/net/loopback.js';
@@ -18,12 +18,12 @@ export interface Advertised {
 
 /** Throws SeqError 78. */
 export function checkAdvertised(given: string): string {
-  const target = given === '' ? null : targetOf(given, '/v1/submit');
+  const problem = given === '' ? undefined : baseUrlProblem(given);
   // The address goes into the Location header of redirects, which holds only ASCII.
-  if (typeof target !== 'string') return /^[!-~]*$/.test(given) ? given : new URL(given).href.replace(/\/$/, '');
+  if (problem === undefined) return /^[!-~]*$/.test(given) ? given : new URL(given).href.replace(/\/$/, '');
   throw new SeqError({
     code: 'HTTP_ADDRESS',
-    message: `--advertise: ${target}`,
+    message: `--advertise: ${problem}`,
     why: 'other sequencers use this address to reach this one',
     changed: 'nothing',
     next: [advice('--advertise http://HOST:PORT')],

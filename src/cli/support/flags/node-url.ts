@@ -2,6 +2,7 @@
 // refused, and the error says how to pass it.
 import { advice, blank, seq, type NextStep } from '../../../core/errors/steps.js';
 import { SeqError } from '../../../core/errors/errors.js';
+import { hasOptions, HOST, hostPartOf, withoutAddressOptions } from '../../../core/text/address.js';
 
 export interface NodeUrl {
   /**
@@ -18,6 +19,10 @@ export function usesTls({ url, tls }: { url: string; tls?: object }): boolean {
 }
 
 const ID = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
+const SERVER = new RegExp(String.raw`^(${HOST})(?::(\d*))?(?:/([^?#]*))?$`, 'u');
+const SENTINEL = new RegExp(String.raw`^${HOST}(?::\d{1,5})?$`, 'u');
+/** As in a query, or in the connection string of Azure. In a list, `password=KEY` would pass for `ID=HOST`. */
+const PASSWORD_OPTION = /(?:^|[?&,;\s])(?:password|passwd|pwd)\s*=|[?&]auth=/i;
 
 function badUrl(shown: string, why: string, next?: readonly NextStep[]): SeqError {
   return new SeqError({
@@ -35,7 +40,7 @@ function badUrl(shown: string, why: string, next?: readonly NextStep[]): SeqErro
  */
 export function withoutSecrets(text: string): string {
   // In a list, everything between the first port and a later user name would look like a password.
-  return isNodeList(text) ? text : maskCredentials(text);
+  return isNodeList(text) ? text : maskCredentials(withoutAddressOptions(text));
 }
 
 function maskCredentials(text: string): string {
@@ -50,19 +55,20 @@ function maskCredentials(text: string): string {
 
 function port(text: string, shown: string): string {
   if (text !== '' && (!/^\d{1,5}$/.test(text) || Number(text) < 1 || Number(text) > 65535))
-    throw badUrl(shown, `port ${text} is not between 1 and 65535`);
+    throw badUrl(shown, 'the port is not between 1 and 65535');
   return text || '6379';
 }
 
 function database(text: string, shown: string): string {
   if (text === '') return '';
-  if (!/^\d{1,5}$/.test(text)) throw badUrl(shown, `database '${text}' is not a number`);
+  if (!/^\d{1,5}$/.test(text)) throw badUrl(shown, 'the database is not a number');
   return Number(text) === 0 ? '' : `/${Number(text)}`;
 }
 
 /** Checks and normalises one address: two spellings of the same address come out equal. */
 export function checkUrl(text: string): NodeUrl {
-  const shown = maskCredentials(text);
+  const shown = hostPartOf(text);
+  if (PASSWORD_OPTION.test(text)) throw passwordInAddress(shown);
   if (text.startsWith('/')) return checkUrl(`unix://${text}`);
   if (/^unix:\/(?!\/)/.test(text)) return checkUrl(`unix://${text.slice('unix:'.length)}`);
   const scheme = /^([a-z][a-z+]*):\/\//.exec(text)?.[1];
@@ -70,13 +76,8 @@ export function checkUrl(text: string): NodeUrl {
   const rest = text.slice(scheme.length + 3);
   const at = rest.lastIndexOf('@');
   const userinfo = at < 0 ? '' : rest.slice(0, at);
-  if (userinfo.includes(':') || /[?&](password|passwd|auth)=/i.test(text)) {
-    throw badUrl(shown, 'a password must not be part of an address', [
-      advice('pass the password in SEQ_PASSWORD_FILE, SEQ_PASSWORD or SEQ_PASSWORD_COMMAND'),
-      seq('context set', blank('NAME'), { node: blank('URL'), 'password-file': blank('FILE') }),
-      advice('a context also takes --password-command or --password-env'),
-    ]);
-  }
+  if (userinfo.includes(':')) throw passwordInAddress(shown);
+  if (hasOptions(userinfo)) throw badUrl(shown, 'expected HOST, HOST:PORT or HOST:PORT/DB');
   let username: string | undefined;
   try {
     username = userinfo === '' ? undefined : decodeURIComponent(userinfo);
@@ -89,23 +90,38 @@ export function checkUrl(text: string): NodeUrl {
   if (scheme === 'unix' || scheme === 'redis+unix') {
     const [path = '', query = ''] = where.split('?');
     if (!path.startsWith('/')) throw badUrl(shown, 'a unix socket needs an absolute path');
+    if (hasOptions(path) || !/^(db=[^&]*)?$/.test(query))
+      throw badUrl(shown, 'only ?db=N may follow the path of a unix socket');
     const db = database(new URLSearchParams(query).get('db') ?? '', shown);
     return done(`unix:${path}${db ? `?db=${db.slice(1)}` : ''}`);
   }
   if (scheme === 'sentinel') {
     const match = /^([^/?#]+)\/([A-Za-z0-9._-]+)(?:\/(\d+))?$/.exec(where);
-    if (!match) throw badUrl(shown, 'a sentinel address is sentinel://HOST:PORT,HOST:PORT/MASTER');
-    const hosts = (match[1] as string)
-      .split(',')
-      .map((host) => (/:\d+$/.test(host) ? host : `${host}:26379`).toLowerCase());
+    if (!match?.[1]?.split(',').every(isSentinelAddress))
+      throw badUrl(shown, 'a sentinel address is sentinel://HOST:PORT,HOST:PORT/MASTER');
+    const hosts = match[1].split(',').map((host) => (/:\d+$/.test(host) ? host : `${host}:26379`).toLowerCase());
     return done(`sentinel://${hosts.join(',')}/${match[2]}${database(match[3] ?? '', shown)}`);
   }
   if (scheme !== 'redis' && scheme !== 'rediss')
-    throw badUrl(shown, `scheme '${scheme}' is not one of redis, rediss, unix, sentinel`);
-  const match = /^(\[[0-9A-Fa-f:.%]+\]|[\p{L}\p{N}._-]+)(?::(\d*))?(?:\/([^?#]*))?$/u.exec(where);
+    throw badUrl(shown, 'the scheme is not one of redis, rediss, unix, sentinel');
+  const match = SERVER.exec(where);
   if (!match) throw badUrl(shown, where === '' ? 'there is no host' : 'expected HOST, HOST:PORT or HOST:PORT/DB');
   const host = (match[1] as string).toLowerCase();
   return done(`${scheme}://${host}:${port(match[2] ?? '', shown)}${database(match[3] ?? '', shown)}`);
+}
+
+/** `HOST[:PORT]`. */
+export function isSentinelAddress(text: string): boolean {
+  return SENTINEL.test(text);
+}
+
+function passwordInAddress(shown: string): SeqError {
+  return badUrl(shown, 'a password must not be part of an address', [
+    advice('write the address as redis://HOST:PORT, or as rediss://HOST:PORT for TLS'),
+    advice('pass the password in SEQ_PASSWORD_FILE, SEQ_PASSWORD or SEQ_PASSWORD_COMMAND'),
+    seq('context set', blank('NAME'), { node: blank('URL'), 'password-file': blank('FILE') }),
+    advice('a context also takes --password-command or --password-env'),
+  ]);
 }
 
 function missing(shown: string): never {
@@ -115,9 +131,9 @@ function missing(shown: string): never {
 /** `n1=redis://…` or `redis://…`. */
 export function parseNodeFlag(text: string): NodeUrl & { id?: string } {
   const match = /^([^=:/?]+)=(.*)$/s.exec(text);
-  if (!match) return checkUrl(text);
+  if (!match || PASSWORD_OPTION.test(text)) return checkUrl(text);
   const id = match[1] as string;
-  if (!ID.test(id)) throw badUrl(maskCredentials(text), "an id may contain only A-Z, a-z, 0-9, '.', '_' and '-'");
+  if (!ID.test(id)) throw badUrl(hostPartOf(text), "an id may contain only A-Z, a-z, 0-9, '.', '_' and '-'");
   return { id, ...checkUrl(match[2] as string) };
 }
 
@@ -136,7 +152,7 @@ const LIST_ENTRY = new RegExp(
 export function splitNodes(text: string): string[] {
   const entries = listEntries(text);
   // A password can contain anything. A list that may hold one is refused in one piece, so that all of it is masked.
-  const mayHoldSecret = maskCredentials(text) !== text && !isNodeList(text);
+  const mayHoldSecret = (text.includes('@') || PASSWORD_OPTION.test(text)) && !isNodeList(text);
   return entries.length === 0 || mayHoldSecret ? [text] : entries;
 }
 
