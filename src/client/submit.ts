@@ -11,6 +11,7 @@ import type { MemoryShares } from '../core/submit/memory-shares.js';
 import type { Session } from '../core/submit/session.js';
 import { itemOf, type Wishes } from './arguments.js';
 import type { ItemReceipt, SubmitResult } from './types.js';
+import { UnconfirmedKeys } from './unconfirmed-keys.js';
 
 const MOST_COPIED_BYTES = 32 * 1024 * 1024;
 /** A source that never waits is read in steps of this size. */
@@ -22,6 +23,8 @@ export interface Copies {
 }
 
 export class Submitter {
+  readonly unconfirmed = new UnconfirmedKeys();
+
   constructor(
     private readonly session: Session,
     readonly copies: Copies,
@@ -70,6 +73,7 @@ export class Submitter {
 class Submission implements Caller {
   resolve!: (receipts: ItemReceipt[]) => void;
   reject!: (error: unknown) => void;
+  readonly #startedAtWallMs = Date.now();
   #copied = 0;
   #receipts: ItemReceipt[] | undefined;
   #handlers: Handlers | undefined;
@@ -97,7 +101,7 @@ class Submission implements Caller {
   }
 
   get earlierAttempts(): Caller['earlierAttempts'] {
-    return this.wishes.earlierAttempts;
+    return this.wishes.earlierAttempts ?? this.submitter.unconfirmed.attemptsOf(this.items);
   }
 
   get onRefused(): Caller['onRefused'] {
@@ -115,6 +119,7 @@ class Submission implements Caller {
 
   onDone(): void {
     this.submitter.copies.bytes -= this.#copied;
+    this.submitter.unconfirmed.forget(this.items);
     const receipts = this.#receipts ?? [];
     if (this.#handlers === undefined) return this.resolve(receipts);
     // A refused item has left a gap.
@@ -124,6 +129,8 @@ class Submission implements Caller {
 
   onFailure(error: unknown): void {
     this.submitter.copies.bytes -= this.#copied;
+    const sentAtWallMs = this.wishes.earlierAttempts?.[0]?.sentAtWallMs ?? this.#startedAtWallMs;
+    this.submitter.unconfirmed.recordFailure(this.items, error, sentAtWallMs);
     this.reject(this.submitter.withAdvice(error));
   }
 }

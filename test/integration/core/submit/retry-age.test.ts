@@ -132,6 +132,20 @@ test('client: an old retry, a recent one and a fresh call wait together → only
   expect(leader.offers.map(({ keys }) => keys)).toEqual(['recent old', 'recent', 'fresh']);
 });
 
+test('client: a failed call is repeated without firstSentAt → it states its age, until it is told to look', async () => {
+  const { leader, urls, loseNextResponse } = await startLane();
+  const client = connect(urls.leader);
+  const item = { key: 'a', data: 'x' };
+  const aborter = new AbortController();
+  loseNextResponse(() => aborter.abort());
+  await expect(client.submit(item, { signal: aborter.signal })).rejects.toMatchObject({ changed: 'unknown' });
+  leader.forget(0);
+  await expect(client.submit(item)).rejects.toMatchObject(TOO_OLD);
+  expect(leader.items).toHaveLength(1);
+  await client.submit(item);
+  expect(leader.offers.at(-1)).toEqual({ keys: 'a', ageMs: undefined });
+});
+
 test('client: firstSentAt has ten digits → it is Unix seconds', async () => {
   const { leader, urls } = await startLane();
   leader.forget(HOUR_MS);
