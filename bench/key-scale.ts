@@ -6,13 +6,14 @@ import { nextKey, sharingSide, using, windowKeys } from './client/product.js';
 import { buildPreviousRelease } from './harness/previous-release.js';
 import { timed } from './harness/rounds.js';
 import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';
-import type { Build } from './journal/build.js';
+import { startBuild, type Build } from './journal/build.js';
 import { counterKeys, startWithWindow } from './keys/builds.js';
-import { load } from './support/load.js';
+import { load, submitClient, type Client } from './support/load.js';
 import { SEQ } from './support/program.js';
 
 /** The index does not depend on the size of the items. */
 const TINY_ITEM = Buffer.from('x');
+const BATCH_ITEMS = 2000;
 const FLEET_TIMING = { blockTime: '20s', flags: ['--eager', '--ttl', '60s'] };
 
 interface Previous {
@@ -71,13 +72,46 @@ async function measureLargeWindow(on: Measuring, previous: Previous, what: strin
   });
 }
 
+/** Raw HTTP with large batches of tiny items, which is the highest rate that a lane reaches. */
+function connectFastest({ urls }: Build): Client[] {
+  const body = (): string => Array.from({ length: BATCH_ITEMS }, () => `{"key":"${nextKey()}","data":"x"}\n`).join('');
+  return Array.from({ length: 4 }, () => submitClient(Number(new URL(urls[0]!).port), body, BATCH_ITEMS));
+}
+
+/** The builds cannot take turns, because the window of keys follows the clock. */
+async function measureFloor(on: Measuring, name: string, bin: string): Promise<{ rate: number; mb: number }> {
+  return using(startBuild({ name, bin, processes: 1 }), async (build) => {
+    const clients = connectFastest(build);
+    const samples: number[] = [];
+    const sampler = setInterval(() => samples.push(readAnonymousMb(build.leaderPid)), 250);
+    const options = { rounds: on.pick(30, 3), windowMs: on.pick(10_000, 1000), warm: 0, say: on.say };
+    const measured = await load([{ name, clients }], options).finally(() => clearInterval(sampler));
+    for (const client of clients) client.close();
+    // The mean of the last tenth, because the heap grows and shrinks between collections.
+    const last = samples.slice(-Math.ceil(samples.length / 10));
+    return { rate: measured.rate(name), mb: last.reduce((sum, mb) => sum + mb, 0) / last.length };
+  });
+}
+
+async function compareFloor(on: Measuring, previous: Previous): Promise<void> {
+  const old = await measureFloor(on, previous.version, previous.bin);
+  const current = await measureFloor(on, 'this build', SEQ);
+  const what = 'five minutes';
+  on.note(`${what}: ${Math.round(current.rate)} items/s, and ${Math.round(old.rate)} with ${previous.version}`);
+  const value = current.rate / old.rate;
+  on.figure({ what: `${what}: rate over ${previous.version}`, value, unit: '×', goal: atLeast(0.9) });
+  on.figure({ what: `${what}: memory, this build`, value: current.mb, unit: 'MB', goal: atMost(old.mb + 150) });
+  on.figure({ what: `${what}: memory, ${previous.version}`, value: old.mb, unit: 'MB' });
+}
+
 export const bench: Bench = {
   title: 'ten million keys',
   limitS: 600,
-  fullLimitS: 3000,
+  fullLimitS: 3700,
   async run(on) {
     const { version, folder } = await buildPreviousRelease();
     const previous = { version, bin: join(folder, 'bin/run.js') };
+    if (on.wants('five minutes')) await compareFloor(on, previous);
     if (on.wants('one lane')) await measureLargeWindow(on, previous, 'one lane', 0);
     if (on.wants('many lanes')) await measureLargeWindow(on, previous, 'many lanes', on.pick(1000, 10));
   },
