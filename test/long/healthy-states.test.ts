@@ -52,7 +52,7 @@ const STATES: Record<string, HealthyState> = {
   idle: {},
   'default block time': { start: lightLoad },
   'half of peak load': {
-    // This load can fill the default window in under five minutes, and DEDUP_WINDOW_SHORT would then be true.
+    // This load can fill the --keep size in under five minutes, and a million keys would then cause DEDUP_WINDOW_SHORT.
     options: { eager: true, runArgs: ['--keep', '1GiB', '--dedup-items', '20000000'] },
     start: halfOfPeakLoad,
   },

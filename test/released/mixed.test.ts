@@ -113,6 +113,13 @@ test.each([
       for (const load of loads) load.pauseMs = PAUSE_MS.light;
     }
 
+    /** Sends a batch with an Idempotency-Key, and returns its places. */
+    async function submitBatch(to: Version, name: string): Promise<string[]> {
+      const headers = { 'content-type': 'application/x-ndjson', 'idempotency-key': name };
+      const request = { method: 'POST', headers, body: `{"data":"a"}\n{"data":"b"}\n` };
+      return ndjson<Receipt>(await answerOf(`${cluster.routes(to, lanes[0]!)}/submit`, request)).map(place);
+    }
+
     /** The leader gives the first receipts for all keys so far, and the other version's commands work on it. */
     async function expectToLead(leader: Version, turn: string): Promise<void> {
       for (const [at, lane] of lanes.entries()) {
@@ -143,8 +150,10 @@ test.each([
         if (named.length === 0) await seq(successor, 'wait', '--for', `follower=${successor}`);
         const command = named.length > 0 ? ['lane', 'pin', ...named] : ['stepdown', '--yes'];
         await underHeavyLoad(async () => {
+          const batch = await submitBatch('new', successor);
           await seq(successor, ...command, '--to', successor);
           for (const lane of lanes) await answerOf(`${cluster.routes(successor, lane)}/head`);
+          for (const to of ['old', 'new'] as const) expect(await submitBatch(to, successor), to).toEqual(batch);
         });
         await expectToLead(successor, `${successor} on request`);
       }

@@ -7,6 +7,7 @@ import { invariant } from '../../core/errors/errors.js';
 import type { ChainStore, CommittedBlock, DamagedBlock, KeyEviction } from '../../core/ports/ports.js';
 import type { StoreBackfill } from '../../core/ports/store-backfill.js';
 import type { Configuration } from '../../core/protocol/configuration.js';
+import type { KeyLimits } from '../../core/protocol/key-window.js';
 import type { GenerationProof } from '../../core/protocol/provenance.js';
 import type { Epoch, Height, StoredLogName } from '../../core/protocol/types.js';
 import { META, putBlock, readHeader, readKeysWholeAt, written, type ChainFile } from './chain-file.js';
@@ -18,7 +19,6 @@ import type { Remembered } from './keys/block-keys.js';
 import { IndexBuilder } from './keys/index-builder.js';
 import { KeyIndex, type IndexedChain } from './keys/key-index.js';
 import { ReceiptLookup } from './keys/receipt-lookup.js';
-import type { KeyLimits } from './keys/sliding-window.js';
 import type { MoveWatcher } from './migration/migrate.js';
 import type { RecentRecords } from './records/recent-records.js';
 import { headerOf, type StoredHeader } from './records/records.js';
@@ -35,7 +35,7 @@ export interface StoreOptions {
   lane: string;
   /** The newest known generation of the cluster. */
   generation?: number;
-  /** The limits of the de-duplication window (keys/sliding-window.ts). */
+  /** The limits of the de-duplication window (core/protocol/key-window.ts). */
   keepItems?: number;
   keepMs?: number;
   /** Absent: a kill loses the newest history records. */
@@ -139,6 +139,22 @@ export class LmdbStore implements ChainStore {
 
   keysFrom(): Height {
     return this.keys.savedFrom;
+  }
+
+  keysFromWithoutFloor(): Height {
+    this.mustBeOpen();
+    return this.keys.fromWithoutFloor();
+  }
+
+  async yieldKeyFloor(maxFrom: Height): Promise<void> {
+    this.mustBeOpen();
+    if (this.beginning) return;
+    this.keys.yieldFloor(maxFrom);
+    if (this.keys.from > this.keysFrom()) await this.builder?.save();
+  }
+
+  keysInWindow(): number {
+    return this.keys.size;
   }
 
   lastEviction(): KeyEviction | undefined {

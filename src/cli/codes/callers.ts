@@ -3,7 +3,7 @@ import { RAISE_BLOCK_LIMIT, SUBMIT_MISSING_LINES } from '../../core/errors/remed
 import type { Code } from './code.js';
 
 const OTHERS = 'Other items of the same request or input may be in the chain.';
-/** The keys of a file, and of a batch under Idempotency-Key, come from its content: an edit changes all of them. */
+/** An edited file has new keys, and an edited batch needs a new Idempotency-Key. */
 const CHANGE_ITEM = 'correct the item and send it again, leaving out the items that are already in the chain';
 
 export const CALLERS = {
@@ -137,9 +137,14 @@ export const CALLERS = {
   },
   KEY_CONFLICT: {
     meaning: 'The item was rejected because its idempotency key was already used for different content. ' + OTHERS,
-    causes: ['two different items have the same key', 'the input file changed between two submissions'],
+    causes: [
+      'two different items have the same key',
+      'the input file changed between two submissions',
+      'a batch with other items has used the same Idempotency-Key',
+    ],
     todo: [
       'give this item a new key, and keep the keys of the other items',
+      'send a corrected batch under a new Idempotency-Key, without the lines that have receipts',
       'run `seq stream tail --items` to see which items are in the chain',
       SUBMIT_MISSING_LINES,
     ],

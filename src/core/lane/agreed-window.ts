@@ -3,6 +3,7 @@
 import type { ChainStore } from '../ports/ports.js';
 import type { SequencerFacts } from '../format/heartbeat/presence.js';
 import { compareVersions, configurationText, type Configuration } from '../protocol/configuration.js';
+import { keyFloorMs, type KeyLimits } from '../protocol/key-window.js';
 import { workingSettings, type ChosenSettings } from '../protocol/open-settings.js';
 import { latestConfiguration } from '../protocol/provenance.js';
 
@@ -12,8 +13,8 @@ export class AgreedWindow {
   private known: Configuration | null = null;
   private newest = '';
   private kept = NOT_KEPT;
-  /** The blocks up to this height lost their keys under a lower `dedupItems` than the current one. */
-  private evictedBeforeRaise = 0;
+  /** The blocks up to this height may have lost their keys under lower limits than the current ones. */
+  private evictedBeforeRaise = Infinity;
 
   constructor(
     private readonly store: ChainStore,
@@ -60,10 +61,16 @@ export class AgreedWindow {
     return { evictedBlockMs: evicted?.timestamp ?? 0, evictedByCount: isByCount || undefined };
   }
 
-  private keep(window: AgreedWindow['kept']): void {
-    if (this.kept !== NOT_KEPT && window.dedupItems > this.kept.dedupItems)
-      this.evictedBeforeRaise = this.store.lastEviction?.()?.height ?? 0;
+  private keep(window: KeyLimits): void {
+    const evictedHeight = this.store.lastEviction?.()?.height ?? 0;
+    if (this.kept === NOT_KEPT) this.evictedBeforeRaise = this.isAtHardLimit(window) ? 0 : evictedHeight;
+    else if (window.dedupItems > this.kept.dedupItems) this.evictedBeforeRaise = evictedHeight;
     this.kept = window;
     this.store.keepKeys?.(window);
+  }
+
+  /** A store does not record the limits under which an earlier process evicted keys, but a full window shows them. */
+  private isAtHardLimit(window: KeyLimits): boolean {
+    return keyFloorMs(window) === 0 && (this.store.keysInWindow?.() ?? 0) >= window.dedupItems;
   }
 }

@@ -209,6 +209,15 @@ export interface ChainStore {
   first(): Height;
   /** The lowest block that the remembered keys need. */
   keysFrom(): Height;
+  /** How far one call of `yieldKeyFloor` could raise `keysFrom`. */
+  keysFromWithoutFloor?(): Height;
+  /**
+   * Evicts the keys below this block that only the floor of the window keeps (protocol/key-window.ts). `keysFrom` rises
+   * once that is stored, at the latest with the next block.
+   */
+  yieldKeyFloor?(maxFrom: Height): Promise<void>;
+  /** The number of remembered keys. */
+  keysInWindow?(): number;
   /** The newest block whose keys have left the de-duplication window. Undefined: no key has ever left it. */
   lastEviction?(): KeyEviction | undefined;
   /**
@@ -304,7 +313,10 @@ export interface StoredTerm {
 /** One submitted item. An item without a key is not de-duplicated. */
 export interface Item {
   key?: string;
-  /** The key's bytes read as Latin-1, as some stored keys are. Its receipt is this item's receipt. */
+  /**
+   * The key under which an earlier release may have stored the item: the key's bytes read as Latin-1, or a line's key
+   * that covers the body of its batch. Its receipt is this item's receipt.
+   */
   formerKey?: string;
   data: Uint8Array;
 }
@@ -371,6 +383,8 @@ export interface BatchOrder {
   after?: string | undefined;
   /** An attempt that began this long ago may have committed the items. */
   retryAgeMs?: number;
+  /** The items with a `formerKey` have their keys from one Idempotency-Key (format/chain/batch-keys.ts). */
+  hasBatchKey?: boolean;
 }
 
 /**

@@ -73,7 +73,7 @@ const OPENABLE = {
     min: 0,
     max: MAX_NUMBER,
     flag: 'dedup-items',
-    help: 'maximum idempotency keys to remember',
+    help: 'idempotency keys to remember; from 1000000 on, also all of the last 5 minutes',
     label: 'number of remembered keys',
   }),
   maxBlockBytes: numeric({

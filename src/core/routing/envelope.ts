@@ -146,7 +146,9 @@ const REFUSED: Record<
     code: 'KEY_CONFLICT',
     message: 'this key was already used for different data',
     retryable: false,
-    next: 'give only this item a new key; the other items of a batch have their own outcomes',
+    next:
+      "give only this item a new key; if the key is a batch's Idempotency-Key, leave out the lines that have " +
+      'receipts, and send the others under a new one',
   },
 };
 

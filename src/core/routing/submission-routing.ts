@@ -30,8 +30,6 @@ export interface RoutingOptions {
 export interface Submission {
   items: Item[];
   body: Buffer;
-  /** Only a leader of this release or a later one makes the keys of the items from `body` and `headers`. */
-  keysInHeader: boolean;
   /** Its place among the caller's batches. It is not passed on to another sequencer. */
   order: BatchOrder | undefined;
   /** Headers that are passed on to another sequencer. */
@@ -128,7 +126,7 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
     const outcomes = await settle(clock, submitHere(options, submission), items.length, submitMs);
     return { by: 'self', outcomes };
   }
-  const keyed = items.every(hasKey) && !submission.keysInHeader;
+  const keyed = items.every(hasKey);
   const endAt = clock.now() + submitMs;
   let keepUntil = Infinity;
   let passed = { name: '', until: 0 };

@@ -1,7 +1,7 @@
 // A retry whose key may have been forgotten adds nothing (docs/PROTOCOL.md section 6), whoever leads by then.
 import { expect, test } from 'vitest';
 import type { SubmitOutcome } from '../../../src/core/ports/ports.js';
-import { seq } from '../../../src/core/errors/steps.js';
+import { advice, seq } from '../../../src/core/errors/steps.js';
 import { inspectCluster } from '../../../src/core/inspect/view/inspect.js';
 import { stepsForAllLanes } from '../../../src/core/inspect/view/planner/lane-steps.js';
 import { AgreedWindow } from '../../../src/core/lane/agreed-window.js';
@@ -79,13 +79,13 @@ test('status: the count cuts the window short → a notice with its cure, until 
   expect((await inspect()).dedupWindow).toEqual({ lengthMs: null, limitedByCount: false });
   await submit('x y');
   await cluster.clock.advance(8500);
-  // The agreed limit is a million keys, and they seem to last less than 11 s.
+  // The agreed limit is a million keys, so only a --keep size can explain a window of 11 s.
   expect(await inspect()).toMatchObject({
     dedupWindow: { lengthMs: expect.closeTo(10_600, -2), limitedByCount: true },
     notices: [
       {
         code: 'DEDUP_WINDOW_SHORT',
-        next: [{ command: 'cluster set', flags: { 'dedup-items': 57_000_000 } }, { fallback: true }],
+        next: [advice('restart a with a larger --keep'), { fallback: true }],
       },
     ],
   });
@@ -117,7 +117,21 @@ test('heartbeat: the limit is raised → it is not blamed until the next evictio
   expect(isBlamedUnder(2)).toBe(true);
 });
 
-test('status: two lanes have short windows → one step, with the higher limit', () => {
-  const lanes = [2, 9].map((limit) => ({ lane: `l${limit}`, next: [seq('cluster set', { 'dedup-items': limit })] }));
-  expect(stepsForAllLanes(lanes[0]!, lanes)).toEqual([seq('cluster set', { 'dedup-items': 9, lanes: 'l2,l9' })]);
+test.each([
+  ['the same limit', 2, true],
+  ['a higher limit', 3, false],
+  ['the advised limit', 1_000_000, false],
+])('heartbeat: a restart under %s (%i) → the limit is blamed: %s', async (_, limit, isBlamed) => {
+  const { a, submit } = await startLane();
+  await submit('payment');
+  await submit('x y');
+  const window = new AgreedWindow(a.store);
+  window.agreed(parseConfiguration(`1.1 dedup-ms=9999 dedup-items=${limit} max-block=1024 | r1=n0@redis://r1`));
+  expect(window.facts().evictedByCount === true).toBe(isBlamed);
+});
+
+test('status: several lanes have short windows → one step, for those whose limit is the cause', () => {
+  const raise = seq('cluster set', { 'dedup-items': 1_000_000 });
+  const lanes = [raise, raise, advice('upgrade a')].map((step, at) => ({ lane: `l${at}`, next: [step] }));
+  expect(stepsForAllLanes(lanes[0]!, lanes)).toEqual([seq('cluster set', { ...raise.flags, lanes: 'l0,l1' })]);
 });

@@ -1,5 +1,6 @@
 // A chain store without a disk that behaves like the one in src/core/store. Appended blocks can be read at once and are
 // synced later, several in one sync. `crash` loses what was not synced, like a power cut.
+import { evictionCause } from '../../../src/core/protocol/key-window.js';
 import { blockHash, genesisHash } from '../../../src/core/format/chain/block.js';
 import { keysOf } from '../../../src/core/format/chain/items.js';
 import { invariant } from '../../../src/core/errors/errors.js';
@@ -209,17 +210,20 @@ export class MemoryStore implements ChainStore {
     const { keepItems = 1_000_000, keepMs = 24 * 3600 * 1000 } = this.options;
     for (; this.windowFrom < block.height; this.windowFrom++) {
       const leaving = this.keyed[this.windowFrom - this.firstHeight]!;
-      if (
-        leaving > 0 &&
-        this.get(this.windowFrom)!.timestamp >= block.timestamp - keepMs &&
-        this.windowKeyed - leaving < keepItems
-      )
-        break;
-      this.windowKeyed -= leaving;
+      if (leaving === 0) continue;
       const { height, timestamp } = this.get(this.windowFrom)!;
-      if (leaving > 0)
-        this.evicted = { height, timestamp, cause: timestamp < block.timestamp - keepMs ? 'age' : 'count' };
+      const cause = evictionCause(
+        { dedupItems: keepItems, dedupMs: keepMs },
+        { newerKeys: this.windowKeyed - leaving, isOlderThan: (ageMs) => timestamp < block.timestamp - ageMs },
+      );
+      if (cause === undefined) break;
+      this.windowKeyed -= leaving;
+      this.evicted = { height, timestamp, cause };
     }
+  }
+
+  keysInWindow(): number {
+    return this.windowKeyed;
   }
 
   private sync(): void {

@@ -1,9 +1,8 @@
 // The body of an NDJSON submission as files and HTTP libraries really send it: with a byte-order mark, with blank lines
-// at its end, and with one Idempotency-Key for the whole request. What is forwarded is the plain form with every key in
-// its line, so that the leader takes the same items under the same keys.
-import { createHash } from 'node:crypto';
+// at its end, and with one Idempotency-Key for the whole request.
 import type { Interruptible } from '../../../core/ports/interruptible.js';
 import type { Item } from '../../../core/ports/ports.js';
+import { batchPrefix, formerBatchPrefix, LAST_LINE } from '../../../core/format/chain/batch-keys.js';
 import { isJsonSpace } from '../../../core/format/json/json-syntax.js';
 import { HttpError } from '../../../core/routing/envelope.js';
 import type { HttpLimits } from '../limits/limits.js';
@@ -11,10 +10,10 @@ import { checkSize, LINES_AT_ONCE, parseLines, withoutByteOrderMark } from './su
 
 export interface ParsedBatch {
   items: Item[];
-  /** What a leader is sent. */
+  /** What a leader is sent, together with the header. */
   body: Buffer;
-  /** The items have keys that `body` lacks, because it would be too large with them. */
-  keysInHeader: boolean;
+  /** Some items have their keys from the Idempotency-Key of a batch. */
+  hasBatchKey: boolean;
 }
 
 /** How many items a batch has, without parsing any. Throws 413 for too many. */
@@ -38,20 +37,20 @@ export function countLines(sent: Buffer, { maxBatchItems }: HttpLimits): number 
 export function* parseBatch(sent: Buffer, header: string, limits: HttpLimits): Interruptible<ParsedBatch> {
   const body = withoutBlankEnd(withoutByteOrderMark(sent));
   const items = yield* parseLines(body, limits);
-  if (header === '' || items.every(({ key }) => key !== undefined)) return { items, body, keysInHeader: false };
-  // The body is part of the keys. So the same request gets its first receipts, and another body is taken as new.
-  const prefix = `b-${createHash('sha256').update(`${header}\n`, 'latin1').update(body).digest('hex').slice(0, 40)}`;
-  const lines = body.toString('utf8').split('\n');
+  const last = header === '' ? -1 : items.findLastIndex(({ key }) => key === undefined);
+  if (last < 0) return { items, body, hasBatchKey: false };
+  const prefix = batchPrefix(header);
+  const formerPrefix = formerBatchPrefix(header, body);
   for (const [at, item] of items.entries()) {
     if (item.key !== undefined) continue;
-    item.key = `${prefix}:${at + 1}`;
-    checkSize(item, `line ${at + 1}`, limits, { line: at + 1 });
-    lines[at] = lines[at]!.replace('{', `{"key":"${item.key}",`);
-    if ((at + 1) % LINES_AT_ONCE === 0) yield;
+    const line = at + 1;
+    item.key = prefix + (at === last ? LAST_LINE : String(line));
+    item.formerKey = formerPrefix + String(line);
+    // The former key is never the shorter one.
+    checkSize({ key: item.formerKey, data: item.data }, `line ${line}`, limits, { line });
+    if (line % LINES_AT_ONCE === 0) yield;
   }
-  const keyed = Buffer.from(lines.join('\n'), 'utf8');
-  const keysInHeader = keyed.length > limits.maxBodyBytes;
-  return { items, body: keysInHeader ? body : keyed, keysInHeader };
+  return { items, body, hasBatchKey: true };
 }
 
 function withoutBlankEnd(body: Buffer): Buffer {

@@ -46,7 +46,7 @@ export function* parseBody(
 ): Interruptible<ParsedBatch> {
   if (isBatch) return yield* parseBatch(sent, String(request.headers['idempotency-key'] ?? ''), limits);
   const item = parseSingle(sent, readKeyHeaders(request), limits, api);
-  return { items: [item], body: sent, keysInHeader: false };
+  return { items: [item], body: sent, hasBatchKey: false };
 }
 
 /** Node joins repeated headers with commas, so only a value with a comma needs the costly list of all headers. */

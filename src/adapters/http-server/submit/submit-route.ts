@@ -122,9 +122,9 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
             `${MOST_HELD_ITEMS} items)`,
         );
       const parsing = parseBody(request, sent, batch, limits, api);
-      const { items, body, keysInHeader } =
+      const { items, body, hasBatchKey } =
         count > LINES_AT_ONCE ? await bodyPace.inSteps(parsing) : runToCompletion(parsing);
-      canFollowerRetry = hopped && !keysInHeader && items.every(({ key }) => key !== undefined);
+      canFollowerRetry = hopped && items.every(({ key }) => key !== undefined);
       refuseOtherChain(parameters.get('chain'), api);
       if (!submissions.shares.hasRoom(routing.lane, 1, submissions.mostOfLane))
         throw unavailable(
@@ -141,8 +141,9 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       const startedAt = performance.now();
       try {
         const headers = passedHeaders(parameters);
+        const keyedOrder = hasBatchKey ? { ...order, hasBatchKey } : order;
         const routed = await routeSubmission(
-          { items, body, keysInHeader, order, headers, resultsDueAt, firstSentAt, hopped, caller },
+          { items, body, order: keyedOrder, headers, resultsDueAt, firstSentAt, hopped, caller },
           routing,
         );
         recent.answered(record, routed.by === 'self' ? routed : { to: routed.id });

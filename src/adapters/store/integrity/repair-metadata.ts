@@ -2,6 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
 import { parseObject } from '../../../core/net/http-answer.js';
+import { evictionCause, type KeyLimits } from '../../../core/protocol/key-window.js';
 import type { Height } from '../../../core/protocol/types.js';
 import {
   META,
@@ -16,7 +17,6 @@ import {
 } from '../chain-file.js';
 import { LANE_RECORDS, STORE_RECORDS } from '../records/checked-meta.js';
 import { laneFile, lanesIn, type Environment } from '../lmdb/environment.js';
-import type { KeyLimits } from '../keys/sliding-window.js';
 import type { KeyWindow } from '../records/records.js';
 
 /** A longer unverified window is not recounted, because that would delay the first start after an upgrade. */
@@ -76,12 +76,13 @@ function hasValidWindow(file: ChainFile): boolean {
 }
 
 /** The newest blocks that cover the limits. It yields after each block, because other lanes may be running. */
-async function computeWindow(file: ChainFile, { dedupItems, dedupMs }: KeyLimits): Promise<KeyWindow> {
+async function computeWindow(file: ChainFile, limits: KeyLimits): Promise<KeyWindow> {
   const first = readFirst(file);
   let from = Math.max(1, lastHeight(file));
   let keyed = countKeys(file, from);
-  const oldestMs = (readHeader(file, from)?.timestamp ?? 0) - dedupMs;
-  while (from > first && keyed < dedupItems && (readHeader(file, from - 1)?.timestamp ?? Infinity) >= oldestMs) {
+  const headMs = readHeader(file, from)?.timestamp ?? 0;
+  const isOlderThan = (ageMs: number): boolean => (readHeader(file, from - 1)?.timestamp ?? Infinity) < headMs - ageMs;
+  while (from > first && evictionCause(limits, { newerKeys: keyed, isOlderThan }) === undefined) {
     keyed += countKeys(file, --from);
     await nextTurn();
   }

@@ -1,6 +1,6 @@
 // What a frame of the journal holds: blocks of any lanes, in the order in which they were appended.
 import type { CommittedBlock } from '../../../core/ports/ports.js';
-import type { KeyLimits } from '../keys/sliding-window.js';
+import type { KeyLimits } from '../../../core/protocol/key-window.js';
 import { HEADER_BYTES, decodeHeader, encodeHeader, type StoredHeader } from '../records/records.js';
 
 export interface JournalEntry {

@@ -1,14 +1,9 @@
 // Decides which blocks are in the de-duplication window of one chain, and which keys left it last.
 import type { CommittedBlock, KeyEviction } from '../../../core/ports/ports.js';
+import { evictionCause, keyFloorMs, type KeyLimits } from '../../../core/protocol/key-window.js';
 import type { Height } from '../../../core/protocol/types.js';
 import { countKeys, readHeader, type ChainFile } from '../chain-file.js';
 import type { KeyWindow, StoredHeader } from '../records/records.js';
-
-/** The window ends at the limit that is reached first. It holds whole blocks. Its time is the time of the blocks. */
-export interface KeyLimits {
-  dedupItems: number;
-  dedupMs: number;
-}
 
 export interface WindowState extends Omit<KeyWindow, 'prunedTo'> {
   /** Undefined: no key has left the window. */
@@ -33,6 +28,8 @@ const MAX_KEYLESS_BYTES = 16 * 1024 * 1024;
 const MIN_KEYLESS_RUN = 8;
 /** How far below the window `searchEviction` looks. At the default pace, that is more than an hour. */
 const MAX_SEARCHED_BLOCKS = 4096;
+/** The headers that one call of `withoutFloor` reads. One round of `--keep` deletes no more blocks. */
+const MAX_YIELDED_BLOCKS = 20_000;
 
 /** The last eviction for a window that starts at this block, if nothing is known about the blocks below it. */
 export function unknownEviction({ height, timestamp }: { height: Height; timestamp: number }): KeyEviction | undefined {
@@ -54,18 +51,21 @@ export class SlidingWindow {
   ) {}
 
   /**
-   * Extends the window to `head`. Blocks that are too old, or not needed to cover `dedupItems`, leave it. So do blocks
+   * Extends the window to `head`. The blocks that `evictionCause` names leave it. So do blocks
    * without keys at its start, because they would keep the store from being trimmed.
    */
-  slide(head: StoredHeader, { dedupItems, dedupMs }: KeyLimits): void {
+  slide(head: StoredHeader, limits: KeyLimits): void {
     let { from, keyed, evicted } = this.state;
     keyed += head.keyed;
     if (head.keyed > 0) this.noteKeyed(head.height);
     for (let keyless = 0, readBytes = 0; from < head.height;) {
       if (this.oldest?.height !== from) this.oldest = this.chain.header(from);
       const { oldest } = this;
-      const isTooOld = this.isOlderThan(oldest, head.timestamp - dedupMs);
-      const isInside = keyed - oldest.keyed < dedupItems && !isTooOld;
+      const cause = evictionCause(limits, {
+        newerKeys: keyed - oldest.keyed,
+        isOlderThan: (ageMs) => this.isOlderThan(oldest, head.timestamp - ageMs),
+      });
+      const isInside = cause === undefined;
       if (isInside && (oldest.keyed > 0 || ++keyless > MAX_KEYLESS_BLOCKS || readBytes > MAX_KEYLESS_BYTES)) break;
       // A flipped bit can make a stored header claim no keys. That is possible only if the window has older keys.
       // One flipped bit cannot make the size zero as well.
@@ -74,12 +74,34 @@ export class SlidingWindow {
         this.oldest = { ...oldest, keyed: countKeys(this.chain.file, from) };
         if (this.oldest.keyed > 0) break;
       }
-      if (oldest.keyed > 0) evicted = { height: from, timestamp: oldest.timestamp, cause: isTooOld ? 'age' : 'count' };
+      if (!isInside && oldest.keyed > 0) evicted = { height: from, timestamp: oldest.timestamp, cause };
       keyed -= oldest.keyed;
       from = this.keylessRuns.get(from + 1) ?? from + 1;
       this.keylessRuns.delete(oldest.height + 1);
     }
     this.state = { from, keyed, evicted };
+  }
+
+  /** The window without the blocks below `maxFrom` that only the floor keeps in it. */
+  withoutFloor(maxFrom: Height, limits: KeyLimits): WindowState {
+    if (keyFloorMs(limits) === 0) return this.state;
+    let { from, keyed, evicted } = this.state;
+    for (const end = Math.min(maxFrom, from + MAX_YIELDED_BLOCKS); from < end; from++) {
+      const oldest = this.chain.header(from);
+      if (keyed - oldest.keyed < limits.dedupItems) break;
+      if (oldest.keyed > 0) evicted = { height: from, timestamp: oldest.timestamp, cause: 'count' };
+      keyed -= oldest.keyed;
+    }
+    return { from, keyed, evicted };
+  }
+
+  /** Evicts the blocks below `maxFrom` that only the floor keeps. */
+  yieldFloor(maxFrom: Height, limits: KeyLimits): void {
+    this.state = this.withoutFloor(maxFrom, limits);
+    for (const start of this.keylessRuns.keys()) {
+      if (start > this.state.from) break;
+      this.keylessRuns.delete(start);
+    }
   }
 
   private noteKeyed(height: Height): void {

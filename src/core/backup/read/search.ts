@@ -2,6 +2,7 @@
 // share the files of rounds, so both search for all lanes together.
 import { keyNamesOf } from '../../format/chain/items.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
+import { evictionCause, type KeyLimits } from '../../protocol/key-window.js';
 import { workingSettings } from '../../protocol/open-settings.js';
 import type { Height } from '../../protocol/types.js';
 import { eachAhead, fewAtOnce } from '../ahead.js';
@@ -111,8 +112,10 @@ class WindowSearch {
   /** The lowest block that is known to belong to the window. */
   from: Height;
   private keyed = 0;
-  private oldestMs = -Infinity;
-  private readonly limits: { dedupMs: number; dedupItems: number } | undefined;
+  /** The timestamps of the blocks `to` and `from`. */
+  private headMs = 0;
+  private fromMs = 0;
+  private readonly limits: KeyLimits | undefined;
 
   constructor(
     readonly chain: BackedChain,
@@ -127,16 +130,22 @@ class WindowSearch {
 
   /** Of the blocks just below `from`. */
   take(timestamps: number[], keys: number[]): void {
-    const { dedupMs, dedupItems } = this.limits!;
     for (let at = keys.length - 1; at >= 0 && !this.isDone; at--) {
-      if (this.from > this.to) this.oldestMs = timestamps[at]! - dedupMs;
-      else this.isDone = timestamps[at]! < this.oldestMs || this.keyed >= dedupItems;
+      if (this.from > this.to) this.headMs = timestamps[at]!;
+      else this.isDone = this.excludesNextBlock(timestamps[at]!);
       if (this.isDone) break;
       this.from--;
+      this.fromMs = timestamps[at]!;
       this.keyed += keys[at]!;
     }
-    if (this.isDone || this.keyed >= dedupItems) this.result.from = this.from;
+    // The next block may be unreadable, but it is no newer than block `from`.
+    if (this.isDone || this.excludesNextBlock(this.fromMs)) this.result.from = this.from;
     this.isDone = this.result.from !== undefined || this.from <= this.result.lowest;
+  }
+
+  private excludesNextBlock(timestamp: number): boolean {
+    const isOlderThan = (ageMs: number): boolean => timestamp < this.headMs - ageMs;
+    return evictionCause(this.limits!, { newerKeys: this.keyed, isOlderThan }) !== undefined;
   }
 }
 

@@ -93,7 +93,7 @@ const FEED_HEADERS = {
 };
 const SUBMIT_PARAMETERS = {
   'Idempotency-Key': {
-    ...text("The item's idempotency key. With NDJSON, lines without a key get keys derived from it."),
+    ...text("The item's idempotency key. With NDJSON, it covers the lines without a key."),
     in: 'header',
   },
   [RETRY_AGE_HEADER]: {

@@ -35,11 +35,14 @@ export class NeededBlocks {
     private readonly status: () => Pick<SequencerStatus, 'config'>,
   ) {}
 
-  /** `withoutUncopied`: as if the nodes retained only the ordinary range. */
-  lowest({ withoutUncopied = false } = {}): LowestNeededBlock {
+  /**
+   * `withoutUncopied`: as if the nodes retained only the ordinary range. `withoutKeyFloor`: as if `--dedup-items` also
+   * evicted the keys of the last five minutes.
+   */
+  lowest({ withoutUncopied = false, withoutKeyFloor = false } = {}): LowestNeededBlock {
     const { store, producer, backup } = this.lane;
     const needs: LowestNeededBlock[] = [
-      { by: 'keys', from: store.keysFrom() },
+      { by: 'keys', from: (withoutKeyFloor ? store.keysFromWithoutFloor?.() : undefined) ?? store.keysFrom() },
       { by: 'child', from: neededBy(producer) },
       { by: 'backup', from: backup ? backup.savedTo() + 1 : Infinity },
       // The floor's own block stays, too: the nodes prove it to a sequencer that joins.

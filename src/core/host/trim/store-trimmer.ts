@@ -115,7 +115,12 @@ export class StoreTrimmer {
       neededFrom: () => needed.lowest().from,
       nowMs: this.nowOf(store),
     }));
-    const cuts = planTrim(bound, chains, usedBytes);
+    let cuts = planTrim(bound, chains, usedBytes);
+    if (bound.unit === 'bytes' && cuts.every(({ isHeld }) => isHeld)) {
+      await this.yieldKeyFloors(lanes, chains, cuts);
+      if (this.state === 'stopped') return;
+      cuts = planTrim(bound, chains, usedBytes);
+    }
     const held = lanes.filter((_, at) => cuts[at]!.isHeld);
     const waiting = held.filter(({ needed }) => needed.isStale && needed.lowest().by === 'nodes');
     this.askNodes(waiting);
@@ -129,6 +134,24 @@ export class StoreTrimmer {
     await Promise.all(trims);
   }
 
+  /** A size protects the disk, so the five-minute floor of the keys yields when nothing else can be deleted. */
+  private async yieldKeyFloors(
+    lanes: readonly TrimmableLane[],
+    chains: readonly ChainToTrim[],
+    cuts: readonly TrimPoint[],
+  ): Promise<void> {
+    const { bound, usedBytes } = this.options;
+    const unbound = lanes.map(({ needed }, at) => ({
+      ...chains[at]!,
+      neededFrom: () => needed.lowest({ withoutKeyFloor: true }).from,
+    }));
+    const wanted = planTrim(bound, unbound, usedBytes);
+    const yielding = lanes.map(async ({ store }, at) => {
+      if (wanted[at]!.first > cuts[at]!.first) await store.yieldKeyFloor?.(wanted[at]!.first);
+    });
+    await Promise.all(yielding);
+  }
+
   /**
    * Blocks that wait on the nodes for a second copy also stay in the leader's store. They may exceed a count or an age
    * without a warning. A size protects the disk, so the nodes give them up when nothing else can be deleted.
@@ -139,7 +162,12 @@ export class StoreTrimmer {
     cuts: readonly TrimPoint[],
   ): TrimPoint[] {
     const { bound, usedBytes } = this.options;
-    const unbound = lanes.map((lane, at) => ({ ...chains[at]!, neededFrom: () => lastingNeed(lane).from }));
+    // Otherwise each of the two would wait for the other to yield.
+    const withoutKeyFloor = bound.unit === 'bytes';
+    const unbound = lanes.map((lane, at) => ({
+      ...chains[at]!,
+      neededFrom: () => lane.needed.lowest({ withoutUncopied: hasUncopied(lane), withoutKeyFloor }).from,
+    }));
     const wanted = planTrim(bound, unbound, usedBytes);
     if (bound.unit === 'bytes' && cuts.every(({ isHeld }) => isHeld))
       lanes.forEach(({ sequencer }, at) => {

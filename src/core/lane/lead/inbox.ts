@@ -1,11 +1,12 @@
 // Admits submitted items and queues them for a block: bounded, de-duplicated, each answered exactly once
 // (docs/PROTOCOL.md sections 3 and 6). `committed`: the block is committed and synced (I10). `refused`: the item can be
 // in no block. `unknown`: everything else. pending-proposals.ts takes over once an item is in a block.
-import { encodedItemSize, keyProblem } from '../../format/chain/items.js';
+import { encodedItemSize, itemDigest, keyProblem } from '../../format/chain/items.js';
 import { invariant } from '../../errors/errors.js';
 import type { BatchOrder, CommittedBlock, Item, SubmitOutcome } from '../../ports/ports.js';
 import { MOST_BLOCK_ITEMS } from '../../ports/schedule.js';
 import type { Epoch, Hash, Height } from '../../protocol/types.js';
+import type { KeyState } from './batch-admission.js';
 import {
   producerRefusal,
   keyConflictRefusal,
@@ -146,6 +147,15 @@ export class Inbox {
     return this.byKey.has(key);
   }
 
+  stateOf(key: string, data: Uint8Array): KeyState {
+    const waiting = this.byKey.get(key);
+    if (waiting !== undefined) return Buffer.compare(waiting.item.data, data) === 0 ? 'same' : 'other';
+    const receipt = this.options.store.receipt(key);
+    if (receipt === undefined) return 'new';
+    if (receipt === 'unproven') return receipt;
+    return receipt.digest === itemDigest(data) ? 'same' : 'other';
+  }
+
   /**
    * Resolves when the outcome of every item is known. The outcomes have the order of the items. Throws RangeError for a
    * key that keyProblem refuses. With `ifNotFound`, nothing is queued, and that is the outcome of every new item.
@@ -186,6 +196,9 @@ export class Inbox {
             notLeaderRefusal('an earlier item of this request is set aside, and the request has stop=set-aside');
           isWhole = false;
         }
+        // That term's block may be lost, and `admitBatch` relies on lines being committed in order.
+        if (taken === 'waits-for-earlier-term' && order?.hasBatchKey)
+          refusalOfNew ??= notLeaderRefusal('an earlier line of this batch is in a block that is not decided yet');
         if (taken !== 'waits-for-earlier-term') answer(taken === 'full' ? this.busy() : taken);
       });
       if (order?.batch !== undefined && isWhole) this.remember(order.batch);

@@ -74,9 +74,10 @@ describe('submit', () => {
     const again = await post(leader, LINES, { ...NDJSON, 'idempotency-key': 'k' });
     expect([again.text, again.headers.get('seq-duplicates')]).toEqual([first.text, '3']);
     expect(api.items.map(({ key, text }) => (key === 'own' ? key : text))).toEqual(['a', 'own', 'a']);
-    await post(server, `${LINES}{"data":"c"}`, { ...NDJSON, 'idempotency-key': 'k' });
+    const spaced = await post(server, LINES.replaceAll(':', ': '), { ...NDJSON, 'idempotency-key': 'k' });
+    expect(spaced.text).toBe(first.text);
     await post(server, LINES, { ...NDJSON, 'idempotency-key': 'other' });
-    expect(api.items.map(({ text }) => text).join('')).toBe('aba' + 'aac' + 'aa');
+    expect(api.items.map(({ text }) => text).join('')).toBe('aba' + 'aa');
   });
 
   test.each([`${LINES}\n`, `${LINES}\r\n \n`, `\ufeff${LINES}`])('http: the batch %j → taken', async (body) => {

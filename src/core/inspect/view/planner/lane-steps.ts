@@ -21,9 +21,9 @@ export function stepsForAllLanes(shown: LaneSteps, all: readonly LaneSteps[]): N
   const names = all.map(({ lane }) => lane).filter((lane) => lane !== DEFAULT_LANE);
   const raise = seqIn(shown.next[0]);
   if (raise?.flags['dedup-items'] !== undefined && names.length === all.length) {
-    // The highest limit, so that no lane's window shrinks.
-    const limit = Math.max(...all.map(({ next }) => Number(seqIn(next[0])?.flags['dedup-items'])));
-    return [{ ...raise, flags: { 'dedup-items': limit, lanes: names.join() } }];
+    // A lane with another cause may have a higher limit, which this step would lower.
+    const limited = all.filter(({ next }) => seqIn(next[0])?.flags['dedup-items'] !== undefined);
+    return [{ ...raise, flags: { ...raise.flags, lanes: limited.map(({ lane }) => lane).join() } }];
   }
   const steps = shown.next.flatMap((step) => {
     const command = seqIn(step);
