@@ -31,6 +31,7 @@ const PARTS: Record<string, Part> = {
       '20',
       '--dedup-items',
       '1000',
+      '--retain-uncopied=0',
       '--retain-blocks',
       '1000',
       '--backup',

@@ -25,7 +25,8 @@ export default class Run extends SeqCommand<'run'> {
     'The store remembers how it was last run, and --again starts it that way, with its child. Given flags override, ' +
       'and an empty one, such as --backup=, drops a setting.',
     'Logs go to stdout, as text on a terminal and as JSON lines otherwise. The last line gives the reason for the ' +
-      'exit. On SIGTERM or SIGINT the sequencer releases the lease and exits with 0.',
+      'exit. On SIGTERM or SIGINT the sequencer releases the lease, finishes its --backup and exits with 0. ' +
+      'It exits with 74 if the backup then lacks items that no other store has.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> run -c prod --id seq-a --store /var/lib/seq/a --http 127.0.0.1:7070',
@@ -59,7 +60,7 @@ export default class Run extends SeqCommand<'run'> {
   };
   static override strict = false;
   static override deadline = false;
-  static override graceMs = 15_000;
+  static override graceMs = 20_000;
   protected readonly kind = 'run';
   private child: string[] | null = null;
   private dropped: SettingName[] = [];

@@ -141,7 +141,7 @@ test('back to a build that cannot read the snapshots → it declines them, and g
   }),
 );
 
-const KEEP = ['--retain-blocks', '20', '--keep', '20', '--snapshot-every', '20'];
+const KEEP = ['--retain-uncopied=0', '--retain-blocks', '20', '--keep', '20', '--snapshot-every', '20'];
 const CALLERS = 4;
 
 /** Callers that add 1 and read in turns. The chain's order says what every result and every answer must be. */

@@ -43,7 +43,7 @@ function argvOf(command: string, lane: string): string[] {
 }
 
 function withBusyChain(lane: string, retainBlocks: number, body: (ask: Ask, lab: Lab) => Promise<void>): Promise<void> {
-  const runArgs = ['--retain-blocks', `${retainBlocks}`, ...(lane ? ['--lanes', '*'] : [])];
+  const runArgs = ['--retain-uncopied=0', '--retain-blocks', `${retainBlocks}`, ...(lane ? ['--lanes', '*'] : [])];
   return withLab({ eager: true, ttlMs: 10_000, blockTimeMs: 1000, runArgs, env: ENV }, async (lab) => {
     if (lane) await lab.ask(['lane', 'add', lane], TIMEOUT_MS);
     const ask: Ask = async (command) => (await lab.ask(argvOf(command, lane), TIMEOUT_MS)) as Report;

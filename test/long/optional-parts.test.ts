@@ -89,7 +89,7 @@ test.each(ROWS)('%s %s → commits, takeover and exit go on, and status names it
   const start = async (id: string, more: string[] = []) => {
     const address = `127.0.0.1:${await freePort()}`;
     const own = ['--id', id, '--store', id, '--http', address, '--http-token-file', 'secret.token'];
-    const timing = ['--ttl', '5s', '--node-timeout', '1s', '--eager', '--retain-blocks', '10'];
+    const timing = ['--ttl', '5s', '--node-timeout', '1s', '--eager', '--retain-uncopied=0', '--retain-blocks', '10'];
     const process = startSequencer(home, [...flagsOf(nodes), ...own, ...timing, ...more, ...(part.flags ?? [])], {
       env: { ...calls.env, ...part.env },
       before: name === 'the log' ? ['sh', '-c', `exec "$@" > ${id}.log`, 'sh'] : [],

@@ -35,7 +35,10 @@ test(`${ROUNDS} kills during snapshots → every item is in the state, and no sn
 }, 3_600_000);
 
 test(`${ROUNDS} kills while an empty store is filled from a snapshot → the next start has the state`, async () => {
-  const replicas = await Replicas.make(['--apply', '--retain-blocks', '4'], ['--dedup-items', '20']);
+  const replicas = await Replicas.make(
+    ['--apply', '--retain-uncopied=0', '--retain-blocks', '4'],
+    ['--dedup-items', '20'],
+  );
   const a = await replicas.start('a', ['--snapshot-every', '40'], BALLAST);
   for (let item = 0; item < 60; item++) await replicas.submit(a, `item ${item}`);
   await until('a snapshot', async () => a.log.find((line) => line.includes('"taken"')));

@@ -25,7 +25,7 @@ export const FAULTS = {
     ],
   ],
   // For `--copies`: the rule of release 0.7.0.
-  'uncopied-blocks-trimmed': [['lane/copies/second-copy.ts', 'if (this.uncopied.hasBlockLimit)', 'if (true)']],
+  'uncopied-blocks-trimmed': [['lane/copies/second-copy.ts', 'this.uncopied.budgets.capBytes === 0 ?', 'true ?']],
   // For `--damage`: the rules of release 0.8.0.
   'corrupt-entry-costs-vote': [
     [

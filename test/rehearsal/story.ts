@@ -366,7 +366,7 @@ function drawDeployment(random: Prng, habits: Prng): Omit<Deployment, 'isSpread'
       '--eager',
       ...(keeps || random.chance(0.6) ? ['--rest'] : []),
       ...(keeps ? ['--keep', '10'] : []),
-      ...(keeps || random.chance(0.2) ? ['--retain-blocks', '6'] : []),
+      ...(keeps || random.chance(0.2) ? ['--retain-uncopied=0', '--retain-blocks', '6'] : []),
       ...(isTight ? ['--retain-bytes', String(SMALL.retainBytes)] : []),
     ],
     namesWindow: random.chance(0.5),

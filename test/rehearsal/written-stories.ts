@@ -84,7 +84,11 @@ export const WRITTEN_STORIES: Record<string, Story> = {
   // The only sequencer of the default lane returns with an abandoned store, just as the operator runs `seq status`.
   'status-during-start': {
     ...story(
-      { ...A_FLEET, sequencers: [FLEET, FLEET, DEFAULT, DEFAULT], runFlags: ['--eager', '--retain-blocks', '6'] },
+      {
+        ...A_FLEET,
+        sequencers: [FLEET, FLEET, DEFAULT, DEFAULT],
+        runFlags: ['--eager', '--retain-uncopied=0', '--retain-blocks', '6'],
+      },
       { is: 'lost', at: 0 },
       { is: 'lost', at: 1 },
       { ...CUT, casualty: { at: 1, is: 'away' }, manner: { ...HASTY, leavesWarnings: true, isCareful: true } },

@@ -21,10 +21,12 @@ import { watchDisk } from '../support/process/disk-room.js';
 import { Interrupted } from '../support/process/interrupt.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
 import type { Cluster } from './open-cluster.js';
+import { isBackupDropped } from '../run/backup-mark.js';
 import { ownSummary } from '../run/own-summary.js';
 import { retryStart } from '../run/retry-start.js';
 import { describeFleet, describeLane } from '../run/service-status.js';
 import type { RunMachine } from './run-machine.js';
+import { finishBackup } from './run-last-backup.js';
 import { isLateRefusal, rememberStart } from './run-last-start.js';
 import { producersOf } from './run-producers.js';
 import { deletePurgedLane } from './run-purged-lane.js';
@@ -165,6 +167,7 @@ async function runOnce(
       storeBytes: store.usedBytes,
       dormantLanes: store.dormantLanes,
       ...(backup && { backedBlocks: (identity) => backup.blocksOf(identity) }),
+      isBackupDropped: isBackupDropped(store.dir, remembered.history),
       keepRegistry: store.keepRegistry,
       removals: store.removals,
       children: store.children,
@@ -214,6 +217,15 @@ async function runOnce(
       if (isLateRefusal(error, clock.now() - startedAt)) remembered.revert();
       throw error;
     });
+    if (backup)
+      await finishBackup(backup, {
+        ownId: settings.id,
+        access: { ...hosted, clock },
+        dir: store.dir,
+        folder: () => store.roster.folder(),
+        log,
+        isDrained: !signal.aborted,
+      });
   } catch (error) {
     // The signal has ended a migration of the store: that is an ordinary stop.
     if (!signal.aborted || error !== signal.reason) throw error;

@@ -21,7 +21,7 @@ export interface RunMachine extends Machine {
   startBackup(
     settings: BackupSettings,
     host: Omit<ConstructorParameters<typeof RunningBackup>[1], 'openTarget'>,
-  ): Pick<RunningBackup, 'blocksOf' | 'stop'>;
+  ): Pick<RunningBackup, 'blocksOf' | 'finish' | 'stop'>;
   /** Absent where children take no snapshots. */
   snapshotsOf?: typeof snapshotsOf;
   /** Absent in virtual time, where no call blocks. */

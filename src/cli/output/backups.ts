@@ -84,6 +84,7 @@ export const BACKUPS_OUTPUTS = {
         failures: list(fields({ lane: text, code: text, why: text })).describe(
           'the lanes that are not saved; the verdict is then CRIT',
         ),
+        hasPurgedData: boolean.describe('The target may still hold data of a purged lane, which a prune deletes.'),
         next: derived(steps),
         missing: list(backupDamage).describe('what the backup should hold, and neither it nor the source has'),
       },

@@ -62,6 +62,7 @@ export function presentSaved(target: string, round: SavedRound): ResultOf<'backu
       contents,
       snapshots,
       failures,
+      hasPurgedData: round.hasPurgedData,
       missing: allKeys(missing.map(damageData)),
     },
     warnings: [...round.warnings, ...failures.slice(1).map(({ why }) => why), ...lacks],

@@ -3,6 +3,8 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { mayExist } from '../../core/base/missing-file.js';
+import type { RunHistory } from '../../core/base/run-history.js';
 import { union, type Range } from '../../core/backup/ranges.js';
 import type { SavedRanges } from '../../core/backup/save/saved-ranges.js';
 import { parseObject } from '../../core/net/http-answer.js';
@@ -17,6 +19,14 @@ interface BackupState {
   failure: string;
   /** By lane. A change must be a new map. */
   lanes?: ReadonlyMap<string, SavedRanges> | undefined;
+}
+
+/** Whether the store had a `--backup` that this start lacks, without `--intended backup`. */
+export function isBackupDropped(dir: string, { settings, lost, intended }: RunHistory): boolean {
+  const isBackup = ({ name }: { name: string }): boolean => name === 'backup';
+  if (settings['backup'] !== undefined) return false;
+  // A store that was moved or copied has no history, but it still has its mark.
+  return lost.some(isBackup) || (!intended.some(isBackup) && mayExist(join(dir, FILE)));
 }
 
 /** The mark is only a report, so a file that cannot be read or written is ignored. */

@@ -1,6 +1,7 @@
 // `seq run --backup`: keeps `seq backup create --watch` running on this sequencer's store. It is a process of its own,
 // at a low priority, so that compressing, a hung disk or a slow bucket is never in the way of a commit.
 import { spawn, type ChildProcess } from 'node:child_process';
+import { EventEmitter, once } from 'node:events';
 import { setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
 import { parseObject } from '../../core/net/http-answer.js';
@@ -16,13 +17,18 @@ import { ProgressLog } from '../../core/base/progress-log.js';
 import type { ReportProgress } from '../../core/text/progress.js';
 import type { BackedBlocks, BackupReport } from '../../core/ports/trimmed.js';
 import type { BackupTarget } from '../../core/backup/target.js';
-import { PruneSchedule } from '../../core/backup/prune/prune-schedule.js';
+import { PruneSchedule, type FinishedRound } from '../../core/backup/prune/prune-schedule.js';
 import { union, without, type Range } from '../../core/backup/ranges.js';
 import { acceptLoss, afterRound, NOTHING_SAVED, type SavedRanges } from '../../core/backup/save/saved-ranges.js';
 import { formatSize } from '../../core/text/units.js';
-import { EARLY_ROUND_SIGNAL } from '../support/process/early-round.js';
+import { EARLY_ROUND_SIGNAL, LAST_ROUND_MESSAGE } from '../support/process/early-round.js';
 import { shortBackupAgeWarning } from '../support/flags/short-age.js';
-import { SUPERVISED_VARIABLE, type ProgressMessage, type SupervisedMessage } from '../support/process/supervisor.js';
+import {
+  EXPECTS_FILES_VARIABLE,
+  SUPERVISED_VARIABLE,
+  type ProgressMessage,
+  type SupervisedMessage,
+} from '../support/process/supervisor.js';
 import { BackupMark } from './backup-mark.js';
 import type { BackupSettings } from './settings.js';
 
@@ -35,6 +41,10 @@ const FIRST_ROUND_MS = 2000;
 const MOST_RESTART_MS = 3_600_000;
 /** The time from the end of a round to an early one. */
 const MIN_PAUSE_MS = { afterSuccess: 1000, afterFailure: 10_000 };
+/** A round that has been silent for this long is unresponsive. The first one includes the start of its process. */
+const UNRESPONSIVE_MS = { laterRound: 3000, firstRound: 10_000 };
+/** The first failure may be that of an earlier round, and a signal to the process group also ends the child. */
+const MAX_LAST_ROUND_FAILURES = 3;
 const LAG_EVERY_MS = 1000;
 const MOST_REASON_CHARACTERS = 200;
 
@@ -56,6 +66,7 @@ interface Saved {
   contents?: { lane: string; held: Heights[]; prunedBelow: string; begunAt: string | null }[];
   missing?: (Heights & { lane: string })[];
   failures?: { lane: string; code: string; why: string }[];
+  hasPurgedData?: boolean;
 }
 
 type Round = Envelope<Saved>;
@@ -65,6 +76,13 @@ interface Pruned {
   removedBytes: number;
   writtenFiles: number;
   lanes: { expiredBlocks: number | string }[];
+}
+
+export interface LastRound {
+  /** By lane of this process: the backup is known to have the chain up to here. */
+  savedTo: ReadonlyMap<string, number>;
+  /** Why the backup may lack blocks of the store. */
+  failure: string;
 }
 
 interface BackupHost {
@@ -92,7 +110,16 @@ export class RunningBackup {
   /** What the backup has lost, and this store cannot put back. */
   private lacks: string | undefined;
   private pruner: ChildProcess | undefined;
-  private readonly prunes: PruneSchedule | undefined;
+  private readonly prunes: PruneSchedule;
+  /** Why the last prune has failed, or ''. */
+  private pruneFailure = '';
+  /** The lanes that this process has opened. */
+  private readonly lanes = new Set<string>();
+  /** When the child counts as unresponsive unless it reports, by the monotonic clock. */
+  private unresponsiveAt = Infinity;
+  /** Emits `outcome` when a round has succeeded or failed, or the child has ended. */
+  private readonly rounds = new EventEmitter();
+  private isFinishing = false;
   /** By lane: the height up to which the last round has found or put the chain in the backup. */
   private readonly saved = new Map<string, number>();
   /** By lane: when it was first saved to the target, which tells two targets with the same path apart. */
@@ -128,7 +155,7 @@ export class RunningBackup {
     this.ranges = marked?.lanes ?? new Map();
     if (settings.acceptsLoss) this.ranges = new Map([...this.ranges].map(([lane, one]) => [lane, acceptLoss(one)]));
     this.noteLag();
-    if (settings.keepMs !== undefined) this.prunes = new PruneSchedule(settings.keepMs);
+    this.prunes = new PruneSchedule(settings.keepMs);
     const shortAge = shortBackupAgeWarning('--backup-keep', settings.keepMs ?? Infinity);
     if (shortAge !== undefined) host.log.line('warn', shortAge, { event: 'backup', keepMs: settings.keepMs });
     this.timers = [
@@ -140,6 +167,7 @@ export class RunningBackup {
 
   blocksOf(identity: ClusterIdentity): BackedBlocks {
     const { startedAtMs } = this;
+    this.lanes.add(identity.lane);
     return {
       ...this.reader.lane(identity),
       startedAtMs,
@@ -161,7 +189,40 @@ export class RunningBackup {
   private saveSoon(): void {
     if (this.child === undefined || systemClock.now() < this.earlyRoundAt) return;
     this.earlyRoundAt = Infinity;
+    this.unresponsiveAt = Math.min(this.unresponsiveAt, systemClock.now() + UNRESPONSIVE_MS.laterRound);
     this.child.kill(EARLY_ROUND_SIGNAL);
+  }
+
+  /** Saves what the store has now. Call it when no lane commits any more. Undefined: the backup is complete. */
+  async finish(timeoutMs: number): Promise<LastRound | undefined> {
+    const failure = await this.runLastRound(timeoutMs);
+    if (failure === undefined) return undefined;
+    const savedTo = (lane: string): number =>
+      this.host.facts.backupVanished ? 0 : (this.saved.get(lane) ?? this.report(lane).range?.to ?? 0);
+    return { savedTo: new Map([...this.lanes].map((lane) => [lane, savedTo(lane)])), failure };
+  }
+
+  /** Returns why it has failed. */
+  private async runLastRound(timeoutMs: number): Promise<string | undefined> {
+    if (this.child !== undefined && systemClock.now() > this.unresponsiveAt) return 'the backup does not respond';
+    this.isFinishing = true;
+    const stoppedAtMs = Math.floor(systemClock.wall());
+    const signal = AbortSignal.timeout(timeoutMs);
+    for (let failures = 0; failures < MAX_LAST_ROUND_FAILURES;) {
+      const outcome = once(this.rounds, 'outcome', { signal }).catch(() => undefined);
+      if (this.child === undefined) this.start();
+      else this.requestLastRound();
+      await outcome;
+      if (signal.aborted) return `the last backup run did not finish within ${timeoutMs / 1000} s`;
+      if (this.failure !== '' || this.child === undefined) failures++;
+      else if (this.asOfMs >= stoppedAtMs) return undefined;
+    }
+    return this.failure || 'the backup process has ended';
+  }
+
+  private requestLastRound(): void {
+    // With a callback, a closed channel raises no error event.
+    this.child?.send(LAST_ROUND_MESSAGE, () => undefined);
   }
 
   private async startAfterLookUp(): Promise<void> {
@@ -189,12 +250,20 @@ export class RunningBackup {
     if (this.abandoned === undefined) return void this.startAfterLookUp();
     const { target, everyMs } = this.settings;
     const flags = [`--store=${this.host.dir}`, '--in-turns', '--watch', `--interval=${everyMs}ms`];
-    const child = startCommand(['create', ...flags], target, (round: Round) => this.take(round), this.abandoned);
+    const expectsFiles = !this.settings.acceptsLoss && [...this.ranges.values()].some(({ held }) => held.length > 0);
+    const child = startCommand(['create', ...flags], target, (round: Round) => this.take(round), {
+      [SUPERVISED_VARIABLE]: JSON.stringify(this.abandoned),
+      [EXPECTS_FILES_VARIABLE]: expectsFiles ? 'yes' : undefined,
+    });
     this.child = child;
     this.earlyRoundAt = Infinity;
+    this.unresponsiveAt = systemClock.now() + UNRESPONSIVE_MS.firstRound;
+    if (this.isFinishing) this.requestLastRound();
+    else lowerPriority(child);
     child.on('message', (message: SupervisedMessage) => {
+      if (message === 'vanished') return void (this.host.facts.backupVanished = true);
+      this.unresponsiveAt = systemClock.now() + UNRESPONSIVE_MS.laterRound + (message === 'ended' ? everyMs : 0);
       if (message === 'ended') this.endProgress();
-      else if (message === 'vanished') this.host.facts.backupVanished = true;
       else this.noteProgress(message);
     });
     child.on('error', (error) =>
@@ -205,6 +274,7 @@ export class RunningBackup {
       this.endProgress();
       if (signal !== null && !this.stopped.signal.aborted)
         this.failed('BACKUP_UNREACHABLE', `the backup process was terminated by ${signal}`);
+      else this.rounds.emit('outcome');
     });
   }
 
@@ -233,20 +303,23 @@ export class RunningBackup {
   }
 
   /** A process of its own, because a first prune may take hours, and the rounds must go on meanwhile. */
-  private prune(round: { lanes: number; hasWritten: boolean }): void {
+  private prune(round: FinishedRound): void {
+    if (this.isFinishing) return;
     const times = { nowMs: systemClock.now(), wallMs: systemClock.wall() };
-    const flags = this.prunes?.after(round, { ...times, isBusy: this.pruner !== undefined });
+    const flags = this.prunes.after(round, { ...times, isBusy: this.pruner !== undefined });
     if (flags === undefined || this.stopped.signal.aborted) return;
     const warn = (text: string): void => this.host.log.line('warn', `backup: ${text}`, { event: 'backup' }, text);
     this.pruner = startCommand(
       ['prune', ...flags, '--yes'],
       this.settings.target,
       ({ data, error, warnings = [] }: Envelope<Pruned>) => {
-        if (error) warn(`${error.message}: ${error.why}`);
+        this.pruneFailure = error ? `${error.message}: ${error.why}` : '';
+        if (error) warn(this.pruneFailure);
         if (data) this.logPrune(data);
         for (const text of warnings) warn(text);
       },
     );
+    lowerPriority(this.pruner);
     this.pruner.on('error', (error) => warn(`could not start pruning the backup: ${error.message}`));
     this.pruner.once('close', () => (this.pruner = undefined));
   }
@@ -254,8 +327,10 @@ export class RunningBackup {
   private logPrune({ removedFiles, removedBytes, writtenFiles, lanes }: Pruned): void {
     if (removedFiles === 0) return;
     const expiredBlocks = lanes.reduce((sum, lane) => sum + Number(lane.expiredBlocks), 0);
+    const expired =
+      this.settings.keepMs === undefined ? 'purged lanes' : `${expiredBlocks} blocks older than --backup-keep`;
     const text =
-      `backup: pruned ${expiredBlocks} blocks older than --backup-keep; ` +
+      `backup: pruned ${expired}; ` +
       `removed ${removedFiles} files (${formatSize(removedBytes)}) and wrote ${writtenFiles} by compaction`;
     this.host.log.line('info', text, { event: 'backup', expiredBlocks, removedFiles, removedBytes, writtenFiles });
   }
@@ -283,8 +358,11 @@ export class RunningBackup {
     this.lacks =
       lost && `${blocks} of ${laneName(lost.lane)} are gone from the backup target, and are not in this store`;
     // The target may hold the only copy of a chain that a recovery has left. This writer's age is not meant for it.
+    const { lanes, hasPurgedData } = data;
     if (!this.isForeign)
-      this.prune({ lanes: data.lanes.length, hasWritten: data.lanes.some(({ addedBlocks }) => addedBlocks > 0) });
+      this.prune({ lanes: lanes.length, hasWritten: lanes.some(({ addedBlocks }) => addedBlocks > 0), hasPurgedData });
+    const obstacle = this.isForeign ? 'the backup contradicts its store' : this.pruneFailure;
+    this.host.facts.backupPurgeFailure = (hasPurgedData && obstacle.slice(0, MOST_REASON_CHARACTERS)) || undefined;
     // The saved lanes may be trimmed, but the lag goes on growing until a round has saved them all.
     if (!failure) this.succeeded(Date.parse(data.asOf));
   }
@@ -308,6 +386,7 @@ export class RunningBackup {
     this.failure = '';
     this.earlierFailure = '';
     this.noteLag();
+    this.rounds.emit('outcome');
   }
 
   private failed(code: string, cause: string): void {
@@ -320,6 +399,7 @@ export class RunningBackup {
     this.failedAt = systemClock.now();
     // The target may have been lost, so it no longer justifies trimming any block.
     this.saved.clear();
+    this.rounds.emit('outcome');
   }
 
   private noteLag(): void {
@@ -361,21 +441,22 @@ function startCommand<Data>(
   words: string[],
   target: string,
   answered: (envelope: Envelope<Data>) => void,
-  abandoned: readonly ClusterIdentity[] = [],
+  variables: NodeJS.ProcessEnv = { [SUPERVISED_VARIABLE]: '[]' },
 ): ChildProcess {
   const child = spawn(process.execPath, [SELF, 'backup', ...words, '-o', 'ndjson', '-q', '--', target], {
     stdio: ['ignore', 'pipe', 'ignore', 'ipc'],
-    env: { ...process.env, [SUPERVISED_VARIABLE]: JSON.stringify(abandoned) },
+    env: { ...process.env, ...variables },
   });
-  child.once('spawn', () => lowerPriority(child.pid!));
   createInterface({ input: child.stdout! }).on('line', (line) => answered(parseObject(Buffer.from(line)) ?? {}));
   return child;
 }
 
-function lowerPriority(pid: number): void {
-  try {
-    setPriority(pid, NICENESS);
-  } catch {
-    // It has ended already, or this process runs at a lower priority still.
-  }
+function lowerPriority(child: ChildProcess): void {
+  child.once('spawn', () => {
+    try {
+      setPriority(child.pid!, NICENESS);
+    } catch {
+      // It has ended already, or this process runs at a lower priority still.
+    }
+  });
 }

@@ -155,10 +155,7 @@ export async function runSettings(
     group: groupOf(get('group')),
     timing,
     retention,
-    uncopied: {
-      capBytes: get('retain-uncopied'),
-      hasBlockLimit: setting(sources, 'retain-blocks').origin !== 'default',
-    },
+    uncopied: { capBytes: get('retain-uncopied') },
     keep,
     exec,
     backup,

@@ -7,10 +7,14 @@ import { presentSaved } from '../../cli/present/backup.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { EarlyRounds } from '../../cli/support/process/early-round.js';
 import { WATCH_FLAGS } from '../../cli/support/flags/flags.js';
-import { readAbandonedChains } from '../../cli/support/process/supervisor.js';
+import { expectsBackupFiles, readAbandonedChains } from '../../cli/support/process/supervisor.js';
 import { peerSource } from '../../adapters/backup/peer-source.js';
-import { nothingToSave, outerTarget } from '../../core/backup/errors.js';
-import { BackupWriter } from '../../core/backup/save/save.js';
+import { requireCatalog } from '../../core/backup/catalog/catalog.js';
+import { describeDamages, nothingToSave, outerTarget } from '../../core/backup/errors.js';
+import { planPrune, pruneBackup } from '../../core/backup/prune/prune.js';
+import { BackupWriter, type SavedRound } from '../../core/backup/save/save.js';
+import type { BackupTarget } from '../../core/backup/target.js';
+import { SeqError } from '../../core/errors/errors.js';
 import { hasTombstones, withoutChains } from '../../core/backup/source.js';
 import { namesText } from '../../core/text/names-text.js';
 import { systemClock } from '../../core/base/system-clock.js';
@@ -20,7 +24,7 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
   static override description = [
     'Copies every lane into immutable, compressed files, together with the newest snapshot of its child ' +
       'process. The sequencer can keep running. Backups are incremental, and several writers can share one ' +
-      'target.',
+      'target. It also deletes the lanes that were removed with seq lane rm --purge.',
     'For an s3:// target, the endpoint, region and credentials come from AWS_ENDPOINT_URL, AWS_REGION, ' +
       'AWS_ACCESS_KEY_ID and the other standard sources of the AWS SDK.',
     'For a continuous backup, use seq run --backup.',
@@ -65,12 +69,21 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
       throw nothingToSave(flags.store ?? flags.http!, lane);
     this.step('writing the backup');
     this.changing();
-    this.writer ??= new BackupWriter(systemClock, { repeats: flags.watch, takesTurns: flags['in-turns'] });
+    this.writer ??= new BackupWriter(systemClock, {
+      repeats: flags.watch,
+      takesTurns: flags['in-turns'],
+      expectsFiles: expectsBackupFiles(),
+    });
     const watcher = {
       ...this.watcher('saved', 'blocks'),
       ofSnapshot: this.watcher('saved', 'bytes of snapshots').progress,
     };
-    const saved = await this.writer.save(target, { ...source, chains }, watcher, asOfMs).catch(reportFailedRound);
+    const saved = await this.writer
+      .save(target, { ...source, chains }, watcher, asOfMs, { isLast: this.earlyRounds?.isLast ?? false })
+      .catch(reportFailedRound);
+    // A sequencer prunes in another process, so that its rounds go on. A foreign source must delete nothing.
+    const isForeign = saved.failures.some(({ error }) => error.code === 'BACKUP_FOREIGN');
+    if (saved.hasPurgedData && !flags['in-turns'] && !isForeign) await this.deletePurgedData(target, saved);
     warnOfAcceptedLoss(flags.store, (text) => saved.warnings.push(text));
     const otherLanes = source.otherLanes?.filter((name) => lane === undefined || name === lane) ?? [];
     // With seq run --backup, each group has its own writers.
@@ -83,5 +96,19 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
     if (outer !== undefined)
       saved.warnings.push(`${args.target} looks like a directory inside a backup. Did you mean ${outer}?`);
     return presentSaved(args.target, saved);
+  }
+
+  /** The round has succeeded even if this fails. */
+  private async deletePurgedData(target: BackupTarget, saved: SavedRound): Promise<void> {
+    this.step('deleting purged lanes');
+    try {
+      const options = { ...this.watcher('read', 'files'), clock: systemClock, changing: () => this.changing() };
+      const { damages } = await pruneBackup(await planPrune(await requireCatalog(target), undefined), options);
+      if (damages.length === 0) delete saved.hasPurgedData;
+      else saved.warnings.push(`damaged files may still hold purged lanes: ${describeDamages(damages)}`);
+    } catch (error) {
+      if (!(error instanceof SeqError) || this.signal.aborted) throw error;
+      saved.warnings.push(`the backup still holds purged lanes: ${error.message}: ${error.why}`);
+    }
   }
 }

@@ -121,7 +121,7 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
       facts: [
         [dryRun ? 'would forget' : 'forgot', ids.join(', ') || 'no store'],
         ...(stopped.length > 0 ? [['stopped sequencers', stopped.join(', ')] as [string, string]] : []),
-        ...(awaited.length > 0 ? [['a backfill waits for', awaited.join(', ')] as [string, string]] : []),
+        ...(awaited.length > 0 ? [['sequencers wait for', awaited.join(', ')] as [string, string]] : []),
       ],
       tables: stores.length > 0 ? [{ columns, rows: [...stores] }] : [],
       warnings: [...(refusal ? [refusal.message] : []), ...warnings],

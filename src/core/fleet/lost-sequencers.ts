@@ -20,7 +20,7 @@ export interface LaneSequencers {
   stopped: string[];
   /** Those of `stopped` that were not declared lost. */
   expected: string[];
-  /** Those that the backfill of a running sequencer waits for. */
+  /** Those that a running sequencer waits for, with its backfill or with blocks that it holds on the nodes. */
   awaited: string[];
 }
 
@@ -39,7 +39,10 @@ export function readSequencers(access: LaneAccess, lanes: readonly string[]): Pr
     const notRunning = (ids: string[]): string[] =>
       [...new Set(ids)].filter((id) => !running.includes(id) && !isOrder({ id }));
     const listed = views.flatMap(({ absent = [], forgotten = [] }) => [...absent, ...forgotten].map(({ id }) => id));
-    const awaited = heartbeats.flatMap((one) => factOf(one, 'backfillAwaits') ?? []);
+    const awaited = heartbeats.flatMap((one) => [
+      ...(factOf(one, 'backfillAwaits') ?? []),
+      ...(factOf(one, 'unlistedStandbys') ?? []),
+    ]);
     const stopped = notRunning(listed);
     const expected = stopped.filter((id) => !isForgotten(views, id));
     return { found, running, stopped, expected, awaited: notRunning(awaited) };

@@ -76,7 +76,7 @@ export class Host {
     this.backfillBudget = new BackfillBudget(ports.facts, ports.storeBytes);
     this.uncopied = settings.uncopied && {
       budgets: new UncopiedBudgets(settings.uncopied.capBytes, settings.lanes !== ''),
-      hasBlockLimit: settings.uncopied.hasBlockLimit,
+      formerIds: ports.summary?.formerIds?.map(({ id }) => id) ?? [],
       isRetired: (id) => this.roster?.isRetired(id) ?? false,
     };
     this.turns = new RegistryTurns(clock);

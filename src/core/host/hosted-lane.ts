@@ -202,6 +202,7 @@ function partsOf(options: HostedLaneOptions): SequencerOptions {
     snapshots: producer.machine && ports.snapshots?.(identity),
     trustsState: settings.trustsState,
     backup,
+    isBackupDropped: ports.isBackupDropped,
     keep: settings.keep,
     backfillBudget: options.backfillBudget,
     uncopied: options.uncopied,

@@ -53,8 +53,8 @@ export interface HostSettings extends LaneSettings {
   hostname: string;
   /** The pattern of --lanes. '': the host runs the one lane that its cluster was opened for. */
   lanes: string;
-  /** `--retain-uncopied`, and whether `--retain-blocks` was set. Absent: copies are not tracked. */
-  uncopied?: { capBytes: number; hasBlockLimit: boolean } | undefined;
+  /** `--retain-uncopied`, which is undefined at its default. Absent: copies are not tracked. */
+  uncopied?: { capBytes: number | undefined } | undefined;
   /** `--group`. */
   group?: string | undefined;
   /** Its share of a fleet's lanes, relative to the other processes. */
@@ -100,6 +100,8 @@ export interface LanePorts {
   facts: HostFacts;
   /** A lane's blocks in the backup of `--backup`. */
   backedBlocks?(identity: ClusterIdentity): BackedBlocks;
+  /** The store once had a `--backup`, and no operator has stated that dropping it is intended. */
+  isBackupDropped?: boolean;
   /** Fetches blocks that the nodes have trimmed. The default reads them through `peerPort`. */
   catchUp?(options: CatchUpOptions, lane: string): Promise<void>;
 }

@@ -18,8 +18,8 @@ import type { Inbox } from './lead/inbox.js';
 /** How the lanes of a process retain blocks that have no second copy. */
 export interface UncopiedOptions {
   budgets: UncopiedBudgets;
-  /** The operator has set `--retain-blocks`, which is then a maximum. */
-  hasBlockLimit: boolean;
+  /** The ids under which this store has run before. */
+  formerIds: readonly string[];
   /** Whether the store of this sequencer was forgotten, so that nobody expects it back. */
   isRetired(id: string): boolean;
 }
@@ -88,6 +88,8 @@ export interface SequencerOptions {
   peerPort: PeerPort;
   /** With `--backup`. */
   backup?: BackedBlocks | undefined;
+  /** An earlier start had a `--backup`, which may lack any block. `--keep` then deletes none. */
+  isBackupDropped?: boolean | undefined;
   keep?: Bound | undefined;
   /** Shared by all lanes of the store. Absent: the free space is unknown. */
   backfillBudget?: BackfillBudget | undefined;

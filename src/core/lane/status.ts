@@ -221,6 +221,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     options.hostFacts?.tokenFileProblem,
     options.hostFacts?.unresponsiveParts,
     options.hostFacts?.backupBehind,
+    options.hostFacts?.backupPurgeFailure,
     options.hostFacts?.overBound,
     options.hostFacts?.diskLow,
     options.hostFacts?.storeDeleted,

@@ -37,8 +37,11 @@ export const DEFAULT_TIMING: Timing = {
 export const DEFAULT_MAX_QUEUE_MS = 30_000;
 export const MIB = 1024 * 1024;
 export const DEFAULT_LIMITS: Limits = { maxBlockBytes: MIB, retainBlocks: 1000, retainBytes: 256 * MIB };
-/** `--retain-uncopied`. It is small, because many nodes were sized for the ordinary retention and have no maxmemory. */
-export const DEFAULT_UNCOPIED_BYTES: number = 32 * MIB;
+/** The defaults of `--retain-uncopied`. Without a maxmemory, nothing shows how much memory a node can spare. */
+export const DEFAULT_UNCOPIED_BYTES: Readonly<Record<'withMaxmemory' | 'withoutMaxmemory', number>> = {
+  withMaxmemory: 256 * MIB,
+  withoutMaxmemory: 32 * MIB,
+};
 /** The largest block any configuration may allow. */
 export const MAX_BLOCK_BYTES = 16 * MIB;
 

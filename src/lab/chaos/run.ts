@@ -148,6 +148,7 @@ function runArgsOf({ nodeTimeoutMs, producer, apply }: ChaosOptions): string[] {
     'debug',
     '--max-block-bytes',
     '5MiB',
+    '--retain-uncopied=0',
     '--retain-blocks',
     '150',
     '--retain-bytes',

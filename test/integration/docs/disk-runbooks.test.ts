@@ -190,7 +190,7 @@ test('runbook: a gap in the chain', async () => {
   const { home, nodes, receipt, stop } = await running();
   await stop();
   cpSync(join(home, 'stores/a'), join(home, 'stores/b'), { recursive: true });
-  const a = await start('seq-a', nodes, ['--retain-blocks', '2'], join(home, 'stores/a'));
+  const a = await start('seq-a', nodes, ['--retain-uncopied=0', '--retain-blocks', '2'], join(home, 'stores/a'));
   for (const key of ['a', 'b', 'c', 'd', 'e']) await until('a receipt', () => a.submit(key));
   await new Promise((ended) => a.child.once('exit', ended).kill('SIGTERM'));
   rmSync(join(home, 'stores/a'), { recursive: true });

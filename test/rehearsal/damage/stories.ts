@@ -33,9 +33,9 @@ function drawStory(seed: number) {
   const layout = random.pick(['one lane', 'one lane', 'one lane', 'named lane', 'fleet']);
   const nodes = random.pick([3, 3, 5]);
   const isTrimmed = random.chance(0.25);
-  // With `--retain-blocks`, no blocks wait for a standby. Such a story is long, so it is rare.
+  // With `--retain-uncopied 0`, no blocks wait for a standby. Such a story is long, so it is rare.
   const isStandbyAway = !isTrimmed && new Prng(seed, 'standby').chance(0.05);
-  const runFlags = ['--eager', ...(isTrimmed ? ['--retain-blocks', '10'] : [])];
+  const runFlags = ['--eager', ...(isTrimmed ? ['--retain-uncopied=0', '--retain-blocks', '10'] : [])];
   const deployment = {
     ...DEPLOYMENT,
     nodes,

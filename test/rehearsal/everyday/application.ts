@@ -13,6 +13,7 @@ export const APPLICATION_FLAGS = {
   run: [
     '--keep',
     `${KEPT_BLOCKS}`,
+    '--retain-uncopied=0',
     '--retain-blocks',
     '6',
     '--snapshot-every',

@@ -45,7 +45,7 @@ export class Backups {
       const saved = new Map<string, number>();
       let isEarly = false;
       let failedRounds = 0;
-      const round = async (): Promise<void> => {
+      const round = async (isLast = false): Promise<void> => {
         isEarly = false;
         cancel = life.after(everyMs, () => void round());
         failedRounds = this.failure === undefined ? 0 : failedRounds + 1;
@@ -54,12 +54,18 @@ export class Backups {
         if (failedRounds > 0) return saved.clear();
         const source = folderSource(this.disks.read(dir), (chain) => this.disks.snapshotsOf(dir, chain));
         if (source.chains.length === 0) return;
-        const { lanes, asOfMs } = await writer.save(target, source, watcher);
+        const { lanes, asOfMs } = await writer.save(target, source, watcher, life.wall(), { isLast });
         for (const { lane, height } of lanes) saved.set(lane, height);
         facts.backupLagMs = life.wall() - asOfMs;
       };
       let cancel = life.after(FIRST_ROUND_MS, () => void round());
       return {
+        finish: async () => {
+          cancel();
+          if (this.failure === undefined) return void (await round(true));
+          const lanes = this.disks.read(dir).lanes.map(async (lane) => [lane, await this.heightOf(lane)] as const);
+          return { savedTo: new Map(await Promise.all(lanes)), failure: this.failure };
+        },
         blocksOf: (identity) => ({
           ...reader.lane(identity),
           startedAtMs,

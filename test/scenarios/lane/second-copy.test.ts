@@ -43,14 +43,9 @@ test.each<[string, Partial<SitePlan>, string, string[]]>([
   ['a pair', {}, 'all', ['NO_STANDBY']],
   ['a pair at the cap', SMALL_CAP, 'some', ['NO_STANDBY', 'SINGLE_COPY']],
   ['a cap of 0', { capBytes: 0 }, 'ordinary', ['NO_STANDBY', 'SINGLE_COPY_BY_LIMIT']],
-  [
-    '--retain-blocks',
-    { settings: { uncopied: { ...PAIR, hasBlockLimit: true } } },
-    'ordinary',
-    ['NO_STANDBY', 'SINGLE_COPY_BY_LIMIT'],
-  ],
   ['a third sequencer', { sequencers: 3 }, 'ordinary', []],
-  ['one sequencer', { sequencers: 1 }, 'ordinary', []],
+  ['one sequencer', { sequencers: 1 }, 'all', []],
+  ['one sequencer beyond the cap', { sequencers: 1, ...SMALL_CAP }, 'ordinary', []],
   ['a failing backup', { sequencers: 1, backup: 'failing', ...SMALL_CAP }, 'some', ['SINGLE_COPY']],
   ['a backup that the standby cannot read', { backup: 'local', capBytes: 100_000 }, 'all', ['NO_STANDBY']],
 ])('%s, %j → the nodes retain %s blocks, with the findings %j', async (_, plan, retained, codes) => {
@@ -66,6 +61,13 @@ test.each([
   const site = await withoutStandby({ sequencers, backup: 'shared', capBytes: 100_000 });
   const unsaved = site.leader!.store.head().height - site.backups.get('shared')!.length;
   expect([site.retained, (await status(site)).codes]).toEqual([Array(3).fill(Math.max(RETAIN_BLOCKS, unsaved)), codes]);
+});
+
+test('a lone sequencer is destroyed → a new store has every receipt', async () => {
+  const site = await withoutStandby({ sequencers: 1 });
+  site.destroy(site.leader!);
+  await site.start();
+  expect([site.receipts.size, site.lostKeys()]).toEqual([155, []]);
 });
 
 test('the standby returns below the cap → no alarm, and the resting lane releases the blocks', async () => {

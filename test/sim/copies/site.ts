@@ -87,7 +87,7 @@ export class Site {
           mayStart: () => '',
         },
       );
-      one.settings = { uncopied: { capBytes, hasBlockLimit: false }, ...plan.settings };
+      one.settings = { uncopied: { capBytes }, ...plan.settings };
       if (plan.backup) one.ports = { backedBlocks: () => this.backedBlocks(one) };
       one.keepsLogs = true;
       return one;

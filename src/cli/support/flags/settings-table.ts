@@ -1,11 +1,6 @@
 // Every setting, declared once. This table yields the flags, the SEQ_* variables, the keys of the config file,
 // `seq config show`, the environment of printed services and docs/SETTINGS.md.
-import {
-  DEFAULT_LIMITS,
-  DEFAULT_UNCOPIED_BYTES,
-  DEFAULT_MAX_QUEUE_MS,
-  DEFAULT_TIMING,
-} from '../../../core/timings/config.js';
+import { DEFAULT_LIMITS, DEFAULT_MAX_QUEUE_MS, DEFAULT_TIMING } from '../../../core/timings/config.js';
 import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
 import { mapNumericSettings } from '../../../core/protocol/lane-settings.js';
 import type { Completion } from './completes.js';
@@ -167,7 +162,7 @@ export const RUN_GROUPS = {
     'retain-blocks': declare(
       COUNT,
       DEFAULT_LIMITS.retainBlocks,
-      'blocks to keep on the Redis nodes; a maximum if set',
+      'blocks to keep on the Redis nodes, besides those of --retain-uncopied',
       {
         ...EVERYWHERE,
         flagMin: 1,
@@ -175,10 +170,10 @@ export const RUN_GROUPS = {
     ),
     'retain-bytes': declare(SIZE, DEFAULT_LIMITS.retainBytes, 'maximum payload to keep on the Redis nodes', EVERYWHERE),
     'retain-uncopied': declare(
-      SIZE,
-      DEFAULT_UNCOPIED_BYTES,
+      optional(SIZE),
+      undefined,
       'extra Redis memory for blocks that no standby or backup has yet',
-      SERVICE,
+      { ...SERVICE, defaultHelp: '256MiB, or 32MiB on a node without maxmemory' },
     ),
     keep: declare(optional(BOUND), undefined, 'trim the local store by age (30d), size (10GiB) or blocks per lane', {
       ...SERVICE,

@@ -8,6 +8,9 @@ import type { ReportProgress } from '../../../core/text/progress.js';
  */
 export const SUPERVISED_VARIABLE = '_SEQ_SUPERVISED';
 
+/** Set if the store has saved blocks to the target before, so that an empty target is a fault and no new backup. */
+export const EXPECTS_FILES_VARIABLE = '_SEQ_BACKUP_EXPECTS_FILES';
+
 export interface ProgressMessage {
   what: string;
   unit: string;
@@ -32,6 +35,10 @@ export function readAbandonedChains(): ClusterIdentity[] {
   const chains: unknown = isSupervised() && JSON.parse(process.env[SUPERVISED_VARIABLE]!);
   // A sequencer whose program was replaced while it ran may set another value.
   return Array.isArray(chains) ? (chains as ClusterIdentity[]) : [];
+}
+
+export function expectsBackupFiles(): boolean {
+  return isSupervised() && process.env[EXPECTS_FILES_VARIABLE] !== undefined;
 }
 
 /** The kernel closes the channel however the sequencer ends. */

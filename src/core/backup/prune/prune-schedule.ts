@@ -1,5 +1,5 @@
-// When does a sequencer with `--backup-keep` prune? A prune costs a few requests for each lane, so it waits for more
-// rounds where there are more lanes. Finding what an age needs reads each lane's window of keys, so that is rarer.
+// When does a sequencer prune its backup? A prune costs a few requests for each lane, so it waits for more rounds
+// where there are more lanes. Finding what an age needs reads each lane's window of keys, so that is rarer.
 
 const LEAST_ROUNDS = 10;
 const ROUNDS_PER_LANE = 2;
@@ -7,25 +7,38 @@ const ROUNDS_PER_LANE = 2;
 const AGE_SHARE = 0.1;
 const DAY_MS = 86_400_000;
 
+export interface FinishedRound {
+  lanes: number;
+  hasWritten: boolean;
+  hasPurgedData?: boolean | undefined;
+}
+
 export class PruneSchedule {
   private rounds = 0;
   private written = 0;
+  private roundsSincePurge = Infinity;
   private expiredAtMs = -Infinity;
   /** Between the wall clock and the monotonic one, at the first round. */
   private offsetMs: number | undefined;
 
-  /** `keepMs` is Infinity where files are only merged. */
-  constructor(private readonly keepMs: number) {}
+  /** `keepMs` is Infinity where files are only merged, and undefined where only a purge causes a prune. */
+  constructor(private readonly keepMs: number | undefined) {}
 
   /** The flags of the prune that is due after this round, if one is. */
   after(
-    { lanes, hasWritten }: { lanes: number; hasWritten: boolean },
+    { lanes, hasWritten, hasPurgedData = false }: FinishedRound,
     { nowMs, wallMs, isBusy }: { nowMs: number; wallMs: number; isBusy: boolean },
   ): string[] | undefined {
     this.offsetMs ??= wallMs - nowMs;
     this.rounds++;
     if (hasWritten) this.written++;
-    if (isBusy || this.rounds < LEAST_ROUNDS) return undefined;
+    this.roundsSincePurge++;
+    if (isBusy) return undefined;
+    if (hasPurgedData && this.roundsSincePurge >= LEAST_ROUNDS) {
+      this.roundsSincePurge = 0;
+      return [];
+    }
+    if (this.keepMs === undefined || this.rounds < LEAST_ROUNDS) return undefined;
     const expires = this.keepMs < Infinity && nowMs - this.expiredAtMs >= Math.min(DAY_MS, AGE_SHARE * this.keepMs);
     // Of writers that take turns, the one that writes also merges.
     if (!expires && this.written < Math.max(LEAST_ROUNDS, ROUNDS_PER_LANE * lanes)) return undefined;

@@ -19,6 +19,7 @@ import type { Draft } from './draft.js';
 import { laneName, type Damage } from '../errors.js';
 import { chainFolder, type ChainNote } from '../layout/files.js';
 import { absencesOf, childUnserved, headOf, heldOf, missingOf, trimmedGaps } from '../catalog/holdings.js';
+import { mayHoldPurgedData } from '../catalog/purged-data.js';
 import { CatalogTracker } from './catalog-tracker.js';
 import { gapsIn, sizeOf, within, type Range } from '../ranges.js';
 import type { BackupSource } from '../source.js';
@@ -47,6 +48,8 @@ export interface SavedRound {
   missing: Damage[];
   /** What the backup lacks because the source's backfill is suspended. */
   notBackfilled: (Range & { lane: string })[];
+  /** The target may still hold data of a purged lane. */
+  hasPurgedData?: true;
 }
 
 export interface WriterOptions {
@@ -54,6 +57,8 @@ export interface WriterOptions {
   repeats?: boolean;
   /** It adds no new block while another writer keeps the backup fresh. */
   takesTurns?: boolean;
+  /** The target had a backup before this writer started. */
+  expectsFiles?: boolean;
 }
 
 /** These concern one chain. Any other error would meet the next chain, too. */
@@ -87,29 +92,33 @@ export class BackupWriter {
   /** The newest round of any writer at the end of this one's last round, and for how many rounds no other has come. */
   private newestRound: string | undefined;
   private roundsAlone = 0;
+  /** The `count` of the tombstones when the target was last found to hold no purged data. */
+  private cleanAtCount: number | undefined;
 
   constructor(
     private readonly clock: Pick<Clock, 'wall'>,
     private readonly options: WriterOptions = {},
   ) {
-    this.lookout = new CatalogTracker(clock);
+    this.lookout = new CatalogTracker(clock, options.expectsFiles);
   }
 
   /**
    * Progress is counted in blocks. Throws BACKUP_FOREIGN (76) or FORMAT_NEWER (78) before it writes a block, and
    * BACKUP_UNREACHABLE (74). A foreign or damaged chain stops no other one: its error is thrown only if none is saved.
+   * The round of a sequencer that stops (`isLast`) leaves no block to another writer.
    */
   async save(
     target: BackupTarget,
     source: BackupSource,
     watcher: Watcher & { ofSnapshot?: Watcher['progress'] },
     sourceAtMs: number = this.clock.wall(),
+    { isLast = false }: { isLast?: boolean } = {},
   ): Promise<SavedRound> {
     try {
       const { draft, isSurveyed, warnings } = await this.lookout.openDraft(target, source);
       warnings.push(...describeUndeleted(draft, source, sourceAtMs));
       const round = new Round(draft, source, watcher);
-      const onlyGaps = this.isFresh(draft, round.current());
+      const onlyGaps = !isLast && this.isFresh(draft, round.current());
       this.roundsAlone = draft.catalog.log?.newest === this.newestRound ? this.roundsAlone + 1 : 0;
       const isShared = onlyGaps || (this.options.takesTurns === true && this.roundsAlone < ROUNDS_UNTIL_ALONE);
       await round.compare(this.left);
@@ -125,11 +134,21 @@ export class BackupWriter {
       this.lookedAtMs = sourceAtMs;
       this.published = draft.published;
       this.newestRound = draft.catalog.log?.newest;
-      return { ...saved, warnings: [...warnings, ...saved.warnings] };
+      const hasPurgedData = await this.findPurgedData(draft, isSurveyed);
+      return { ...saved, warnings: [...warnings, ...saved.warnings], ...(hasPurgedData && { hasPurgedData }) };
     } catch (error) {
       this.lookout.discardCatalog();
       throw error;
     }
+  }
+
+  private async findPurgedData({ catalog }: Draft, isSurveyed: boolean): Promise<boolean> {
+    const { count } = catalog.tombstones;
+    // A writer that had not seen a mark may have added files since.
+    if (count === this.cleanAtCount && !(isSurveyed && catalog.purged.length > 0)) return false;
+    const isFound = await mayHoldPurgedData(catalog);
+    this.cleanAtCount = isFound ? undefined : count;
+    return isFound;
   }
 
   /**

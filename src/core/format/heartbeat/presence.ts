@@ -139,6 +139,8 @@ const HOST = {
   backupBehind: text,
   /** Present from when the backup's files have all disappeared until a round finds files again. */
   backupVanished: yesOrNo,
+  /** Why it cannot delete a purged lane from its backup. */
+  backupPurgeFailure: text,
   /** The leaders to which it cannot forward. */
   unreached: ids,
   /** The leaders to which it could forward earlier, and no longer can. */
@@ -240,8 +242,10 @@ const LEADER = {
   /** How many blocks it keeps on the nodes when that is fewer than configured, and why. */
   retention: number,
   retentionWhy: text,
-  /** Its `--retain-uncopied`. */
+  /** Its `--retain-uncopied`, or less if half of maxmemory leaves less room. */
   uncopiedCapBytes: number,
+  /** The stopped sequencers for which it holds blocks, although the nodes no longer list them. */
+  unlistedStandbys: ids,
   /** What the nodes retain beyond the ordinary range, and how long until that reaches a limit (I20). */
   uncopiedBlocks: positive,
   uncopiedBytes: positive,

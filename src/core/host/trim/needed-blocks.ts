@@ -15,6 +15,7 @@ export const KEEP_REASONS = {
     'to an older one; see --snapshot-every)',
   rollback: 'a rollback of the child process may need them for an hour after its new version has started',
   backup: 'they have not been backed up yet',
+  'dropped-backup': 'an earlier start had a --backup, which may lack them (restore it, or use --intended backup)',
   nodes: 'the nodes still retain them or are unreachable (--retain-blocks, --retain-bytes)',
 } as const;
 
@@ -24,7 +25,10 @@ export interface LowestNeededBlock {
   by: keyof typeof KEEP_REASONS;
 }
 
-type Lane = Pick<SequencerOptions, 'store' | 'producer' | 'backup' | 'limits' | 'nodes' | 'clock' | 'timing'>;
+type Lane = Pick<
+  SequencerOptions,
+  'store' | 'producer' | 'backup' | 'isBackupDropped' | 'limits' | 'nodes' | 'clock' | 'timing'
+>;
 
 export class NeededBlocks {
   /** The lowest floor that the nodes have shown last. Floors rise, so an old answer is a safe one. */
@@ -40,8 +44,9 @@ export class NeededBlocks {
    * evicted the keys of the last five minutes.
    */
   lowest({ withoutUncopied = false, withoutKeyFloor = false } = {}): LowestNeededBlock {
-    const { store, producer, backup } = this.lane;
+    const { store, producer, backup, isBackupDropped } = this.lane;
     const needs: LowestNeededBlock[] = [
+      { by: 'dropped-backup', from: isBackupDropped ? 0 : Infinity },
       { by: 'keys', from: (withoutKeyFloor ? store.keysFromWithoutFloor?.() : undefined) ?? store.keysFrom() },
       { by: 'child', from: neededBy(producer) },
       { by: 'backup', from: backup ? backup.savedTo() + 1 : Infinity },

@@ -10,7 +10,7 @@ import type { FaultId } from './text/fault-id.js';
 import { canLead } from './sequencers/why-unable.js';
 
 export interface UnfinishedWork {
-  kind: 'cordon' | 'freeze' | 'hold' | 'drain' | 'move' | 'replace' | 'resize' | 'upgrade';
+  kind: 'cordon' | 'freeze' | 'hold' | 'drain' | 'move' | 'replace' | 'resize' | 'upgrade' | 'purge';
   /** The same in every report for as long as the work lasts. */
   key: string;
   /** The sequencer, node, target group or lane that it is about. */
@@ -44,6 +44,7 @@ export const WORK_CODES = {
   replace: 'CHANGE_UNFINISHED',
   resize: 'CHANGE_UNFINISHED',
   upgrade: 'CHANGE_UNFINISHED',
+  purge: 'CHANGE_UNFINISHED',
 } as const satisfies Record<UnfinishedWork['kind'], string>;
 
 /** Programs get these notices as released. People get the list of unfinished work in their place. */
@@ -57,7 +58,29 @@ export const UNATTRIBUTED = { by: null, reason: '', sinceMs: null } as const;
 export const MAX_LANES_IN_STEP = 12;
 
 export function workInLane(lane: string, view: ClusterView): UnfinishedWork[] {
-  return [...cordonWork(lane, view), ...freezeWork(lane, view), ...holdWork(lane, view), ...replaceWork(lane, view)];
+  return [
+    ...cordonWork(lane, view),
+    ...freezeWork(lane, view),
+    ...holdWork(lane, view),
+    ...replaceWork(lane, view),
+    ...purgeWork(view),
+  ];
+}
+
+/** The writer of a backup retries by itself. The step is for an operator whose credentials may delete. */
+function purgeWork({ sequencers }: ClusterView): UnfinishedWork[] {
+  return sequencers.flatMap(({ id, alive, backupPurgeFailure }): UnfinishedWork | [] => {
+    if (!alive || backupPurgeFailure === undefined) return [];
+    return {
+      kind: 'purge',
+      key: `purge ${id}`,
+      subject: { kind: 'backup', id },
+      lanes: [],
+      text: `a purge is unfinished, because ${id} cannot delete the lane from its backup: ${backupPurgeFailure}`,
+      ...UNATTRIBUTED,
+      continueWith: seq('backup prune', blank('TARGET')),
+    };
+  });
 }
 
 /** The command writes its audit record last, so the author is unknown. */

@@ -4,8 +4,8 @@ import { isForgotten } from '../../format/heartbeat/final-record.js';
 import { factOf, isOrder, runsManyLanes } from '../../format/heartbeat/presence.js';
 import type { Height, NodeView, Presence } from '../../protocol/types.js';
 
-/** As long as the nodes list a sequencer after its last heartbeat. */
-const REMEMBERED_MS = 86_400_000;
+/** The nodes list a sequencer for this long after its last heartbeat. */
+const LISTED_MS = 86_400_000;
 
 export interface OtherStore {
   id: string;
@@ -24,9 +24,17 @@ export interface OtherStore {
 
 export class OtherStores {
   /** `listedBy`: the incarnations of the nodes that have listed it. */
-  private readonly known = new Map<string, { store: OtherStore; listedBy: string[] }>();
+  private readonly known = new Map<string, { store: OtherStore; listedBy: string[]; isUnlisted?: true }>();
 
-  constructor(private readonly ownId: string) {}
+  constructor(
+    private readonly ownId: string,
+    private readonly formerIds: readonly string[] = [],
+  ) {}
+
+  /** The stopped sequencers that the nodes no longer list. */
+  get unlistedIds(): string[] {
+    return [...this.known.values()].flatMap(({ store, isUnlisted }) => (isUnlisted ? store.id : []));
+  }
 
   get all(): OtherStore[] {
     return [...this.known.values()].map(({ store }) => store);
@@ -54,6 +62,7 @@ export class OtherStores {
     const incarnationOf = ({ node, incarnation }: NodeView): string => `${node}/${incarnation}`;
     const idsOf = ({ sequencers, absent = [] }: NodeView): string[] => [...sequencers, ...absent].map(({ id }) => id);
     const nowMs = Math.max(...views.map(({ timeMs }) => timeMs));
+    const hasStandby = views.some(({ sequencers }) => sequencers.some((one) => one.id !== this.ownId && !isOrder(one)));
     for (const id of new Set([...views.flatMap(idsOf), ...this.known.keys()])) {
       if (id === this.ownId || isOrder({ id })) continue;
       const before = this.known.get(id);
@@ -64,8 +73,12 @@ export class OtherStores {
       else if (before !== undefined) {
         // A node that was restarted has lost its list, which does not mean that the sequencer has left.
         const wasRemoved = views.some((view) => before.listedBy.includes(incarnationOf(view)));
-        if (wasRemoved || nowMs - before.store.seenAtMs > REMEMBERED_MS) this.known.delete(id);
-        else before.store.state = 'stopped';
+        const hasExpired = nowMs - before.store.seenAtMs > LISTED_MS;
+        // Only a process of a fleet withdraws from a lane. Any other standby is expected until one takes its place.
+        const hasLeft = wasRemoved && !hasExpired && before.store.isFleet;
+        const isReplaced = (wasRemoved || hasExpired) && (hasStandby || this.formerIds.includes(id));
+        if (hasLeft || isReplaced) this.known.delete(id);
+        else this.known.set(id, { ...before, store: { ...before.store, state: 'stopped' }, isUnlisted: true });
       }
     }
   }

@@ -9,6 +9,7 @@ import type { SequencerFacts } from '../../format/heartbeat/presence.js';
 import { admittedViews, probe, type ProbeResult } from '../../nodes/probe.js';
 import type { NodeIndex } from '../../protocol/node-progress.js';
 import type { Height } from '../../protocol/types.js';
+import { DEFAULT_UNCOPIED_BYTES } from '../../timings/config.js';
 import type { Leadership } from '../lead/leadership.js';
 import type { Membership } from '../lead/membership.js';
 import type { MemoryFact, Retention } from '../lead/retention.js';
@@ -64,7 +65,7 @@ export class SecondCopy implements ExtraRetention {
     private readonly uncopied: UncopiedOptions,
     private readonly parts: SecondCopyParts,
   ) {
-    this.others = new OtherStores(options.id);
+    this.others = new OtherStores(options.id, uncopied.formerIds);
     const [cluster, ...lines] = (options.store.savedLog?.('standbys') ?? '').split('\n');
     this.savedStopped = cluster === options.identity.cluster ? lines.join('\n') : '';
     this.others.restore(this.savedStopped);
@@ -121,9 +122,11 @@ export class SecondCopy implements ExtraRetention {
     if (this.tenure === undefined) return {};
     const { tails, forecast, singleCopy } = this.tenure;
     const tail = tails.longest;
+    const unlisted = this.unlistedStandbys();
     return {
       spareBlocks: forecast?.spareBlocks,
-      uncopiedCapBytes: this.uncopied.budgets.capBytes,
+      uncopiedCapBytes: Math.round(tail.capBytes),
+      unlistedStandbys: unlisted.length > 0 ? unlisted : undefined,
       noRoomBy: this.noRoomBy(),
       uncopiedBlocks: tail.blocks || undefined,
       uncopiedBytes: tail.bytes || undefined,
@@ -141,11 +144,28 @@ export class SecondCopy implements ExtraRetention {
     const overShare = tails.blocks > 0 ? memory.filter(isOverShare).length : 0;
     const withoutRoom = memory.filter((node) => roomBytes(node) < this.minRoomBytes).length;
     const isHolding = forecast?.lastsMs !== undefined;
-    return [singleCopy?.from, singleCopy?.to, isHolding, overShare, withoutRoom, this.noRoomBy()].join();
+    return [
+      singleCopy?.from,
+      singleCopy?.to,
+      isHolding,
+      overShare,
+      withoutRoom,
+      this.noRoomBy(),
+      this.unlistedStandbys(),
+    ].join();
   }
 
   private get minRoomBytes(): number {
-    return this.uncopied.budgets.capBytes * MIN_ROOM_SHARE;
+    return (this.uncopied.budgets.capBytes ?? DEFAULT_UNCOPIED_BYTES.withoutMaxmemory) * MIN_ROOM_SHARE;
+  }
+
+  /** The lane has neither a standby nor a backup. */
+  private get isAlone(): boolean {
+    return this.coverage.copiedTo === Infinity;
+  }
+
+  private unlistedStandbys(): string[] {
+    return this.others.unlistedIds.filter((id) => !this.uncopied.isRetired(id));
   }
 
   /** Why no node could hold blocks for a standby that stopped now, although the holding is turned on. */
@@ -164,7 +184,8 @@ export class SecondCopy implements ExtraRetention {
       ranges: () => this.ranges(),
       isShortOfMemory: () => this.parts.retention.shortage !== null,
       retainBytes: limits.retainBytes,
-      releasableTo: () => this.coverage.releasableTo,
+      // A new store could continue a lone sequencer's chain only from a node that still has block 1.
+      releasableTo: (floor) => (this.isAlone && floor === 0 ? 0 : this.coverage.releasableTo),
       disabledBy: () => this.disabledBy(),
     });
     const inheritedFloor = tails.longest.floor;
@@ -176,7 +197,6 @@ export class SecondCopy implements ExtraRetention {
   }
 
   private disabledBy(): UncopiedLimit | undefined {
-    if (this.uncopied.hasBlockLimit) return 'retain-blocks';
     return this.uncopied.budgets.capBytes === 0 ? 'off' : undefined;
   }
 
@@ -197,7 +217,8 @@ export class SecondCopy implements ExtraRetention {
     const { schedule, timing } = this.options;
     const { singleCopy, appendedShare, safeTo = 0 } = tenure;
     const tail = tenure.tails.longest;
-    const mayLackCopy = tail.blocks > 0 || singleCopy || tail.floor > Math.max(safeTo, this.coverage.copiedTo);
+    const awaitsCopy = tail.blocks > 0 && !this.isAlone;
+    const mayLackCopy = awaitsCopy || singleCopy || tail.floor > Math.max(safeTo, this.coverage.copiedTo);
     if (!this.isInFleet || mayLackCopy || appendedShare >= PROBE_SHARE)
       tenure.cancelCheck = schedule.tick(() => this.check(tenure), timing.pollMs);
   }

@@ -1,6 +1,7 @@
 // Divides `--retain-uncopied` among the lanes that one process leads. A lane may use what the others leave. In a fleet,
 // a small reserve is open only to lanes below their equal share. Their growth makes the largest lanes release blocks,
 // so one busy lane cannot take the protection of all quiet ones.
+import { DEFAULT_UNCOPIED_BYTES } from '../../timings/config.js';
 
 const FLEET_RESERVE_SHARE = 1 / 16;
 
@@ -14,8 +15,9 @@ export interface BudgetShare {
 export class UncopiedBudgets {
   private readonly byUrl = new Map<string, UncopiedBudget>();
 
+  /** `capBytes` is undefined at the default. */
   constructor(
-    readonly capBytes: number,
+    readonly capBytes: number | undefined,
     private readonly isFleet: boolean,
   ) {}
 
@@ -30,11 +32,17 @@ export class UncopiedBudget {
   readonly total: BudgetShare = { bytes: 0, bytesPerMs: 0 };
   /** The number of shares that are not empty. */
   private lanes = 0;
+  /** Assumed until the server has answered, so that a new leader trims nothing that its predecessor held. */
+  hasMaxmemory = true;
 
   constructor(
-    readonly capBytes: number,
+    private readonly givenCapBytes: number | undefined,
     private readonly isFleet: boolean,
   ) {}
+
+  get capBytes(): number {
+    return this.givenCapBytes ?? DEFAULT_UNCOPIED_BYTES[this.hasMaxmemory ? 'withMaxmemory' : 'withoutMaxmemory'];
+  }
 
   /** How large `share` may be, if all lanes together may have `capBytes`. */
   allowance(share: BudgetShare, capBytes: number): number {

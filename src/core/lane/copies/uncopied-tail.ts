@@ -34,8 +34,8 @@ export interface UncopiedTailOptions {
   retainBytes: number;
   /** The floor of the node when this sequencer began to lead. */
   floor: Height;
-  /** The blocks up to this height need not wait on the nodes. */
-  releasableTo(): Height;
+  /** The blocks up to this height need not wait on a node that is trimmed up to `floor`. */
+  releasableTo(floor: Height): Height;
   /** Why no block may be retained beyond the ordinary range. */
   disabledBy(): UncopiedLimit | undefined;
   /** Some node is so full that the leader has reduced the ordinary retention. */
@@ -96,7 +96,9 @@ export class UncopiedTail {
   }
 
   learnMemory(node: MemoryUse): void {
-    const { bytes } = this.options.budget.total;
+    const { budget } = this.options;
+    const { bytes } = budget.total;
+    budget.hasMaxmemory = node.maxMemory > 0;
     this.memoryCapBytes = Math.max(0, bytes + headroomBytes(node));
     this.roomBytes = bytes + roomBytes(node);
   }
@@ -138,7 +140,7 @@ export class UncopiedTail {
     if (this.memoryCapBytes === 0 && this.options.isShortOfMemory?.())
       return { floor: ordinaryFloor, limit: 'maxmemory' };
     const highest = Math.min(ordinaryFloor, this.floor + MAX_RELEASED_BLOCKS);
-    let floor = Math.max(this.floor, Math.min(highest, releasableTo()));
+    let floor = Math.max(this.floor, Math.min(highest, releasableTo(this.floor)));
     if (floor === highest) return { floor, limit };
     sizes.measureAbove(this.floor);
     const allowance = this.allowance();

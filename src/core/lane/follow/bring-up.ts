@@ -21,6 +21,7 @@ export interface BringUpOptions {
   clock: Clock;
   schedule?: Pick<Schedule, 'fleetUrls' | 'isInTransit'>;
   backfillBudget?: BackfillBudget | undefined;
+  isBackupDropped?: boolean | undefined;
   store: ChainStore;
   producer: Producer;
   backup?: BackedBlocks | undefined;
@@ -188,10 +189,11 @@ export class BringUp {
 
   /** Old blocks are given up only with `--keep`, when nobody can continue them, and the backup has got them. */
   private mayBeginAnew(): boolean {
-    const { store, keep, backup } = this.options;
+    const { store, keep, backup, isBackupDropped } = this.options;
     const { height } = store.head();
+    const savedTo = backup?.savedTo() ?? (isBackupDropped ? 0 : height);
     this.isNew ||= height === 0;
-    return this.isNew || (this.isOvertaken && keep !== undefined && (backup?.savedTo() ?? height) >= height);
+    return this.isNew || (this.isOvertaken && keep !== undefined && savedTo >= height);
   }
 
   /** It names no height that moves, because the text is announced whenever it changes. */
@@ -202,6 +204,8 @@ export class BringUp {
         ? 'its child process needs older blocks, so it is waiting for a snapshot (seq ' +
             'snapshot) or a --backup that holds them'
         : '';
+    if (keep && this.options.isBackupDropped)
+      return 'restart it with its earlier --backup, or with --intended backup (which drops its old blocks)';
     return keep
       ? 'it will drop its old blocks and resynchronize as soon as its --backup holds them'
       : 'restart it with a --backup that has the missing blocks, with --keep (which drops ' +

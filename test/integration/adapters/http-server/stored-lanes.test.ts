@@ -33,7 +33,7 @@ test('a lane changes hands, is removed and is purged → its blocks are reachabl
     await seq('lane', 'rm', 'm-1', ...flags, '--confirm', digest);
   };
   const start = async (id: string, lanes: string) => {
-    const flags = ['--lanes', lanes, '--eager', '--retain-blocks', '4', '--http', '127.0.0.1:0'];
+    const flags = ['--lanes', lanes, '--eager', '--retain-uncopied=0', '--retain-blocks', '4', '--http', '127.0.0.1:0'];
     const sequencer = startSequencer(home, ['--id', id, '--store', id, ...flags, '--drain-timeout', '100ms'], { env });
     onTestFinished(() => void sequencer.child.kill('SIGKILL'));
     return { child: sequencer.child, lane: `${await sequencer.url()}/v1/lanes/m-1` };

@@ -17,7 +17,7 @@ beforeAll(async () => {
     sequencers: 2,
     ttlMs: 500,
     blockTimeMs: 50,
-    runArgs: ['--retain-blocks', String(RETAINED)],
+    runArgs: ['--retain-uncopied=0', '--retain-blocks', String(RETAINED)],
   });
 });
 afterAll(async () => lab?.close());

@@ -201,3 +201,26 @@ test('tombstones: 12,000 → a round with one more reads none of them, and write
     2, 12_001,
   ]);
 });
+
+test.each(['the running writer', 'a new writer'])(
+  'purge: %s finds the data until a prune has deleted it',
+  async (who) => {
+    const { lanes, target, writer } = await saved();
+    const hasPurgedData = async (tombstones: Tombstone[]): Promise<boolean> => {
+      const source = storeWith(lanes.grow(1, ['live']), tombstones);
+      return (
+        (await (who === 'a new writer' ? newWriter() : writer).save(target, source, watcher)).hasPurgedData ?? false
+      );
+    };
+    const before = [await hasPurgedData([]), await hasPurgedData([MARK]), await hasPurgedData([MARK])];
+    await prune(target);
+    expect([...before, await hasPurgedData([MARK]), await hasPurgedData([MARK])]).toEqual([
+      false,
+      true,
+      true,
+      false,
+      false,
+    ]);
+    await expectPurged(target, lanes);
+  },
+);

@@ -455,6 +455,7 @@ test('run --backup: an early round, and then an emptied target → the loss outl
   await chain.begin(blocks.at(-1)!, 0);
   await stores.close();
   await rm(at('backup'), { recursive: true, maxRetries: 5 });
+  await runSeq(newHome(), ['backup', 'create', at('backup'), '--store', at('a')]);
   const second = start();
   await expect.poll(() => marked()?.lost).toEqual([{ from: 1, to: 20 }]);
   second.stop();

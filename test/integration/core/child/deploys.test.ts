@@ -141,7 +141,7 @@ test.each([
 });
 
 test('deploy: the peers trim past a replica that restarts with a new version → it begins from their snapshot', async () => {
-  const flags = ['--apply', '--retain-blocks', '4', '--keep', '4'];
+  const flags = ['--apply', '--retain-uncopied=0', '--retain-blocks', '4', '--keep', '4'];
   const replicas = await Replicas.make(flags, ['--dedup-items', '4'], CHILD);
   const a = await replicas.start('a');
   await replicas.submit(a, '1');
@@ -164,7 +164,7 @@ test('deploy: the peers trim past a replica that restarts with a new version →
 });
 
 test('deploy: back over two versions whose snapshots it declines → --keep spares its own last one meanwhile', async () => {
-  const flags = ['--apply', '--retain-blocks', '2', '--keep', '2'];
+  const flags = ['--apply', '--retain-uncopied=0', '--retain-blocks', '2', '--keep', '2'];
   const replicas = await Replicas.make(flags, ['--dedup-items', '1'], CHILD);
   const first = await replicas.start('a');
   await replicas.submit(first, '1');
@@ -188,7 +188,7 @@ test('deploy: back over two versions whose snapshots it declines → --keep spar
 
 test("deploy: back to an old version on an empty store → it takes the peer's snapshot of its own version", async () => {
   const replicas = await Replicas.make(
-    ['--apply', '--retain-blocks', '2', '--keep', '2'],
+    ['--apply', '--retain-uncopied=0', '--retain-blocks', '2', '--keep', '2'],
     ['--dedup-items', '1'],
     CHILD,
   );

@@ -70,7 +70,17 @@ test('a group is lost → status names it, and its lanes move with their keys', 
 
 test('--keep → a move copies the history, and an old copy gets a newer snapshot', { timeout: LONG_MS }, async () => {
   const nodes = await cluster(['a'], ['--dedup-items', '1']);
-  const flags = ['--keep', '30d', '--retain-blocks', '4', '--apply', '--', process.execPath, TALLY];
+  const flags = [
+    '--keep',
+    '30d',
+    '--retain-uncopied=0',
+    '--retain-blocks',
+    '4',
+    '--apply',
+    '--',
+    process.execPath,
+    TALLY,
+  ];
   const submitAndSnapshot = async ({ id, address, submit }: Process): Promise<void> => {
     for (let item = 0; item < 12; item++) await submit('a', `${id}-${item}`);
     await eventually(async () =>
@@ -94,7 +104,7 @@ test('--keep → a move copies the history, and an old copy gets a newer snapsho
 
 test('a group without the child → the lane stays, and an old copy has its snapshot', { timeout: LONG_MS }, async () => {
   const nodes = await cluster(['a'], ['--dedup-items', '1']);
-  const flags = ['--keep', '8', '--retain-blocks', '8', '--snapshot-every', '4'];
+  const flags = ['--keep', '8', '--retain-uncopied=0', '--retain-blocks', '8', '--snapshot-every', '4'];
   const startIn = (group: string, ...child: string[]): Promise<Process> =>
     run(nodes, ALL, undefined, ['--group', group, ...flags, ...(child.length > 0 ? ['--apply', '--', ...child] : [])]);
   const expectAnswer = ({ address }: Process): Promise<unknown> =>

@@ -20,7 +20,7 @@ import { newHome, root, runSeq } from '../../../support/spawn-seq.js';
 
 endAllAfterEach();
 
-const RETAIN = ['--retain-blocks', '4', '--rest'];
+const RETAIN = ['--retain-uncopied=0', '--retain-blocks', '4', '--rest'];
 const KEEP = [...RETAIN, '--keep', '10'];
 const ask = async (...args: string[]) => JSON.parse((await runSeq(newHome(), [...args, '-o', 'json'])).stdout);
 
@@ -182,8 +182,8 @@ test('keep: only one store has the old blocks → its drain warns, and that of t
   const flags = [...flagsOf(nodes), '--node-timeout', '2s'];
   await ask('lane', 'add', 'x', ...flags);
   const [a] = await Promise.all([
-    start('a', nodes, ['--lanes', '*', '--retain-blocks', '12']),
-    start('b', nodes, ['--lanes', '*', '--retain-blocks', '12', '--keep', '2']),
+    start('a', nodes, ['--lanes', '*', '--retain-uncopied=0', '--retain-blocks', '12']),
+    start('b', nodes, ['--lanes', '*', '--retain-uncopied=0', '--retain-blocks', '12', '--keep', '2']),
   ]);
   const post = () => fetch(`${a.url}/v1/lanes/x/submit`, { method: 'POST', body: 'x' });
   for (let at = 0; at < 20; at++)
@@ -198,7 +198,7 @@ test('keep: only one store has the old blocks → its drain warns, and that of t
 test('keep: a fleet → one size for all lanes; what cannot go is named in the log, status and metrics', async () => {
   const nodes = await cluster();
   expect(await ask('lane', 'add', 'old', 'new', ...flagsOf(nodes), '--node-timeout', '2s')).toMatchObject({ ok: true });
-  const a = await start('a', nodes, ['--lanes', '*', '--retain-blocks', '20', '--keep', '2MiB']);
+  const a = await start('a', nodes, ['--lanes', '*', '--retain-uncopied=0', '--retain-blocks', '20', '--keep', '2MiB']);
   const write = async (lane: string, count: number, bytes: number): Promise<void> => {
     const post = () => fetch(`${a.url}/v1/lanes/${lane}/submit`, { method: 'POST', body: Buffer.alloc(bytes, 'x') });
     for (let at = 0; at < count; at++)

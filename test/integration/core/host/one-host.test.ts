@@ -23,7 +23,7 @@ const seq = (...args: string[]) => runSeq(home, [...args, ...nodeFlags()]);
 
 /** Resolves when the process leads the lane. */
 async function lead(flag: string, lane: string, ...more: string[]) {
-  const timing = ['--ttl', '2s', '--block-time', '200ms', '--eager', '--retain-blocks', '2'];
+  const timing = ['--ttl', '2s', '--block-time', '200ms', '--eager', '--retain-uncopied=0', '--retain-blocks', '2'];
   const args = ['--id', 'seq-x', '--http', '127.0.0.1:0', flag, lane, ...timing, ...more, ...nodeFlags()];
   const one = startSequencer(home, args);
   running.push(one);

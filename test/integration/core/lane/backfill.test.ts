@@ -81,7 +81,7 @@ test('in a fleet, SIGTERM hands a lane to a half-filled store, and a drain suppl
   const cluster = await AgedCluster.create({ blocks: 1 });
   onTestFinished(() => cluster.stop());
   const gate = await startGate(10);
-  const flags = ['--lanes', 't', '--eager', '--retain-blocks', '10', '--drain-timeout', '5m'];
+  const flags = ['--lanes', 't', '--eager', '--retain-uncopied=0', '--retain-blocks', '10', '--drain-timeout', '5m'];
   const startSource = async () => {
     const source = await cluster.startSequencer('a', [...flags, '--advertise', gate.url]);
     gate.upstream = source.url;

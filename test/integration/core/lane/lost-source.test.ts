@@ -15,7 +15,7 @@ test.each([
   const cluster = await AgedCluster.create({ blocks: 1 });
   onTestFinished(() => cluster.stop());
   const gate = await startGate(HELD_AT);
-  const flags = [...lane, '--eager', '--retain-blocks', '10'];
+  const flags = [...lane, '--eager', '--retain-uncopied=0', '--retain-blocks', '10'];
   const startSource = async () => {
     const source = await cluster.startSequencer('a', [...flags, '--advertise', gate.url]);
     gate.upstream = source.url;

@@ -19,7 +19,7 @@ beforeAll(async () => {
     blockTimeMs: 400,
     eager: true,
     proxies: true,
-    runArgs: ['--retain-blocks', '1000', '--node-timeout', '500ms'],
+    runArgs: ['--retain-uncopied=0', '--retain-blocks', '1000', '--node-timeout', '500ms'],
   });
 });
 afterAll(async () => lab?.close());

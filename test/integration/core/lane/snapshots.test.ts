@@ -50,7 +50,7 @@ test('snapshots: an empty store begins from a peer, and then from the backup alo
   const token = join(home, 'token');
   writeFileSync(token, 'a-secret-token\n');
   const replicas = await Replicas.make(
-    ['--apply', '--retain-blocks', '4', '--http-token-file', token],
+    ['--apply', '--retain-uncopied=0', '--retain-blocks', '4', '--http-token-file', token],
     ['--dedup-items', '12'],
   );
   replicas.token = 'a-secret-token';

@@ -15,7 +15,11 @@ const MENDED = ['--version', '3'];
 
 /** The nodes keep two blocks, so an empty store begins behind the snapshot that it fetches. */
 const cluster = (...flags: string[]) =>
-  Replicas.make(['--apply', '--retain-blocks', '2', ...flags], ['--dedup-items', '1'], 'deployed-child.mjs');
+  Replicas.make(
+    ['--apply', '--retain-uncopied=0', '--retain-blocks', '2', ...flags],
+    ['--dedup-items', '1'],
+    'deployed-child.mjs',
+  );
 
 const total = async (replicas: Replicas, of: LiveSequencer, lane = '') =>
   ((await replicas.state(of, lane)) as { total?: number }).total;

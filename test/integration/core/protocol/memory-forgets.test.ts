@@ -139,7 +139,7 @@ describe('memory: one node of three forgets', () => {
   let saved: string;
 
   beforeAll(async () => {
-    lab = await startLab({ ...QUICK, persist: 'always', runArgs: ['--retain-blocks', '40'] });
+    lab = await startLab({ ...QUICK, persist: 'always', runArgs: ['--retain-uncopied=0', '--retain-blocks', '40'] });
     cluster = await clusterOf(lab);
     const leader = await lab.waitForLeader();
     await lab.waitForHeight(leader, 8);

@@ -23,7 +23,10 @@ const FINDINGS = {
         "The nodes have trimmed blocks that no standby or backup is known to have. If the leader's store is lost " +
         'now, their acknowledged items are lost too.',
       causes: ['the standby was stopped, or the backup failed, for longer than --retain-uncopied lasts'],
-      todo: [COPY_THEM, 'to cover a longer outage, raise --retain-uncopied of every sequencer'],
+      todo: [
+        COPY_THEM,
+        'to cover a longer outage, raise maxmemory of the nodes and --retain-uncopied of every sequencer',
+      ],
     },
   },
   SINGLE_COPY_BY_LIMIT: {
@@ -31,8 +34,8 @@ const FINDINGS = {
     explanation: {
       meaning: 'A limit that you have set made the nodes trim blocks that no standby or backup is known to have.',
       causes: [
-        '--retain-blocks or --retain-bytes is set, or --retain-uncopied is 0',
-        'every node has reached half of its maxmemory',
+        '--retain-bytes is set, or --retain-uncopied is 0',
+        'half of maxmemory leaves less than 32 MiB of room on every node',
         "the leader's store has reached the size of its --keep",
       ],
       todo: [COPY_THEM, 'to prevent it, raise or remove the limit in the message'],
@@ -141,6 +144,10 @@ function makeCopy(leader: SequencerRow, { sequencers, absent }: Facts): Intent[]
   const stopped = [...others, ...absent].map(({ id }) => id);
   return [
     ...(stopped.length > 0 ? [restart(stopped)] : []),
+    ...(leader.unlistedStandbys ?? []).flatMap((id) => [
+      advice(`start ${id}, which has been stopped for so long that the nodes no longer list it`),
+      advice(`only if the store of ${id} is lost for good`, seq('store forget', id, { 'dry-run': true })),
+    ]),
     ...(leader.backup ? [advice(`check the --backup target of ${leader.id}; the sequencer retries by itself`)] : []),
   ];
 }

@@ -18,8 +18,14 @@ const FINDINGS = {
   CHANGE_UNFINISHED: {
     kind: 'notice',
     explanation: {
-      meaning: 'A move between groups, a node replacement, a resize or an upgrade has not reached all of its lanes.',
-      causes: ['the change is still running', 'the command was interrupted, or was limited with `--lanes`'],
+      meaning:
+        'A move between groups, a node replacement, a resize or an upgrade has not reached all of its lanes, ' +
+        'or a purge has not reached the backup.',
+      causes: [
+        'the change is still running',
+        'the command was interrupted, or was limited with `--lanes`',
+        'the writer of the backup may not delete files',
+      ],
       todo: ['run `seq status`, which shows the commands that continue and undo the change'],
     },
   },

@@ -171,7 +171,9 @@ function droppedBackup(facts: Facts): Observation[] {
   const isIntended = ({ name, atMs }: { name: string; atMs: number }): boolean =>
     name === 'backup' && atMs >= latest!.atMs;
   if (latest === undefined || known.some(({ summary }) => summary?.intended.some(isIntended))) return [];
-  const isTrimming = present.every(({ summary }) => summary?.settings['keep'] !== undefined);
+  const isTrimming = present.every(
+    ({ summary }) => summary?.settings['keep'] !== undefined && !lossOf(summary, 'backup'),
+  );
   const others = present.flatMap(({ summary }) =>
     summary !== latest.summary && lossOf(summary!, 'backup') ? nameOf(summary!) : [],
   );

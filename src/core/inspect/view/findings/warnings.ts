@@ -355,7 +355,10 @@ function overBound({ id, overBound: why, overBoundBy: by }: SequencerRow): Obser
   const wait = advice(
     `check that the disk of ${id} has space for that hour; the blocks are then deleted automatically`,
   );
-  const next = [...(by === 'keys' ? [raise] : by === 'rollback' ? [wait] : []), seq('explain', 'STORE_OVER_BOUND')];
+  const restore = restartRunning(id, `restart ${id} with its earlier --backup, or once with --intended backup`);
+  const remedies: Partial<Record<string, NextStep>> = { keys: raise, rollback: wait, 'dropped-backup': restore };
+  const remedy = remedies[by ?? ''];
+  const next = [...(remedy ? [remedy] : []), seq('explain', 'STORE_OVER_BOUND')];
   const isResult = by === 'backup' || by === 'child';
   return {
     ...observed('STORE_OVER_BOUND', `the store of ${id} holds ${why}`, [], next),

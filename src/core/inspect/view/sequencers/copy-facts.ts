@@ -1,5 +1,5 @@
 // What one sequencer's heartbeat says about the copies of its lane. Pure.
-import { DEFAULT_LIMITS } from '../../../timings/config.js';
+import { DEFAULT_LIMITS, DEFAULT_UNCOPIED_BYTES } from '../../../timings/config.js';
 import type { HeightRange, UncopiedLimit } from '../../../format/heartbeat/copy-reports.js';
 import { factOf } from '../../../format/heartbeat/presence.js';
 import type { Height, Presence } from '../../../protocol/types.js';
@@ -41,11 +41,18 @@ export function copyFacts(presence: Presence): CopyFacts {
   const trimmed = factOf(presence, 'singleCopy');
   if (trimmed !== undefined) {
     const limit = factOf(presence, 'singleCopyLimit') ?? 'cap';
-    const isChosen =
-      limit === 'retain-bytes' ? factOf(presence, 'retainBytes') !== DEFAULT_LIMITS.retainBytes : limit !== 'cap';
-    facts.singleCopy = { ...heightsOf(trimmed), limit, isChosen, capBytes: factOf(presence, 'uncopiedCapBytes') ?? 0 };
+    const capBytes = factOf(presence, 'uncopiedCapBytes') ?? 0;
+    facts.singleCopy = { ...heightsOf(trimmed), limit, isChosen: isChosen(limit, presence), capBytes };
   }
   return facts;
+}
+
+function isChosen(limit: UncopiedLimit, presence: Presence): boolean {
+  if (limit === 'retain-bytes') return factOf(presence, 'retainBytes') !== DEFAULT_LIMITS.retainBytes;
+  // Nodes that had more room than those without a maxmemory ran out because of the outage, and not of the setting.
+  if (limit === 'maxmemory')
+    return (factOf(presence, 'uncopiedCapBytes') ?? 0) <= DEFAULT_UNCOPIED_BYTES.withoutMaxmemory;
+  return limit !== 'cap';
 }
 
 function heightsOf({ from, to }: HeightRange): Heights {

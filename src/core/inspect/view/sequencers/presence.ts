@@ -54,6 +54,8 @@ export interface SequencerRow extends CopyFacts, Pick<SequencerFacts, (typeof OP
   backfillSuspended?: true;
   /** The stopped sequencers that may have those blocks. */
   backfillAwaits?: readonly string[];
+  backupPurgeFailure?: string;
+  unlistedStandbys?: readonly string[];
   /** Present while its store has joined above block 1, and holds clearly less than its `--keep` allows. */
   shortOfKeep?: true;
   /** Present while that disk is almost full. */
@@ -201,6 +203,7 @@ const OPTIONAL_FACTS = [
   'certificateUntrusted',
   'backupBehind',
   'backupVanished',
+  'backupPurgeFailure',
   'overBound',
   'overBoundBy',
   'stranded',
@@ -208,6 +211,7 @@ const OPTIONAL_FACTS = [
   'canTakeOver',
   'backfillSuspended',
   'backfillAwaits',
+  'unlistedStandbys',
   'shortOfKeep',
   'child',
   'blockedByChild',

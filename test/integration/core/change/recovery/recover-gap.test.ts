@@ -17,7 +17,12 @@ interface Answer {
 
 endAllAfterEach();
 
-const SETTINGS = { eager: true, ttlMs: 3000, blockTimeMs: 300, runArgs: ['--rest', '--retain-blocks', '6'] };
+const SETTINGS = {
+  eager: true,
+  ttlMs: 3000,
+  blockTimeMs: 300,
+  runArgs: ['--rest', '--retain-uncopied=0', '--retain-blocks', '6'],
+};
 
 test('the backup ends inside the gap → the lane continues from it, and the bundle has the items above the gap', () =>
   withLab({ ...SETTINGS, sequencers: 1 }, async (lab) => {
@@ -76,7 +81,7 @@ test('the lost store of a fleet returns before the new chain is backed up → th
     const { data } = await typed(['backup', 'ls', backup, '-o', 'json']);
     return Number((data!.lanes as { lane: string; height?: string }[]).find(({ lane }) => lane === 'a')!.height);
   };
-  const lost = await run(nodes, ALL, undefined, ['--rest', '--retain-blocks', '6']);
+  const lost = await run(nodes, ALL, undefined, ['--rest', '--retain-uncopied=0', '--retain-blocks', '6']);
   await lost.submit('a', 'saved');
   await typed(['backup', 'create', backup, '--store', lost.store, '-o', 'json']);
   const saved = await savedHeight();

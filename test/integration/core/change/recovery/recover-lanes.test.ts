@@ -347,7 +347,7 @@ test.each([
   async (_, isRunning) => {
     const nodes = await cluster(['t-1']);
     const servers = Object.values(nodes);
-    const short = ['--retain-blocks', '40', '--rest'];
+    const short = ['--retain-uncopied=0', '--retain-blocks', '40', '--rest'];
     const away = await run(nodes, ALL, undefined, short, ELSEWHERE);
     const first = await away.submit('t-1', 'k0');
     for (let at = 1; at < 120; at++) await away.submit('t-1', `k${at}`);

@@ -10,6 +10,7 @@ import { copiesText, laneCopies, type LaneCopies } from '../../../../../src/core
 import type { ClusterView } from '../../../../../src/core/inspect/view/cluster-view.js';
 import { OtherStores } from '../../../../../src/core/lane/copies/other-stores.js';
 import type { NodeView } from '../../../../../src/core/protocol/types.js';
+import { MIB } from '../../../../../src/core/timings/config.js';
 import { UncopiedBudget } from '../../../../../src/core/lane/copies/uncopied-budget.js';
 import { nodeBytes, UncopiedTail } from '../../../../../src/core/lane/copies/uncopied-tail.js';
 
@@ -178,4 +179,35 @@ test.each([
   const others = new OtherStores('a');
   others.learn([{ timeMs: 0, sequencers: [{ id: 'b', role: 'follower', height: 90, extra }] } as unknown as NodeView]);
   expect(others.all).toMatchObject([store]);
+});
+
+test.each([
+  [undefined, undefined, 256],
+  [undefined, 4096, 256],
+  [undefined, 0, 32],
+  [100, 0, 100],
+  [100, 4096, 100],
+])('--retain-uncopied %s MiB on a node with maxmemory %s MiB → %i MiB of room', (given, maxmemory, room) => {
+  const { tail } = lane(new UncopiedBudget(given && given * MIB, false));
+  if (maxmemory !== undefined) tail.learnMemory({ usedMemory: MIB, maxMemory: maxmemory * MIB });
+  expect(tail.capBytes).toBe(room * MIB);
+});
+
+const TWO_DAYS_MS = 2 * 86_400_000;
+
+test.each<[string, object, object, string[], string[]]>([
+  ['after a day', {}, { timeMs: TWO_DAYS_MS }, [], ['b']],
+  ['in a fleet, after a day', { lanes: 'many' }, { timeMs: TWO_DAYS_MS }, [], ['b']],
+  ['because it has left a lane of a fleet', { lanes: 'many' }, {}, [], []],
+  ['and is forgotten', {}, { timeMs: TWO_DAYS_MS, forgotten: [{ id: 'b', atMs: TWO_DAYS_MS }] }, [], []],
+  ['and another standby runs', {}, { sequencers: [{ id: 'c', role: 'follower', height: 9, extra: {} }] }, [], []],
+  ['because it was the former id of this store', {}, {}, ['b'], []],
+])('a stopped standby is no longer listed %s → the leader still expects %#', (_, entry, later, formerIds, expected) => {
+  const view = { node: 'r1', incarnation: '1', timeMs: 1000, sequencers: [] };
+  const before = new OtherStores('a', formerIds);
+  before.learn([{ ...view, absent: [{ id: 'b', seenAtMs: 0, ...entry }] } as unknown as NodeView]);
+  const restarted = new OtherStores('a', formerIds);
+  restarted.restore(before.stoppedText());
+  for (const others of [before, restarted]) others.learn([{ ...view, ...later } as unknown as NodeView]);
+  expect([before.unlistedIds, restarted.unlistedIds]).toEqual([expected, expected]);
 });
