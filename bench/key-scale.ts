@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { waitUntil } from '../src/lab/processes.js';
-import { nextKey, sharingSide, using, windowKeys } from './client/product.js';
+import { DATA, nextKey, sharingSide, using, windowKeys } from './client/product.js';
 import { buildPreviousRelease } from './harness/previous-release.js';
 import { timed } from './harness/rounds.js';
 import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';
@@ -72,16 +72,22 @@ async function measureLargeWindow(on: Measuring, previous: Previous, what: strin
   });
 }
 
-/** Raw HTTP with large batches of tiny items, which is the highest rate that a lane reaches. */
-function connectFastest({ urls }: Build): Client[] {
-  const body = (): string => Array.from({ length: BATCH_ITEMS }, () => `{"key":"${nextKey()}","data":"x"}\n`).join('');
+/** Raw HTTP with large batches, which is the highest rate that a lane reaches. */
+function connectFastest({ urls }: Build, data: string): Client[] {
+  const body = (): string =>
+    Array.from({ length: BATCH_ITEMS }, () => `{"key":"${nextKey()}","data":"${data}"}\n`).join('');
   return Array.from({ length: 4 }, () => submitClient(Number(new URL(urls[0]!).port), body, BATCH_ITEMS));
 }
 
 /** The builds cannot take turns, because the window of keys follows the clock. */
-async function measureFloor(on: Measuring, name: string, bin: string): Promise<{ rate: number; mb: number }> {
+async function measureFloor(
+  on: Measuring,
+  name: string,
+  bin: string,
+  data: Buffer,
+): Promise<{ rate: number; mb: number }> {
   return using(startBuild({ name, bin, processes: 1 }), async (build) => {
-    const clients = connectFastest(build);
+    const clients = connectFastest(build, data.toString());
     const samples: number[] = [];
     const sampler = setInterval(() => samples.push(readAnonymousMb(build.leaderPid)), 250);
     const options = { rounds: on.pick(30, 3), windowMs: on.pick(10_000, 1000), warm: 0, say: on.say };
@@ -93,11 +99,11 @@ async function measureFloor(on: Measuring, name: string, bin: string): Promise<{
   });
 }
 
-async function compareFloor(on: Measuring, previous: Previous): Promise<void> {
-  const old = await measureFloor(on, previous.version, previous.bin);
-  const current = await measureFloor(on, 'this build', SEQ);
-  const what = 'five minutes';
-  on.note(`${what}: ${Math.round(current.rate)} items/s, and ${Math.round(old.rate)} with ${previous.version}`);
+async function compareFloor(on: Measuring, previous: Previous, what: string, data: Buffer): Promise<void> {
+  const old = await measureFloor(on, previous.version, previous.bin, data);
+  const current = await measureFloor(on, 'this build', SEQ, data);
+  on.figure({ what: `${what}: items, this build`, value: current.rate, unit: 'items/s' });
+  on.figure({ what: `${what}: items, ${previous.version}`, value: old.rate, unit: 'items/s' });
   const value = current.rate / old.rate;
   on.figure({ what: `${what}: rate over ${previous.version}`, value, unit: '×', goal: atLeast(0.9) });
   on.figure({ what: `${what}: memory, this build`, value: current.mb, unit: 'MB', goal: atMost(old.mb + 150) });
@@ -107,11 +113,14 @@ async function compareFloor(on: Measuring, previous: Previous): Promise<void> {
 export const bench: Bench = {
   title: 'ten million keys',
   limitS: 600,
-  fullLimitS: 3700,
+  fullLimitS: 4400,
   async run(on) {
     const { version, folder } = await buildPreviousRelease();
     const previous = { version, bin: join(folder, 'bin/run.js') };
-    if (on.wants('five minutes')) await compareFloor(on, previous);
+    for (const data of [DATA, TINY_ITEM]) {
+      const what = `five minutes of ${data.length}-byte items`;
+      if (on.wants(what)) await compareFloor(on, previous, what, data);
+    }
     if (on.wants('one lane')) await measureLargeWindow(on, previous, 'one lane', 0);
     if (on.wants('many lanes')) await measureLargeWindow(on, previous, 'many lanes', on.pick(1000, 10));
   },
