@@ -65,9 +65,9 @@ export async function exportBundle(options: ExportOptions): Promise<Exported> {
         nodes.map(() => ({ from: 0, countFrom: 0 })),
       ))
         await options.write(line);
-      done += chunk.to - chunk.from + 1;
-      options.progress(done, total);
+      options.progress(done + chunk.to - from + 1, total);
     }
+    done += to - from + 1;
     signal?.throwIfAborted();
   }
   const first = markForeign(await probeNodes(options), options.expectedCluster);

@@ -94,8 +94,11 @@ export class BundleNode implements NodePort {
       const from = range.newestFirst === true ? Math.max(low, high - (step + 1) * PIECE + 1) : low + step * PIECE;
       const to = range.newestFirst === true ? high - step * PIECE : Math.min(high, from + PIECE - 1);
       const lines = await this.file.lines(from, to);
+      // A bundle leaves out the heights between a lagging node's head and the floor of the others.
+      if (lines.size === 0 && from > view.head) continue;
       for (let i = 0; i <= to - from; i += 1) {
         const height = range.newestFirst === true ? to - i : from + i;
+        if (!lines.has(height) && height > view.head) continue;
         const line = lines.get(height)?.find((one) => one.read.includes(this.at));
         if (line === undefined) return unknown('the node stopped responding while the bundle was exported');
         this.take(line, range, found);

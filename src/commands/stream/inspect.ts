@@ -32,7 +32,8 @@ export default class StreamInspect extends SeqCommand<'stream.inspect'> {
     'Shows the newest 20 heights, and the first divergent height even if it is much older. Within a ' +
       'row, the same letter is the same block. Each height has a class: committed, pending, ' +
       'undetermined, orphan, conflict, damaged, missing or trimmed (see `seq explain CLASS`).',
-    'Only the heights that are shown are checked for corrupt blocks. `seq stream verify` checks all of them.',
+    'Only the heights that are shown are checked for corrupt blocks. `seq stream verify` checks all of them. ' +
+      'Of a long run of heights that no node holds, only the ends are shown.',
     '--on shows only some nodes, but each height is still classified over all nodes. A table or a JSON document ' +
       'holds up to 100,000 heights; plain, csv and ndjson are streamed and have no limit.',
     'With --lanes, each lane whose nodes differ has a row with its verdict, and the lanes that agree share one row.',
@@ -118,7 +119,7 @@ export default class StreamInspect extends SeqCommand<'stream.inspect'> {
           if (full !== undefined) await full;
         }
       }
-      progress.at(summary.rows, writer.heights);
+      progress.at(matrix.range!.to - piece.at(-1)!.height + 1, writer.heights);
     }
     progress.end();
     for (const row of matrix.divergentRows) summary.addFault(row);

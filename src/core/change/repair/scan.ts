@@ -1,6 +1,6 @@
 // Scans the streams of all nodes for a repair (docs/PROTOCOL.md section 9). It yields the committed chain as hashes,
 // what each node lacks or holds instead, and heights with conflicting blocks. Its input is pieces in ascending order.
-// It keeps 32 bytes a height, and one for each node. Pure.
+// It keeps 33 bytes for each block, and one for each node. Pure.
 import { readLedger, type HeightVerdict, type NodeLedger } from '../../protocol/ledger.js';
 import {
   sequencerOf,
@@ -12,6 +12,7 @@ import {
   type NodeView,
 } from '../../protocol/types.js';
 import type { Chunk } from '../../inspect/stream/chunks.js';
+import { HeightTable } from './height-table.js';
 
 /** Copies of one block at a contested height. */
 export interface Copy {
@@ -57,27 +58,24 @@ const DAMAGE_KEPT = 20;
 
 /** Hashes of a run of heights, packed. */
 export class PackedChain {
-  private readonly hashes: Buffer;
-  private readonly known: Uint8Array;
+  /** A byte that is 1 if the hash is known, and the hash. */
+  private readonly hashes = new HeightTable(33);
 
   constructor(
     readonly from: Height,
     readonly to: Height,
-  ) {
-    const length = Math.max(0, to - from + 1);
-    this.hashes = Buffer.alloc(length * 32);
-    this.known = new Uint8Array(length);
-  }
+  ) {}
 
   set(height: Height, hash: Hash): void {
     if (height < this.from || height > this.to) return;
-    this.hashes.write(hash, (height - this.from) * 32, 32, 'hex');
-    this.known[height - this.from] = 1;
+    const slot = this.hashes.allocate(height);
+    slot[0] = 1;
+    slot.write(hash, 1, 'hex');
   }
 
   get(height: Height): Hash | undefined {
-    if (height < this.from || height > this.to || this.known[height - this.from] === 0) return undefined;
-    return this.hashes.toString('hex', (height - this.from) * 32, (height - this.from + 1) * 32);
+    const slot = this.hashes.find(height);
+    return slot?.[0] === 1 ? slot.toString('hex', 1) : undefined;
   }
 }
 
@@ -88,7 +86,7 @@ export class RepairScan {
   /** Nodes that did not answer every piece. */
   readonly unread = new Set<string>();
   /** For each node, 1 at every height of `chain` at which it holds the proven block intact. */
-  private readonly held = new Map<string, Uint8Array>();
+  private readonly held = new Map<string, HeightTable>();
   /** The intact entries at each height that is unproven, or whose predecessor is. The head may yet vouch for them. */
   private readonly unproven = new Map<Height, { node: string; hash: Hash; parent: Hash }[]>();
 
@@ -99,13 +97,13 @@ export class RepairScan {
   ) {
     for (const id of views.keys()) {
       this.nodes.set(id, undamaged());
-      this.held.set(id, new Uint8Array(Math.max(0, chain.to - chain.from + 1)));
+      this.held.set(id, new HeightTable(1));
     }
   }
 
   /** Whether the node has an intact copy of the block that `chain` names. The node need not be admitted. */
   holds(node: string, height: Height): boolean {
-    if (this.held.get(node)?.[height - this.chain.from] === 1) return true;
+    if (this.held.get(node)?.find(height)?.[0] === 1) return true;
     return this.unproven.get(height)?.some((one) => one.node === node && one.hash === this.chain.get(height)) ?? false;
   }
 
@@ -171,7 +169,7 @@ export class RepairScan {
       for (const { height, hash, parent } of ofNode) {
         if (height < from || height > to) continue;
         const proven = hashes[height - from + 1];
-        if (hash === proven) held[height - this.chain.from] = 1;
+        if (hash === proven) held.allocate(height)[0] = 1;
         if (proven === undefined || hashes[height - from] === undefined)
           this.unproven.set(height, [...(this.unproven.get(height) ?? []), { node, hash, parent }]);
       }

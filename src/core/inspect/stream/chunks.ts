@@ -14,6 +14,7 @@ import { membershipOf } from '../../nodes/discovery/membership.js';
 import { bounded } from '../../nodes/ask-all.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { settledHeight } from '../view/nodes/in-flight.js';
+import { heldSegments } from './held-segments.js';
 
 /** Payload bytes of one piece on one node. */
 const PIECE_BYTES = 4 * 1024 * 1024;
@@ -60,8 +61,9 @@ export interface Chunk {
   entries: Map<string, Entry[]>;
 }
 
+/** Long runs of heights that no node holds are left out (held-segments.ts), so chunks need not be adjacent. */
 export async function* readChunks(options: ChunkOptions): AsyncGenerator<Chunk> {
-  const { nodes, probes, from, to, newestFirst, signal } = options;
+  const { nodes, probes, newestFirst, signal } = options;
   // Null: nobody knows who the members are. Then the nodes that were named count.
   const { configuration } = membershipOf(probes, options.expectedCluster);
   const views = new Map(
@@ -70,10 +72,16 @@ export async function* readChunks(options: ChunkOptions): AsyncGenerator<Chunk> 
     ),
   );
   const silent = new Set<string>();
-  const maxCount = Math.min(Math.ceil(MOST_ENTRIES / nodes.length), maxHeights([...views.values()], to - from + 1));
+  const segments = heldSegments(
+    nodes.flatMap(({ id }) => views.get(id) ?? []),
+    options,
+  );
+  const total = segments.reduce((sum, { from, to }) => sum + to - from + 1, 0);
+  const maxCount = Math.min(Math.ceil(MOST_ENTRIES / nodes.length), maxHeights([...views.values()], total));
+  if (newestFirst) segments.reverse();
   let count = FIRST_PIECE;
-  let low = newestFirst ? to + 1 : from;
-  let high = newestFirst ? to : from - 1;
+  let low = newestFirst ? options.to + 1 : options.from;
+  let high = newestFirst ? options.to : options.from - 1;
   const readPiece = async (asked: ReadonlySet<NodePort>, from: Height, to: Height) => {
     const range = { from: Math.max(1, from - 1), to: to + 1 };
     const limitMs = options.limitMs + (from === to ? ONE_HEIGHT_MS : PIECE_MS);
@@ -116,13 +124,14 @@ export async function* readChunks(options: ChunkOptions): AsyncGenerator<Chunk> 
   };
   /** Requests the next piece. null at the end. */
   const askNext = () => {
-    if (!(newestFirst ? low > from : high < to) || signal?.aborted) return null;
+    const segment = segments.find(({ from, to }) => (newestFirst ? low > from : high < to));
+    if (segment === undefined || signal?.aborted) return null;
     if (newestFirst) {
-      high = low - 1;
-      low = Math.max(from, low - count);
+      high = Math.min(segment.to, low - 1);
+      low = Math.max(segment.from, high - count + 1);
     } else {
-      low = high + 1;
-      high = Math.min(to, high + count);
+      low = Math.max(segment.from, high + 1);
+      high = Math.min(segment.to, low + count - 1);
     }
     const asked = new Set(nodes.filter((node) => views.has(node.id) && !silent.has(node.id)));
     return { asked, coming: readPiece(asked, low, high) };

@@ -65,15 +65,19 @@ export async function diffStreams(options: DiffOptions): Promise<Diff> {
   let compared = 0;
   for await (const chunk of readChunks({ ...options, probes, from, to, newestFirst: false })) {
     for (const row of rowsOf(chunk, nodes, view.configured)) {
-      compared += 1;
       const found =
         on.length === 1
           ? againstCommitted(row, on[0] as string)
           : againstEachOther(row, on[0] as string, on[1] as string);
+      // A row also stands for the heights right below it that were left out because no node holds them.
+      const first = from + compared;
+      const count = row.height - first + 1;
+      compared += count;
       if (found === null) continue;
-      total += 1;
-      if (found.kind === 'unknown') untold += 1;
-      if (differences.length < limit) differences.push(found);
+      total += count;
+      if (found.kind === 'unknown') untold += count;
+      for (let height = first; height <= row.height && differences.length < limit; height++)
+        differences.push({ ...found, height });
     }
     options.progress(chunk.to - from + 1, to - from + 1);
   }
