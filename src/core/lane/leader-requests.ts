@@ -13,6 +13,7 @@ import { describeReply } from '../protocol/describe.js';
 import { serverOf, type LeaderRequest, type NodeView } from '../protocol/types.js';
 import { admittedViews, probe } from '../nodes/probe.js';
 import type { Membership } from './lead/membership.js';
+import { findRefillObstacle } from './lead/refill-check.js';
 import { carryOutOrder } from './lead/repair-order.js';
 import {
   admitPlan,
@@ -123,7 +124,7 @@ export class LeaderRequests {
     }
   }
 
-  private admitAnew(request: LeaderRequest, driver: TermDriver): LeaderAnswer {
+  private async admitAnew(request: LeaderRequest, driver: TermDriver): Promise<LeaderAnswer> {
     const node = this.options.nodes.findIndex((one) => one.id === request.to);
     const plan = admitPlan(request.plan);
     if (node < 0) return refused(`there is no node ${request.to}`);
@@ -135,6 +136,9 @@ export class LeaderRequests {
         `the data on ${request.to} has changed since the request was made (its incarnation id is ` +
           `${track?.incarnation || 'none'}, not ${plan.incarnation})`,
       );
+    const { store, clock } = this.options;
+    const obstacle = await findRefillObstacle({ driver, store, clock }, node);
+    if (obstacle !== undefined) return refused(obstacle);
     driver.damaged(node, plan.incarnation, plan.why);
     return TAKEN;
   }

@@ -5,6 +5,7 @@ import { askReplacement } from '../../../src/core/change/membership/readmit-dama
 import { applyRepair, plannedRepair } from '../../../src/core/change/repair/repair.js';
 import { given } from '../../../src/core/errors/steps.js';
 import { blockHash } from '../../../src/core/format/chain/block.js';
+import { diffStreams } from '../../../src/core/inspect/stream/matrix-diff.js';
 import { verifyStreams } from '../../../src/core/inspect/stream/verify.js';
 import { MemoryNode } from '../../support/memory/memory-node.js';
 import { IDENTITY, seededRandom, VirtualCluster } from '../../support/memory/virtual-cluster.js';
@@ -199,6 +200,63 @@ describe.each<[string, Damage]>([
     await site.expectClean();
   });
 }); // prettier-ignore
+
+describe("a block is corrupt on every node and in the leader's store", () => {
+  async function withDamagedStore() {
+    const site = await damaged([[8], [8], [8]], true);
+    const { height } = site.servers[0]!.state.entries[8]!;
+    const { store } = site.sequencers[0]!;
+    const get = store.get.bind(store);
+    store.get = (wanted) => (wanted === height ? undefined : get(wanted));
+    const archive = (id: string, blockAt: typeof get) => ({
+      name: id,
+      id,
+      async *read(from: number) {
+        const block = blockAt(from);
+        if (block === undefined) throw new Error('the block is damaged');
+        yield block;
+      },
+    });
+    const incarnations = () => site.servers.map(({ state }) => [state.record!.incarnation, state.record!.pending]);
+    return { site, feed: archive('a', store.get), stopped: archive('/stores/b', get), incarnations };
+  }
+
+  test('only a stopped store has it → the plan sets no stream aside', async () => {
+    const { site, feed, stopped, incarnations } = await withDamagedStore();
+    const before = incarnations();
+    const { plan } = await site.settle(applyRepair({ ...site.command(), archives: async () => [stopped, feed] }));
+    expect(plan).toMatchObject({ steps: [], undecidable: [{ why: expect.stringContaining('/stores/b') }] });
+    expect(incarnations()).toEqual(before);
+  });
+
+  test.each([
+    ['repair', (site: Site) => applyRepair(site.command())],
+    ['node admit --damaged', (site: Site) => askReplacement({ ...site.command(), wanted: ['r1'], why: 'a test' })],
+  ])('%s cannot ask the leader for it → the leader refuses', async (_, change) => {
+    const { site, incarnations } = await withDamagedStore();
+    const before = incarnations();
+    await expect(site.settle<unknown>(change(site))).rejects.toMatchObject({ changed: 'nothing' });
+    expect(incarnations()).toEqual(before);
+  });
+});
+
+test('one node ends a billion heights below the others → only the blocks that exist are read', async () => {
+  const site = await damaged([[], [], []]);
+  const floor = 1_000_000_000;
+  for (const { state } of site.servers.slice(0, 2)) {
+    const last = state.entries.at(HEAD)!;
+    const block = { ...last, height: floor + 1, parent: last.hash };
+    const hash = blockHash(block);
+    state.entries.splice(0, Infinity, { ...block, hash });
+    Object.assign(state.record!, { floor, floorHash: last.hash, head: floor + 1, headHash: hash });
+  }
+  const { plan } = await site.settle(plannedRepair(site.command()));
+  expect(plan.steps).toMatchObject([{ node: 'r3', kind: 'rebase', from: floor + 1 }]);
+  expect((await site.settle(verifyStreams(site.command()))).violations).toEqual([]);
+  const diff = await site.settle(diffStreams({ ...site.command(), on: ['r3'], limit: 5 }));
+  expect(diff.compared).toBe(diff.range!.to - diff.range!.from + 1);
+  expect(diff.total).toBeGreaterThanOrEqual(floor + 1 - site.servers[2]!.state.entries.at(HEAD)!.height);
+});
 
 test('two damaged heads → NO_QUORUM; after a sequencer has started → repaired', async () => {
   const site = await damaged([[], [HEAD], [HEAD]]);

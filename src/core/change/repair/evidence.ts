@@ -14,7 +14,7 @@ import { inspectWithProbes, probeNodes } from '../../inspect/view/inspect.js';
 import { PackedChain, RepairScan, undamaged, type Contest, type Scanned } from './scan.js';
 import { heldRange, readChunks, settledRange } from '../../inspect/stream/chunks.js';
 import type { Archive } from '../../read/tail-archive.js';
-import { findIntactCopies, type IntactCopies } from './intact-copies.js';
+import { findIntactCopies, type IntactCopies, type RefillingLeader } from './intact-copies.js';
 import { askStores, type StoreCopy } from './store-copies.js';
 
 export interface EvidenceNode extends Scanned {
@@ -152,7 +152,7 @@ async function gatherOnce(options: EvidenceOptions): Promise<RepairEvidence | nu
     nodes: rows,
     top,
     scannedTo: to,
-    leader: leads ? (view.sequencers.find(({ id }) => id === view.leader?.id) ?? view.leader) : null,
+    leader: leads ? refillingLeader(view) : null,
     reported: options.reported ?? [],
     openArchives: async () => (await options.archives?.(view)) ?? [],
     signal: options.signal,
@@ -163,6 +163,12 @@ async function gatherOnce(options: EvidenceOptions): Promise<RepairEvidence | nu
       kind === 'conflict' || height >= top.height || copies.some(({ hash }) => hash !== (chain.get(height) ?? hash)),
   );
   return { ...copies, view, lane: options.lane, nodes: rows, top, chain, contests, stores: [] };
+}
+
+function refillingLeader({ leader, sequencers }: ClusterView): RefillingLeader {
+  const row = sequencers.find(({ id }) => id === leader?.id);
+  const sourceIds = [...sequencers.flatMap(({ id, url }) => [id, url]), row?.summary?.settings['backup']];
+  return { ...row, id: leader!.id, sourceIds: sourceIds.flatMap((id) => id || []) };
 }
 
 async function withStores(evidence: RepairEvidence, options: EvidenceOptions): Promise<RepairEvidence> {

@@ -23,6 +23,17 @@ export interface UnconfirmedBlock {
   height: Height;
   /** What each store or backup replied. Empty if none is known. */
   why: string;
+  /** A store or backup has the block, but the leader, which would fill the node, cannot read from there. */
+  isOutOfReach?: true;
+}
+
+/** The sequencer that would do the rebuilds from its own store. */
+export interface RefillingLeader {
+  id: string;
+  storeDamaged?: string;
+  url?: string;
+  /** The ids of the archives from which it repairs its store: the running sequencers, and its own backup. */
+  sourceIds: readonly string[];
 }
 
 interface SearchedNode {
@@ -37,8 +48,7 @@ interface CopySearch {
   top: { height: Height; hash: Hash };
   /** The highest height that the scan has read. */
   scannedTo: Height;
-  /** The sequencer that would do the rebuilds from its own store. */
-  leader: { id: string; storeDamaged?: string } | null;
+  leader: RefillingLeader | null;
   /** The nodes that are rebuilt whatever the scan found. */
   reported: readonly string[];
   openArchives: () => Promise<readonly Archive[]>;
@@ -100,7 +110,7 @@ export async function findIntactCopies(search: CopySearch): Promise<IntactCopies
   };
 }
 
-/** The stores and backups. They are opened at the first lookup. */
+/** The stores and backups. They are opened at the first lookup. A copy counts only if it can get to the node. */
 class OutsideCopies {
   archives: readonly Archive[] = [];
   private source: BlockSource | undefined;
@@ -110,23 +120,33 @@ class OutsideCopies {
 
   async find(height: Height, hash: Hash): Promise<Lookup> {
     if (this.isLeaderAssumed) return { is: 'assumed' };
-    const { openArchives, signal } = this.search;
+    const { openArchives, leader, signal } = this.search;
+    const isInReach = ({ id = '' }: Archive): boolean => leader === null || leader.sourceIds.includes(id);
     if (this.source === undefined) {
       this.archives = await openArchives();
-      this.source = new BlockSource(this.archives, { signal });
+      this.source = new BlockSource(this.archives.filter(isInReach), { signal });
     }
     const read = await readBlock(this.source, height, hash);
     if (!(read instanceof BlockUnavailable)) return { is: 'found', block: read };
     this.isLeaderAssumed = await this.mayAssumeLeader(read);
     if (this.isLeaderAssumed) return { is: 'assumed' };
-    return { is: 'unconfirmed', height, why: read.faults.length === 0 ? '' : read.message };
+    const faults = [...read.faults];
+    for (const archive of this.archives.filter((one) => !isInReach(one))) {
+      const other = await readBlock(new BlockSource([archive], { signal }), height, hash);
+      if (other instanceof BlockUnavailable) faults.push(...other.faults);
+      else {
+        const why = `${archive.name} has it, but the leader ${leader!.id} cannot read from there`;
+        return { is: 'unconfirmed', height, why, isOutOfReach: true };
+      }
+    }
+    return { is: 'unconfirmed', height, why: faults.length === 0 ? '' : new BlockUnavailable(height, faults).message };
   }
 
   /** A leader that serves its newest block, but fails at an older one, has damage in its store. */
   private async mayAssumeLeader({ faults }: BlockUnavailable): Promise<boolean> {
     const { leader, top, signal } = this.search;
     if (leader === null || leader.storeDamaged) return false;
-    const own = this.archives.find(({ id }) => id === leader.id);
+    const own = this.archives.find(({ id }) => id === leader.id || id === leader.url);
     if (own === undefined || faults.find(({ copy }) => copy === own)?.kind === 'absent') return true;
     return (await readBlock(new BlockSource([own], { signal }), top.height, top.hash)) instanceof BlockUnavailable;
   }

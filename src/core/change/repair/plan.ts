@@ -17,7 +17,7 @@ import { mark, sequencerLeads, type EvidenceNode, type RepairEvidence } from './
 import { streamFindings } from '../../inspect/stream/stream-findings.js';
 import { formatCount, formatHeightRange } from '../../inspect/view/text/words.js';
 import { findObstacles, type RepairObstacle } from './obstacles.js';
-import { lostText, orderRebuilds, SUPPLY_BLOCK } from './rebuild-order.js';
+import { lostText, orderRebuilds, stepsToSupply } from './rebuild-order.js';
 import type { Contest, Copy } from './scan.js';
 import { admissionText } from '../../protocol/refusals.js';
 
@@ -187,7 +187,8 @@ function possibleSteps(
         ? `(height ${damage!.height}: ${damage!.why}), which is impossible without block ${lost!.height}`
         : `(${step.why}), but ${why}`;
     const blockedStep = { ...none, node, height: damage?.height ?? null, why: `${node} needs a rebuild ${reason}` };
-    if (cause !== 'no-quorum') return [{ ...blockedStep, class: 'missing', next: SUPPLY_BLOCK }];
+    if (cause !== 'no-quorum')
+      return [{ ...blockedStep, class: 'missing', next: stepsToSupply(lost ?? evidence.lastCopies.get(node)) }];
     return [{ ...blockedStep, class: 'outnumbered', next: stepsToQuorum(evidence, node, open) }];
   });
   if (lost !== null)
@@ -197,7 +198,7 @@ function possibleSteps(
       height: lost.height,
       class: 'missing',
       why: lostText(lost),
-      next: SUPPLY_BLOCK,
+      next: stepsToSupply(lost),
     });
   const rebuilds = [...readmitted, ...order];
   const isPossible = (step: RepairStep): boolean =>

@@ -19,11 +19,12 @@ interface BlockedRebuild {
 }
 
 /** The steps that bring a block from outside the nodes. */
-export const SUPPLY_BLOCK: readonly NextStep[] = [
-  advice('start a sequencer whose store has the block (seq run), and repair again when it is running'),
-  seq('repair', { store: blank('DIR') }),
-  seq('repair', { backup: blank('TARGET') }),
-];
+export function stepsToSupply(block: UnconfirmedBlock | undefined): NextStep[] {
+  const start = advice('start a sequencer whose store has the block (seq run), and repair again when it is running');
+  if (block?.isOutOfReach)
+    return [start, advice('or stop every sequencer and run this command again, so that it fills the nodes itself')];
+  return [start, seq('repair', { store: blank('DIR') }), seq('repair', { backup: blank('TARGET') })];
+}
 
 /** A rebuilt node votes and holds every block, so a rebuild never blocks another, and any possible one may be next. */
 export function orderRebuilds(request: RebuildRequest): { order: string[]; blocked: BlockedRebuild[] } {
@@ -54,10 +55,9 @@ export function orderRebuilds(request: RebuildRequest): { order: string[]; block
 }
 
 export function lostText(block: UnconfirmedBlock): string {
-  return (
-    `block ${block.height} is committed, but no node that could be read has an intact copy (${sourcesText(block)}); ` +
-    'it is lost unless another store or a backup has it'
-  );
+  const text = `block ${block.height} is committed, but no node that could be read has an intact copy`;
+  const outlook = block.isOutOfReach ? '' : '; it is lost unless another store or a backup has it';
+  return `${text} (${sourcesText(block)})${outlook}`;
 }
 
 function sourcesText({ why }: UnconfirmedBlock): string {

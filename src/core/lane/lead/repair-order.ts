@@ -7,6 +7,7 @@ import type { ChainStore, Clock, NodePort } from '../../ports/ports.js';
 import type { LeaderAnswer } from '../../format/node-records/leader-answer.js';
 import type { Hash, Height, LeaderRequest } from '../../protocol/types.js';
 import type { NodeProgress } from '../../protocol/node-progress.js';
+import { findRefillObstacle } from './refill-check.js';
 import type { TermDriver } from './term-driver.js';
 import { TIMES } from '../../timings/times.js';
 
@@ -75,13 +76,20 @@ export async function carryOutOrder(
       why: `this leader's chain does not contain block ${against.hash.slice(0, 8)} at height ${against.height}`,
     };
 
+  const until = clock.now() + Math.min(order.limitMs, TIMES.repairLimitMs);
+  for (const { id, replace, incarnation } of order.nodes) {
+    const node = nodes.findIndex((one) => one.id === id);
+    if (!replace || driver.state.nodes[node]!.incarnation !== incarnation) continue;
+    const obstacle = await findRefillObstacle({ driver, store, clock }, node);
+    if (obstacle !== undefined) return { is: 'refused', why: obstacle };
+  }
+
   const open = new Map(order.nodes.map((node) => [node.id, node]));
   for (const { id, replace, incarnation, why } of order.nodes) {
     const node = nodes.findIndex((one) => one.id === id);
     if (replace) driver.damaged(node, incarnation, `${request.by}: ${why}`);
     driver.fix(node);
   }
-  const until = clock.now() + Math.min(order.limitMs, TIMES.repairLimitMs);
   const { state } = driver;
   for (;;) {
     for (const [id, { replace, incarnation }] of open) {

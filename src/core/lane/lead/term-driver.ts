@@ -175,6 +175,11 @@ export class TermDriver {
     this.feed({ type: 'damaged', now: this.clock.now(), node, incarnation, why });
   }
 
+  /** A rebuild of this node would give it the blocks above this height. */
+  refillFloor(node: number): Height {
+    return this.chain.retainedFloor(node).height;
+  }
+
   /** An operator asked to repair a node now. */
   fix(node: number): void {
     this.feed({ type: 'fix', now: this.clock.now(), node });
