@@ -33,7 +33,10 @@ export default class Replay extends SeqCommand<'replay'> {
   ];
   static override flags = {
     store: Flags.string({ helpValue: 'DIR', exclusive: ['backup'], description: 'the --store of a sequencer' }),
-    backup: Flags.string({ helpValue: 'TARGET', description: 'a backup: a directory, or s3://BUCKET[/PREFIX]' }),
+    backup: Flags.string({
+      helpValue: 'TARGET',
+      description: "a backup: a directory, or s3://BUCKET[/PREFIX] (default without --store: the context's)",
+    }),
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
       exclusive: ['lane', 'to'],
@@ -64,9 +67,10 @@ export default class Replay extends SeqCommand<'replay'> {
 
   protected async perform(): Promise<ResultOf<'replay'>> {
     const { argv, flags } = await this.parse(Replay);
-    const { store, backup, lanes, to, 'from-snapshot': fromSnapshot = false } = flags;
+    const { store, lanes, to, 'from-snapshot': fromSnapshot = false } = flags;
     const [command, ...args] = this.words;
     if (argv.length > 0 || !command) throw usageError('the command of the child process must follow --', [FORM]);
+    const backup = store ? undefined : (await this.setting('backup')).value || undefined;
     if (!store && !backup) throw usageError('specify the source of the blocks with --store or --backup', [FORM]);
     warnOfAcceptedLoss(store, (text) => this.warning(text));
     this.step('replaying the chain');

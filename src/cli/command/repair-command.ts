@@ -12,6 +12,7 @@ import { applyRepair, type Repaired, type RepairOptions } from '../../core/chang
 import { vouchForLocks } from '../../core/nodes/records/keep-locks.js';
 import { systemClock, systemRandom } from '../../core/base/system-clock.js';
 import { openArchives } from '../compose/archives.js';
+import { refuseForeignSources } from '../compose/local-chains.js';
 import { completes } from '../support/flags/completes.js';
 import { confirmChange, type Change } from '../support/terminal/confirm.js';
 import type { Cluster } from '../compose/open-cluster.js';
@@ -93,6 +94,13 @@ export type ApplyFlags = RepairFlags & ChangeFlags;
 type Against = NonNullable<Change['against']>;
 
 export abstract class RepairCommand<K extends Kind> extends ChangeCommand<K> {
+  /** The cluster of a repair of one lane. With --lanes, each lane checks the sources that it opens. */
+  protected async clusterToRepair(flags: RepairFlags): Promise<Cluster> {
+    const cluster = await this.cluster();
+    await refuseForeignSources(flags, { ...cluster.identity, signal: this.signal, machine: this.machine });
+    return cluster;
+  }
+
   protected evidenceOptions(
     cluster: Cluster,
     flags: RepairFlags,
@@ -114,6 +122,7 @@ export abstract class RepairCommand<K extends Kind> extends ChangeCommand<K> {
           lane: cluster.identity.lane,
           store: flags.store,
           backup: flags.backup,
+          knownBackup: async () => (flags['from-bundle'] === undefined ? (await this.setting('backup')).value : ''),
           signal: this.signal,
           machine: this.machine,
           announced: flags['from-bundle'] === undefined ? 'all' : false,
@@ -150,7 +159,7 @@ export abstract class RepairCommand<K extends Kind> extends ChangeCommand<K> {
     against: Against | null,
   ): Promise<{ options: RepairOptions; command: GivenStep; endProgress: () => void; cluster: Cluster }> {
     const writing = await this.writeOptions(flags);
-    const cluster = await this.cluster();
+    const cluster = await this.clusterToRepair(flags);
     const command = this.asGiven;
     const { endProgress, ...evidence } = this.evidenceOptions(cluster, flags);
     const options: RepairOptions = {

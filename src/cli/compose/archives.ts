@@ -1,11 +1,12 @@
 // Where can blocks below the nodes' floor come from? From a named store or backup, else from named peers, else from the
-// announced feeds.
+// announced feeds. The backup of the settings comes last.
 import { backupForeign } from '../../core/backup/errors.js';
 import { EXIT, SeqError } from '../../core/errors/errors.js';
 import type { CommittedBlock } from '../../core/ports/ports.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { laneAddresses } from '../../core/sequencer-api/sequencer-client.js';
 import type { ChainIdentity } from '../../core/read/chain-identity.js';
+import { fallbackArchive } from '../../core/read/fallback-archive.js';
 import { readLocal, type LocalArchive, type OfflineRange } from '../../core/read/offline.js';
 import { peerArchives } from '../../core/read/peer-archives.js';
 import type { Archive } from '../../core/read/tail-archive.js';
@@ -18,6 +19,8 @@ export interface ArchiveOptions {
   lane: string;
   store: string | undefined;
   backup?: string | undefined;
+  /** The setting `backup`, from the context or the environment. It is used unless `backup` names one. */
+  knownBackup?: (() => Promise<string>) | undefined;
   peers: readonly string[];
   /** Whether to ask sequencers that announce themselves. 'all': in addition to the peers. */
   announced: boolean | 'all';
@@ -90,5 +93,9 @@ export async function openArchives(options: ArchiveOptions): Promise<Archive[]> 
   const archives = [...(await open(store, storeArchive)), ...(await open(backup, backupArchive))];
   const access = { limitMs: PEER_LIMIT_MS, followsMoves: options.followsMoves ?? false, ...(await options.access()) };
   const peers = await laneAddresses(options.peers, { ...access, lane: options.lane }, PEER_LIMIT_MS);
-  return [...archives, ...peerArchives(peers, options.view.sequencers, options.announced, access)];
+  archives.push(...peerArchives(peers, options.view.sequencers, options.announced, access));
+  const known = backup === undefined ? await options.knownBackup?.() : undefined;
+  if (known)
+    archives.push(fallbackArchive({ name: `the backup ${known}`, id: known }, () => backupArchive(known, request)));
+  return archives;
 }

@@ -1,5 +1,6 @@
 // Opens one lane of a `--store` or a `--backup`. Every command that reads blocks from them does so here, so that none
 // takes the chain of another cluster or lane for its own. LMDB and the S3 library are loaded only where they are used.
+import { SeqError } from '../../core/errors/errors.js';
 import type { StoreReader } from '../../core/ports/store-folder.js';
 import { requireExpectedChain, type ExpectedChain } from '../../core/read/chain-identity.js';
 import type { BackupChain } from './backups.js';
@@ -34,4 +35,25 @@ export async function openBackupChain(target: string, request: ChainRequest): Pr
   const chain = await backupChain(await openTarget(target, signal, onClose), lane);
   requireExpectedChain({ kind: 'backup', path: target }, chain.note, request);
   return chain;
+}
+
+/**
+ * Refuses a source of another chain at the start of a command, which otherwise opens it only when it needs a block.
+ * Any other failure is left to that moment, because the command may well succeed without the source.
+ */
+export async function refuseForeignSources(
+  { store, backup }: { store?: string | undefined; backup?: string | undefined },
+  expected: Omit<ChainRequest, 'onClose'>,
+): Promise<void> {
+  const closers: (() => Promise<void> | void)[] = [];
+  const request: ChainRequest = { ...expected, onClose: (close) => void closers.push(close) };
+  const rethrowForeign = (error: unknown): void => {
+    if (!(error instanceof SeqError) || error.code === 'STORE_FOREIGN' || error.code === 'BACKUP_FOREIGN') throw error;
+  };
+  try {
+    if (store !== undefined) await openStoreChain(store, request).catch(rethrowForeign);
+    if (backup !== undefined) await openBackupChain(backup, request).catch(rethrowForeign);
+  } finally {
+    for (const close of closers) await close();
+  }
 }

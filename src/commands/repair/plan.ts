@@ -28,7 +28,7 @@ export default class RepairPlan extends RepairLanesCommand<'repair.plan'> {
   protected async perform(): Promise<ResultOf<'repair.plan'> | KindedResult> {
     const { flags } = await this.parse(RepairPlan);
     if (flags.lanes !== undefined) return this.planLanes(flags.lanes, flags);
-    const cluster = await this.cluster();
+    const cluster = await this.clusterToRepair(flags);
     this.step('reading the blocks of every node');
     const options = this.evidenceOptions(cluster, flags);
     const { plan, evidence } = await plannedRepair(options);

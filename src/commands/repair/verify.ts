@@ -30,7 +30,7 @@ export default class RepairVerify extends RepairCommand<'repair.verify'> {
 
   protected async perform(): Promise<ResultOf<'repair.verify'> | KindedResult> {
     const { flags } = await this.parse(RepairVerify);
-    if (flags.lanes === undefined) return this.verify(await this.cluster(), flags);
+    if (flags.lanes === undefined) return this.verify(await this.clusterToRepair(flags), flags);
     const asLanes = this.switchKind('lanes');
     return asLanes(await this.eachLane(flags.lanes, (lane) => this.verify(lane, flags)));
   }

@@ -9,6 +9,7 @@ import type { ResultOf } from '../../cli/present/result.js';
 import { parseTimeWindow } from '../../cli/support/flags/time-window.js';
 import { parseCount } from '../../cli/support/flags/units.js';
 import { openArchives, readOffline } from '../../cli/compose/archives.js';
+import { refuseForeignSources } from '../../cli/compose/local-chains.js';
 import { warnOfAcceptedLoss } from '../../cli/compose/stores.js';
 import { nodesAfterRecovery } from '../../core/read/tail-recovered.js';
 import { TailWriter } from '../../cli/stream/tail-writer.js';
@@ -73,7 +74,10 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
       helpValue: 'DIR',
       description: "a sequencer's store, for blocks that the nodes no longer keep",
     }),
-    backup: Flags.string({ helpValue: 'TARGET', description: 'a backup, for blocks that the nodes no longer keep' }),
+    backup: Flags.string({
+      helpValue: 'TARGET',
+      description: "a backup, for blocks that the nodes no longer keep (default: the context's)",
+    }),
     offline: Flags.boolean({
       exclusive: ['follow', 'peer', 'from-bundle'],
       description:
@@ -156,7 +160,10 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
       });
       return finish();
     }
-    const { store, backup } = flags;
+    const { store } = flags;
+    const knownBackup = async (): Promise<string> =>
+      flags['from-bundle'] === undefined ? (await this.setting('backup')).value : '';
+    const backup = flags.offline && store === undefined ? (await knownBackup()) || undefined : flags.backup;
     const isLocal = store !== undefined || backup !== undefined;
     if (flags.offline && !isLocal) throw usageError('--offline needs --store or --backup', []);
     warnOfAcceptedLoss(store, (text) => this.warning(text));
@@ -172,6 +179,7 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
     const lane = cluster?.identity.lane ?? (await this.setting('lane')).value;
     const local = { lane, store, backup, signal: this.signal, onClose: this.onClose.bind(this) };
     this.step('reading committed blocks');
+    if (cluster !== null) await refuseForeignSources(flags, { ...cluster.identity, signal: this.signal });
     const onFailover = (message: string): void => this.note(`warning: ${message}`);
     const tail = (options: TailOptions) => {
       if (sinceMs !== undefined) return tailSince(sinceMs, options);
@@ -201,6 +209,7 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
               openArchives({
                 followsMoves: true,
                 ...local,
+                knownBackup,
                 announced: flags['from-bundle'] === undefined,
                 peers: flags.peer ?? [],
                 access: () => this.callerAccess(),

@@ -19,6 +19,8 @@ export interface Archive extends BlockCopy {
   readonly id?: string;
   /** Of a store directory: the sequencer that ran on it last, if the store records that. */
   readonly owner?: string | undefined;
+  /** The operator did not name it, and it may be out of date or on another host. It supplies blocks, but no evidence. */
+  readonly isFallback?: true;
   /**
    * Blocks from…to in order. If it ends early or throws, the archive does not have all of them. It throws NotReached
    * when its chain is known to end below `from`.
@@ -122,7 +124,7 @@ export function belowFloor({ from, to }: AnchoredRange, failure: BlockUnavailabl
       why:
         failure.faults.length > 0
           ? `no other source has that block; ${failure.message}`
-          : 'no sequencer offers a block feed, and no --store was given',
+          : 'no sequencer offers a block feed, and no --store or --backup was given',
       changed: 'nothing',
       next: [seq('stream tail', { from: to + 1 }), seq('stream tail', { from, store: blank('DIR') })],
     })

@@ -52,7 +52,9 @@ export async function askStores(
   heights: readonly Height[],
   signal: AbortSignal | undefined,
 ): Promise<StoreCopy[]> {
-  const asked = archives.flatMap((archive) => heights.map((height) => askStore(archive, height, signal)));
+  const asked = archives
+    .filter(({ isFallback }) => !isFallback)
+    .flatMap((archive) => heights.map((height) => askStore(archive, height, signal)));
   const unread = absent
     .filter(({ id }) => !archives.some((archive) => archive.id === id || archive.owner === id))
     .flatMap(({ id, seenMs }) => {

@@ -175,6 +175,19 @@ describe('repair while nobody leads', () => {
       code: 1,
       data: { undecidable: [{ class: 'missing', height: '2' }] },
     });
+    const other = join(home, 'other');
+    const foreign = await openStore({ dir: other, cluster: 'another', lane: '' });
+    await foreign.close();
+    for (const command of [['repair'], ['repair', 'plan'], ['stream', 'tail']])
+      expect(await seq([...command, '--store', other])).toMatchObject({ code: 76, error: { code: 'STORE_FOREIGN' } });
+    const known = await seq(['repair', 'plan'], { env: { SEQ_BACKUP: backup } });
+    expect(known).toMatchObject({ code: 0, data: { undecidable: [] } });
+    const tail = ['stream', 'tail', '--from', '2', '--to', '2'];
+    for (const mode of [[], ['--offline']])
+      expect(await seq([...tail, ...mode], { env: { SEQ_BACKUP: backup } })).toMatchObject({
+        data: { blocks: [{ hash: writer.blocks[1]!.hash }] },
+      });
+    expect(await seq(['stream', 'tail', '--from', '3'], { env: { SEQ_BACKUP: other } })).toMatchObject({ code: 0 });
     await repaired('--backup', backup);
     await identical(5);
   });
