@@ -20,13 +20,14 @@ import {
 import { readLane } from '../core/inspect/survey/survey.js';
 import { EXIT, SeqError } from '../core/errors/errors.js';
 
-const CONDITIONS = ['leader', 'height=H', 'follower=ID', 'healthy', 'restart-safe', 'epoch>E'];
+const CONDITIONS = ['leader', 'height=H', 'follower=ID', 'standby', 'healthy', 'restart-safe', 'epoch>E'];
 
 export default class Wait extends SeqCommand<'wait'> {
   static override summary = 'Wait until the cluster meets a condition';
   static override description = [
     'leader: there is a leader. height=H: block H is committed. follower=ID: that sequencer is a ready follower that ' +
-      'keeps up. healthy: the status of every lane is OK. restart-safe: it is safe to restart one node. ' +
+      'keeps up. standby: there is a leader, and any such follower that is not cordoned. ' +
+      'healthy: the status of every lane is OK. restart-safe: it is safe to restart one node. ' +
       "epoch>E: the leader's epoch is above E.",
     'Succeeds at once if the condition is already met, and exits with 1 if it is not met within --timeout (10s). ' +
       'Unreachable nodes are not an error; the command keeps waiting.',
@@ -43,7 +44,7 @@ export default class Wait extends SeqCommand<'wait'> {
       [
         { word: 'epoch>' },
         { word: 'follower=', then: 'sequencers' },
-        ...['healthy', 'height=', 'leader', 'restart-safe'].map((word) => ({ word })),
+        ...['healthy', 'height=', 'leader', 'restart-safe', 'standby'].map((word) => ({ word })),
       ],
       Flags.string({ required: true, helpValue: 'CONDITION', description: CONDITIONS.join(' | ') }),
     ),

@@ -19,6 +19,7 @@ import { statementText } from '../view/text/statements.js';
 
 export type Condition =
   | { is: 'leader' }
+  | { is: 'standby' }
   | { is: 'healthy' }
   | { is: 'restart-safe' }
   | { is: 'height'; height: Height }
@@ -30,9 +31,9 @@ const EVERY_MS = 100;
 const MAX_ID_LENGTH = 64;
 const NUMBER = /^\d{1,15}$/;
 
-/** `leader`, `healthy`, `restart-safe`, `height=H`, `follower=ID`, `epoch>E`. null for any other text. */
+/** `leader`, `standby`, `healthy`, `restart-safe`, `height=H`, `follower=ID`, `epoch>E`. null for any other text. */
 export function parseCondition(text: string): Condition | null {
-  if (text === 'leader' || text === 'healthy' || text === 'restart-safe') return { is: text };
+  if (text === 'leader' || text === 'standby' || text === 'healthy' || text === 'restart-safe') return { is: text };
   const [, name = '', sign = '', value = ''] = /^([a-z]+)([=>])(.+)$/.exec(text) ?? [];
   if (name === 'height' && sign === '=' && NUMBER.test(value)) return { is: 'height', height: Number(value) };
   if (name === 'follower' && sign === '=' && value.length <= MAX_ID_LENGTH) return { is: 'follower', id: value };
@@ -49,6 +50,8 @@ export function meets(view: ClusterView, condition: Condition): { met: boolean; 
         met: leader !== null,
         now: leader === null ? view.reason : `${leader.id} leads in epoch ${leader.epoch}`,
       };
+    case 'standby':
+      return meetsAnyStandby(view);
     case 'healthy':
       return { met: view.verdict === 'OK', now: view.reason };
     case 'restart-safe': {
@@ -82,6 +85,20 @@ export function meets(view: ClusterView, condition: Condition): { met: boolean; 
       };
     }
   }
+}
+
+/** Without a leader, the only sequencer also follows for a moment, although it is about to lead. */
+function meetsAnyStandby(view: ClusterView): { met: boolean; now: string } {
+  const { leader, sequencers } = view;
+  if (leader === null) return { met: false, now: view.reason };
+  const states = sequencers
+    .filter(({ id }) => id !== leader.id)
+    .map(({ id, cordoned }) =>
+      // No command hands a lane over to a cordoned sequencer.
+      cordoned ? { met: false, now: `${id} is cordoned` } : meets(view, { is: 'follower', id }),
+    );
+  const now = states.map((state) => state.now).join('; ') || `${leader.id} is the only running sequencer`;
+  return states.find(({ met }) => met) ?? { met: false, now };
 }
 
 /** What one reading of the lanes showed. */

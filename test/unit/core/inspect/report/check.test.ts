@@ -7,6 +7,7 @@ import { judgeCheck, worstOf } from '../../../../../src/core/inspect/report/chec
 import { CHECKS, type CheckAnswer, type Thresholds } from '../../../../../src/core/inspect/view/check-answer.js';
 import { summarize } from '../../../../../src/core/inspect/view/model.js';
 import type { NodeProbe } from '../../../../../src/core/nodes/node-probe.js';
+import type { SequencerRow } from '../../../../../src/core/inspect/view/sequencers/presence.js';
 import { meets, pendingReadmission, parseCondition, readRound } from '../../../../../src/core/inspect/report/wait.js';
 import type { Entry, NodeView } from '../../../../../src/core/protocol/types.js';
 
@@ -150,6 +151,23 @@ describe('wait', () => {
     ['follower=seq-z', 'x9@3 x9@3 x9@3', false],
   ])('wait: %s in %s → %s', (text, words, met) => {
     expect(meets(summarize(words.split(' ').map(node)), parseCondition(text)!).met).toBe(met);
+  });
+
+  test.each<[string, Partial<SequencerRow>[], boolean]>([
+    ['no other sequencer', [], false],
+    ['a ready follower', [{}], true],
+    ['one that is not ready', [{ ready: false }], false],
+    ['one that lags', [{ lag: 50, lagMs: 900 }], false],
+    ['one that is silent', [{ alive: false }], false],
+    ['one that is cordoned', [{ cordoned: { by: 'ann', at: 1, reason: '' } as SequencerRow['cordoned'] }], false],
+    ['a ready follower after one that is not', [{ ready: false }, {}], true],
+  ])('wait: standby with %s', (_what, followers, met) => {
+    const view = summarize('x9@3 x9@3 x9@3'.split(' ').map(node));
+    const ready = view.sequencers.find(({ id }) => id === 'seq-b')!;
+    const others = followers.map((facts, at) => ({ ...ready, id: `standby-${at}`, ...facts }));
+    const sequencers = [...view.sequencers.filter(({ id }) => id === view.leader?.id), ...others];
+    expect(meets({ ...view, sequencers }, parseCondition('standby')!).met).toBe(met);
+    expect(meets({ ...view, sequencers, leader: null }, parseCondition('standby')!).met).toBe(false);
   });
 
   test.each(['', 'leaders', 'height>3', 'height=', 'height=1e3', 'height=-1', 'epoch=3', 'epoch>', 'follower'])(
