@@ -1,6 +1,7 @@
 // History → Result. Pure. The names in `data` are a contract (schemas/history.json).
 import type { History } from '../../../core/inspect/history/history.js';
 import { groupAcrossLanes, outcomeText } from '../../../core/inspect/history/timeline.js';
+import { formatDuration } from '../../../core/text/units.js';
 import { seconds } from './cluster-view.js';
 import { allKeys } from '../all-keys.js';
 import type { ResultOf, Table } from '../result.js';
@@ -50,7 +51,12 @@ export function timelineResult(history: History, { byLane = false, isForPeople =
 export function historyResult(history: History, { byLane = false, isForPeople = false } = {}): ResultOf<'history'> {
   const { view, range, terms, changes, timeline, lacksOlder } = history;
   const laneColumn = byLane ? [{ key: 'lane' }] : [];
-  const rows = terms.map((term) => ({ ...term, durationMs: term.lastAt - term.firstAt }));
+  const rows = terms.map(({ ledUntil, ...term }) => ({
+    ...term,
+    durationMs: (ledUntil ?? term.lastAt) - term.firstAt,
+    // An idle lane makes no blocks, so a term may have lasted long after its last one.
+    isMinDuration: term.trimmed || (ledUntil === undefined && !term.current),
+  }));
   const shown = changes.map((record) => ({
     ...(byLane ? { lane: record['lane'] ?? '' } : {}),
     at: Number(record['at'] ?? 0),
@@ -101,7 +107,7 @@ export function historyResult(history: History, { byLane = false, isForPeople = 
           heights: `${t.heightFrom}-${t.heightTo}`,
           blocks: t.trimmed || t.truncated ? `≥ ${t.blocks}` : t.blocks,
           began: t.trimmed ? `≤ ${isoTime(t.firstAt)}` : isoTime(t.firstAt),
-          lasted: t.trimmed || t.truncated ? `≥ ${seconds(t.durationMs)}` : seconds(t.durationMs),
+          lasted: `${t.isMinDuration ? '≥ ' : ''}${(t.durationMs < 60_000 ? seconds : formatDuration)(t.durationMs)}`,
           gap: t.gapBeforeMs === null ? '?' : `${isForPeople && t.mayHaveIdled ? '≤ ' : ''}${seconds(t.gapBeforeMs)}`,
           ended: t.current ? 'leads now' : [t.ended || 'not recorded', t.endDetail].filter(Boolean).join('; '),
         })),

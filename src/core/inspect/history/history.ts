@@ -145,7 +145,7 @@ async function historyOf(lane: InspectedLane & Partial<ListedLane>, options: Lan
   const audit = await readChanges(answeringNodes(lane), { ...options, window });
   const changes = options.clean(audit.records);
   const lacksOlder = !recordsOnly && !(await fillFromStores(spans, view, options));
-  const terms = spans.map((span, at) => termOf(span, spans[at + 1], view, changes));
+  const terms = spans.map((span, at) => termOf(span, spans[at + 1], { view, changes, nowMs: options.clock.wall() }));
   const events = options.clean(await readEvents(lane, lane.name, options));
   // A fleet records the events of the servers in the default lane, for all its lanes.
   const shared = isOneOfMany || lane.name === DEFAULT_LANE ? [] : await readEvents(lane, DEFAULT_LANE, options);
@@ -192,7 +192,11 @@ async function fillFromStores(spans: Span[], view: ClusterView, options: LaneHis
   return stored !== null;
 }
 
-function termOf({ record, ...span }: Span, next: Span | undefined, view: ClusterView, changes: AuditRecord[]): Term {
+function termOf(
+  { record, ...span }: Span,
+  next: Span | undefined,
+  { view, changes, nowMs }: { view: ClusterView; changes: AuditRecord[]; nowMs: number },
+): Term {
   const { leader } = view;
   const isOfThisGeneration = (record?.cluster ?? view.cluster) === view.cluster;
   const current = !span.copied && isOfThisGeneration && next === undefined && span.epoch === leader?.epoch;
@@ -207,6 +211,8 @@ function termOf({ record, ...span }: Span, next: Span | undefined, view: Cluster
   const end = record && (isOver || isRecovered) && !current ? describeTermEnd(record.end, recoveredTo) : undefined;
   const endsAtNext = next === undefined || (next.heightFrom === span.heightTo + 1 && !next.copied);
   const audited = current || span.copied || !isOfThisGeneration ? '' : auditedEnd(span.epoch, changes);
+  // A paused leader notices the end after its successor has started.
+  const endedAt = Math.max(span.lastAt, Math.min(record?.end?.at ?? next?.firstAt ?? 0, next?.firstAt ?? Infinity));
   return {
     ...span,
     blocks: span.heightTo - span.heightFrom + 1,
@@ -218,10 +224,8 @@ function termOf({ record, ...span }: Span, next: Span | undefined, view: Cluster
     endCause: end?.cause ?? null,
     endCode: record?.end?.code ?? '',
     endDetail: end?.cause === 'failure' ? (record?.end?.detail ?? record?.end?.reason ?? '') : '',
-    // A paused leader notices the end after its successor has started.
-    endedAt: current
-      ? null
-      : Math.max(span.lastAt, Math.min(record?.end?.at ?? next?.firstAt ?? 0, next?.firstAt ?? Infinity)),
+    endedAt: current ? null : endedAt,
+    ledUntil: current ? Math.max(span.lastAt, nowMs) : record?.end?.at === undefined ? undefined : endedAt,
   };
 }
 

@@ -51,6 +51,8 @@ export interface Term extends Omit<Span, 'record'> {
   endDetail: string;
   /** Null for the current term. If its leader recorded no time: the start of the next term, or its own last block. */
   endedAt: number | null;
+  /** The present for the current term, else the end that its leader recorded. Absent if only its blocks show a time. */
+  ledUntil?: number | undefined;
 }
 
 /** A committed block, with the epoch that its entries show (`epochOfBlock`). */

@@ -95,6 +95,16 @@ test.each([
   },
 );
 
+test.each<[string, Partial<Term>, string]>([
+  ['leads now', { current: true, ledUntil: 26_000 }, '25.0s'],
+  ['has a recorded end', { endedAt: 7_201_000, ledUntil: 7_201_000 }, '2h'],
+  ['has crashed', { endedAt: 90_000 }, '≥ 0.0s'],
+])('history: a term with one block that %s → its length, or a bound', (_what, facts, lasted) => {
+  const term = { firstAt: 1000, lastAt: 1000, gapBeforeMs: null, trimmed: false, current: false, ...facts } as Term;
+  const history = { view: {} as ClusterView, range: null, terms: [term], changes: [], timeline: [], ongoing: [] };
+  expect(historyResult(history).tables![0]!.rows[0]!['lasted']).toBe(lasted);
+});
+
 const rangesOf = (spans: readonly Pick<Span, 'leader' | 'heightFrom' | 'heightTo'>[]) =>
   spans.map(({ leader, heightFrom, heightTo }) => `${leader} ${heightFrom}-${heightTo}`).join(', ');
 
