@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // A state machine that numbers the items of each lane, and keeps a digest over their titles (their first lines):
 //
-//   seq run … --eager --apply -- node examples/tally.mjs
+//   seq run … --apply -- node examples/tally.mjs
 //
 // An item's result is the state after it, and every query gets the present state. So each of them shows which items
 // the child had applied, and in which order. `seq chaos --apply` runs this child and holds both against the chain.

@@ -363,7 +363,6 @@ function drawDeployment(random: Prng, habits: Prng): Omit<Deployment, 'isSpread'
       ...(isTight ? ['--max-block-bytes', String(SMALL.maxBlockBytes)] : []),
     ],
     runFlags: [
-      '--eager',
       ...(keeps || random.chance(0.6) ? ['--rest'] : []),
       ...(keeps ? ['--keep', '10'] : []),
       ...(keeps || random.chance(0.2) ? ['--retain-uncopied=0', '--retain-blocks', '6'] : []),

@@ -24,7 +24,7 @@ const ONE_LANE: Deployment = {
   ownLanes: [],
   sequencers: [DEFAULT, DEFAULT],
   initFlags: [],
-  runFlags: ['--eager', '--rest'],
+  runFlags: ['--rest'],
   namesWindow: false,
   fleetAloneMs: 0,
   isSpread: true,
@@ -87,7 +87,7 @@ export const WRITTEN_STORIES: Record<string, Story> = {
       {
         ...A_FLEET,
         sequencers: [FLEET, FLEET, DEFAULT, DEFAULT],
-        runFlags: ['--eager', '--retain-uncopied=0', '--retain-blocks', '6'],
+        runFlags: ['--retain-uncopied=0', '--retain-blocks', '6'],
       },
       { is: 'lost', at: 0 },
       { is: 'lost', at: 1 },

@@ -59,7 +59,7 @@ async function story(stage: Stage, lane: string | null): Promise<unknown[]> {
   };
   const seen: unknown[] = [];
 
-  await ask('cluster init');
+  await ask('cluster init --no-auto-recover');
   if (lane !== null) await ask(`lane add ${lane}`);
   const sequencer = await start();
   const receipt = await submit(sequencer.address);

@@ -35,7 +35,7 @@ function drawStory(seed: number) {
   const isTrimmed = random.chance(0.25);
   // With `--retain-uncopied 0`, no blocks wait for a standby. Such a story is long, so it is rare.
   const isStandbyAway = !isTrimmed && new Prng(seed, 'standby').chance(0.05);
-  const runFlags = ['--eager', ...(isTrimmed ? ['--retain-uncopied=0', '--retain-blocks', '10'] : [])];
+  const runFlags = isTrimmed ? ['--retain-uncopied=0', '--retain-blocks', '10'] : [];
   const deployment = {
     ...DEPLOYMENT,
     nodes,

@@ -5,7 +5,7 @@ import type { Commands } from '../../rehearsal/memory/commands.js';
 import { playStories, type ScriptedStory } from '../../rehearsal/scripted.js';
 import type { Service } from '../../rehearsal/site.js';
 
-const runFlags = ['--eager', '--rest', '--retain-uncopied=0', '--retain-blocks', '8'];
+const runFlags = ['--rest', '--retain-uncopied=0', '--retain-blocks', '8'];
 const ONE_LANE = { ...LAYOUTS['one lane'], runFlags };
 const ABANDON = ['cluster', 'recover', '--abandon-gap', 'default'];
 

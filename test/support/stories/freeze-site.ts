@@ -13,7 +13,7 @@ import { bin, environment, root } from '../spawn-seq.js';
 const LAYOUTS = {
   'one lane': { setUp: ['cluster init'], flags: [], lanes: [null] },
   'a standalone lane': { setUp: ['cluster init --lane book'], flags: ['--lane', 'book'], lanes: [null] },
-  'a fleet': { setUp: ['cluster init --auto-recover', 'lane add x y'], flags: ['--lanes', '*'], lanes: ['x', 'y'] },
+  'a fleet': { setUp: ['cluster init', 'lane add x y'], flags: ['--lanes', '*'], lanes: ['x', 'y'] },
 };
 
 export async function openFreezeSite(layout: keyof typeof LAYOUTS) {

@@ -25,6 +25,10 @@ let busyPort = 0;
 const home = newHome();
 const foreignStore = join(home, 'foreign-store');
 
+async function initWithoutRecovery(list: string[]): Promise<void> {
+  expect((await runSeq(home, ['cluster', 'init', '--no-auto-recover', '--node-timeout', '20s', ...list])).code).toBe(0);
+}
+
 beforeAll(async () => {
   lab = await startLab({ nodes: 3, sequencers: 1, ttlMs: 3000, blockTimeMs: 500 });
   empty = await Promise.all([start(), start(), start()]);
@@ -36,20 +40,11 @@ beforeAll(async () => {
   await new Promise<void>((resolve) => busy.listen(0, '127.0.0.1', resolve));
   busyPort = (busy.address() as { port: number }).port;
   await lab.waitForLeader();
-  // A store with a chain of its own: one node, one sequencer, made by --bootstrap.
+  // A store with a chain of its own: one node, one sequencer. With automatic recovery it would return to that node.
+  const own = nodes(`o=${(await start()).url}`);
+  await initWithoutRecovery(own);
   const ran = await run(
-    [
-      ...nodes(`o=${(await start()).url}`),
-      '--bootstrap',
-      '--store',
-      foreignStore,
-      '--ttl',
-      '1s',
-      '--block-time',
-      '100ms',
-      '--log-level',
-      'debug',
-    ],
+    [...own, '--store', foreignStore, '--ttl', '1s', '--block-time', '100ms', '--log-level', 'debug'],
     { during: (child) => until(child, /"event":"stored"/, 'SIGTERM') },
   );
   expect(ran.code, ran.stderr).toBe(0);
@@ -246,7 +241,8 @@ describe('run: refused, and why', () => {
     const wait = ['--node-timeout', '2s'];
     const timing = ['--ttl', '6s', '--block-time', '500ms', ...wait, '--log-level', 'debug'];
     // It must not begin to refill one node before it has seen that the others have forgotten too.
-    const flags = ['--bootstrap', '--id', 'seq-old', '--http', '127.0.0.1:0', '--no-readmit'];
+    await initWithoutRecovery(list);
+    const flags = ['--id', 'seq-old', '--http', '127.0.0.1:0', '--no-readmit'];
     const old = await run([...list, ...flags, ...timing], {
       during: async (child) => {
         await until(child, /"event":"stored"/);
@@ -306,6 +302,7 @@ describe('run: refused, and why', () => {
       '--log-level',
       'debug',
     ];
+    await initWithoutRecovery(['--node', `o=${node.url}`]);
     const first = await runSeq(place, args, { during: (child) => until(child, /"event":"stored"/, 'SIGTERM') });
     expect(first.code, first.stderr).toBe(0);
     await command(node.url, 'flushall');
