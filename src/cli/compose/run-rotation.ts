@@ -45,6 +45,9 @@ export function startRotation(options: RotationOptions): Rotation | undefined {
   const onReloaded = (): void => void watch.check();
   const reloadable = { files, http, nodes: addresses, log, followMovedNames: network.followMovedNames, onReloaded };
   machine.onHangup(() => void reload(reloadable));
+  const onUnusedSignal = (): void =>
+    log.line('info', 'SIGUSR2 ignored; SIGHUP reloads secrets, and SIGTERM stops the sequencer', { event: 'hangup' });
+  process.on('SIGUSR2', onUnusedSignal);
   const stopWatchingFiles = watchTlsFiles(reloadable);
   resolver.onProblem = (host, message) => log.line('warn', message, { event: 'dns', host }, `dns ${host}`);
   onReloaded();
@@ -52,6 +55,7 @@ export function startRotation(options: RotationOptions): Rotation | undefined {
     certificates: () => watch.inUse,
     stop() {
       resolver.onProblem = undefined;
+      process.off('SIGUSR2', onUnusedSignal);
       stopWatchingFiles();
       watch.stop();
     },
