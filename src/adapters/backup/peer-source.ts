@@ -1,4 +1,5 @@
 // The chains of a running sequencer as the source of a backup, read over its HTTP address.
+import { baseUrlProblem } from '../../core/net/base-url.js';
 import { LANE_NAME_OR_DEFAULT } from '../../core/text/lane-name.js';
 import { advice } from '../../core/errors/steps.js';
 import { SeqError } from '../../core/errors/errors.js';
@@ -15,6 +16,15 @@ const LIMIT_MS = 10_000;
 
 /** Every lane that the process runs. Throws NO_SEQUENCER (69). */
 export async function peerSource(address: string, access: SequencerAccess, signal: AbortSignal): Promise<BackupSource> {
+  const problem = baseUrlProblem(address);
+  if (problem !== undefined)
+    throw new SeqError({
+      code: 'PEER_URL',
+      message: `--http: ${problem}`,
+      why: 'the source of a backup is the HTTP address of a sequencer',
+      changed: 'nothing',
+      next: [advice('--http http://HOST:PORT')],
+    });
   const url = address.replace(/\/+$/, '');
   const own = await chainAt(url, access, signal);
   if (typeof own !== 'string') return { chains: [own], registry: undefined };

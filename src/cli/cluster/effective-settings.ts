@@ -5,6 +5,7 @@ import { NUMERIC_SETTINGS } from '../../core/protocol/lane-settings.js';
 import { setting, settingText, type Setting, type Sources } from '../config/settings.js';
 import { withoutInvalidAddress } from '../support/flags/address-flags.js';
 import { usesTls, withoutSecrets } from '../support/flags/node-url.js';
+import { shownSecretFile } from '../support/flags/secret-file.js';
 import { defaultText, SETTINGS, type DeclaredSetting, type SettingName } from '../support/flags/settings-table.js';
 import type { NodeSettings, Surroundings } from './settings.js';
 
@@ -60,7 +61,10 @@ function commonSetting(sources: Sources, declared: DeclaredSetting): EffectiveSe
 
 /** A setting whose default depends on the command is shown only when it is set, and as it was written. */
 function asWritten({ name, value, origin, from }: EffectiveSetting): EffectiveSetting {
-  const text = withoutSecrets(withoutInvalidAddress(name, String(value)));
+  const isSecretFile = name === 'http-token-file' || name === 'http-key';
+  const text = isSecretFile
+    ? shownSecretFile(String(value))
+    : withoutSecrets(withoutInvalidAddress(name, String(value)));
   return { name, origin, from, value: text === 'true' || text === 'false' ? text === 'true' : text };
 }
 
@@ -81,7 +85,7 @@ function nodesOf(around: Surroundings): EffectiveNode[] {
 }
 
 function placeOf(node: NodeSettings): string | null {
-  if (node.passwordFile !== undefined) return `file ${node.passwordFile}`;
+  if (node.passwordFile !== undefined) return `file ${shownSecretFile(node.passwordFile)}`;
   if (node.passwordCommand !== undefined) return 'command';
   return node.passwordEnv === undefined ? null : `environment ${node.passwordEnv}`;
 }

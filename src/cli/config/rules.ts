@@ -1,10 +1,17 @@
 // Checks the values and the combinations of settings against the settings table, whatever their source.
 import { SeqError } from '../../core/errors/errors.js';
+import type { ErrorCode } from '../../core/errors/error-codes.js';
 import { advice, seq } from '../../core/errors/steps.js';
 import { usageError } from '../support/terminal/failure.js';
+import { shownSecretFile } from '../support/flags/secret-file.js';
 import { asList } from '../support/flags/setting-types.js';
 import { declarationOf, RULES, type Rule, type SettingName } from '../support/flags/settings-table.js';
 import { HTTP_PROTECTION, setting, settingText, type Setting, type Sources } from './settings.js';
+
+const SECRET_FILES = [
+  ['http-token-file', 'HTTP_TOKEN_FILE'],
+  ['http-key', 'CERTIFICATE_UNREADABLE'],
+] as const;
 
 export interface Violation {
   rule: Rule;
@@ -23,7 +30,21 @@ export function findViolations(sources: Sources, used: readonly SettingName[]): 
 export function checkSettings(sources: Sources, used: readonly SettingName[]): string[] {
   const violations = findViolations(sources, used);
   for (const { error } of violations) if (error) throw error;
+  for (const [name, code] of SECRET_FILES) if (used.includes(name)) refuseSecretAsFile(sources, name, code);
   return [...violations.map(({ rule, text }) => `${text}; --${rule.setting} is ignored`), ...lowValues(sources, used)];
+}
+
+/** The error of reading the file would quote its name, and the error of a start is published on the nodes. */
+function refuseSecretAsFile(sources: Sources, name: SettingName, code: ErrorCode): void {
+  const given = settingText(sources, name);
+  if (shownSecretFile(given.value) === given.value) return;
+  throw new SeqError({
+    code,
+    message: `${describe(name, given)}: the file cannot be read`,
+    why: 'it does not exist; its name is not shown, because it may be the secret itself',
+    changed: 'nothing',
+    next: [advice(`put the secret into a file, and give the path of that file as --${name}`)],
+  });
 }
 
 /** Warns of values that a variable may have, although the flag refuses them. */

@@ -8,6 +8,8 @@ import { SeqError } from '../../core/errors/errors.js';
 import { readLaunch, type Launch } from '../../core/errors/launch.js';
 import type { GivenSettings, RunHistory } from '../../core/base/run-history.js';
 import { resolveAsShown, workingDirectory } from '../../core/base/working-directory.js';
+import { baseUrlProblem } from '../../core/net/base-url.js';
+import { hostPartOf } from '../../core/text/address.js';
 import { withoutPasswords } from '../../core/text/url-password.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import { setting, settingText, type Sources } from '../config/settings.js';
@@ -90,7 +92,9 @@ export function describeStart(
         name,
         /_(FILE|BUNDLE)$/.test(name) && !env[name]!.startsWith('~')
           ? resolve(env[name]!)
-          : withoutPasswords(env[name]!),
+          : name.startsWith('AWS_ENDPOINT_URL') && baseUrlProblem(env[name]!) !== undefined
+            ? hostPartOf(env[name]!)
+            : env[name]!,
       ]),
     ),
     s3SecretVariables: S3_SECRET_VARIABLES.filter(isSet),
