@@ -55,7 +55,7 @@ async function withStoppedStandby(on: Measuring, lanes: string[], use: (pair: Pa
     eager: true,
     // Above half of a limit, the leader would retain nothing extra.
     redisLines: ['maxmemory 0'],
-    runArgs: on.pick([], ['--retain-uncopied', `${capBytes(on)}B`]),
+    runArgs: ['--retain-uncopied', `${capBytes(on)}B`],
     ...(lanes.length > 0 && { lanes: lanes.length }),
   });
   const node = new Redis(cluster.port('r1'), '127.0.0.1', { protocol: 2 });

@@ -1,7 +1,7 @@
 // @module-tag slow
 // What `seq run --backup` does for its backup at a stop, after a purge, and when the flag or the target is lost.
 import { once } from 'node:events';
-import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { folderTarget } from '../../../../src/adapters/backup/folder-target.js';
@@ -90,13 +90,10 @@ test('keep: --backup is dropped → nothing is deleted until that is stated to b
   await until('a trim', async () => ((await firstHeight(intended)) ?? 0) > 1 || undefined);
 });
 
-test('purge: seq backup create alone writes the backup → it deletes the lane', async () => {
-  const { nodes, target, store } = await cluster();
-  const ask = async (...args: string[]) => JSON.parse((await runSeq(newHome(), [...args, '-o', 'json'])).stdout);
-  const lanes = () =>
-    readdirSync(join(target, 'seq-backup-1'))
-      .filter((name) => name.startsWith('t-'))
-      .map((name) => name.slice(0, 3));
+const ask = async (...args: string[]) => JSON.parse((await runSeq(newHome(), [...args, '-o', 'json'])).stdout);
+
+/** The lanes t-1 and t-2 have an item each, and files of their own in the backup. Then t-2 is purged. */
+async function purgedFleet({ nodes, target, store }: Awaited<ReturnType<typeof cluster>>): Promise<LiveSequencer> {
   await ask('lane', 'add', 't-1', 't-2', ...flagsOf(nodes));
   const a = await start('a', nodes, ['--lanes', 't-*'], store);
   await until('the HTTP server', () => a.get('/v1/lanes/t-1/status'));
@@ -106,10 +103,39 @@ test('purge: seq backup create alone writes the backup → it deletes the lane',
       async () => (await fetch(`${a.url}/v1/lanes/${lane}/submit`, { method: 'POST', body: 'item' })).ok || undefined,
     );
   await ask('backup', 'create', target, '--store', store);
-  expect(lanes()).toEqual(['t-1', 't-2']);
+  expect(lanesIn(target)).toEqual(['t-1', 't-2']);
   const purge = ['lane', 'rm', 't-2', '--purge', ...flagsOf(nodes)];
-  const [, digest] = /--confirm (\w+)/.exec(JSON.stringify(await ask(...purge, '--dry-run')))!;
-  await ask(...purge, '--confirm', digest!);
-  const { warnings } = await ask('backup', 'create', target, '--store', store);
-  expect([lanes(), warnings]).toEqual([['t-1'], []]);
+  const { stdout, stderr } = await runSeq(newHome(), [...purge, '--dry-run', '-o', 'table']);
+  await ask(...purge, '--confirm', /--confirm (\w+)/.exec(stdout + stderr)![1]!);
+  return a;
+}
+
+function lanesIn(target: string): string[] {
+  return readdirSync(join(target, 'seq-backup-1')).flatMap((name) => /^t-\d/.exec(name) ?? []);
+}
+
+test('purge: seq backup create alone writes the backup → it deletes the lane', async () => {
+  const site = await cluster();
+  await purgedFleet(site);
+  const { warnings } = await ask('backup', 'create', site.target, '--store', site.store);
+  expect([lanesIn(site.target), warnings]).toEqual([['t-1'], []]);
+});
+
+test('purge: the sequencer cannot delete → it is unfinished work until it can', async () => {
+  const site = await cluster();
+  const { nodes, target, store } = site;
+  await terminate(await purgedFleet(site));
+  // A prune begins by writing and deleting this file.
+  const obstacle = join(target, 'seq-backup-1/_registry/may-be-deleted');
+  mkdirSync(join(obstacle, 'in-the-way'), { recursive: true });
+  await start('a', nodes, ['--lanes', 't-*', '--backup', target, '--backup-every', '1s'], store);
+  const unfinished = async (): Promise<string> =>
+    ((await ask('status', ...flagsOf(nodes))).data.report.unfinished ?? [])
+      .map(({ kind }: { kind: string }) => kind)
+      .join();
+  await until('unfinished work', async () => (await unfinished()) === 'purge' || undefined);
+  expect(lanesIn(target)).toEqual(['t-1', 't-2']);
+  rmSync(obstacle, { recursive: true });
+  await until('no unfinished work', async () => (await unfinished()) === '' || undefined);
+  expect(lanesIn(target)).toEqual(['t-1']);
 });
