@@ -6,6 +6,7 @@ import type { BackupTarget, Watcher } from '../../core/backup/target.js';
 import { openTarget } from '../compose/backups.js';
 import { SeqCommand } from './base-command.js';
 import { completes } from '../support/flags/completes.js';
+import { checkPath } from '../support/flags/path-value.js';
 import {
   exitWithSupervisor,
   isSupervised,
@@ -42,7 +43,7 @@ export abstract class BackupCommand<K extends Kind> extends SeqCommand<K> {
       this.onClose(() => sendToSupervisor('ended'));
     }
     this.step('listing the backup');
-    const target = await openTarget(name, this.signal, (close) => this.onClose(close));
+    const target = await openTarget(checkPath(name, 'TARGET'), this.signal, (close) => this.onClose(close));
     // After the SDK is loaded: code that was compiled and cached under other flags is not used.
     setFlagsFromString(HEAP_GROWTH);
     return target;

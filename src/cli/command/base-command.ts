@@ -35,6 +35,7 @@ import type { Machine } from '../compose/machine.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import type { Scope } from '../../core/inspect/survey/scope.js';
 import { setting, settingAs, type Setting, type Sources } from '../config/settings.js';
+import { checkPathFlags } from '../support/flags/path-value.js';
 import { asChoice } from '../support/flags/setting-types.js';
 import { declarationOf, type SettingName, type SettingValue } from '../support/flags/settings-table.js';
 import { unknownVariables } from '../config/variables.js';
@@ -337,6 +338,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
       throw (await this.refusal(thrown)) ?? thrown;
     });
     this.given = parsed.flags as AnyFlags;
+    checkPathFlags(this.ctor.flags ?? {}, this.given);
     return parsed;
   }
 

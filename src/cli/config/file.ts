@@ -10,6 +10,7 @@ import { advice } from '../../core/errors/steps.js';
 import { amended, SeqError } from '../../core/errors/errors.js';
 import { configHome, makeFolder } from '../../core/base/home.js';
 import { decodeSavedLines } from '../../core/text/saved-text.js';
+import { checkPath } from '../support/flags/path-value.js';
 import { badConfig } from './config-errors.js';
 import type { ConfigFile } from './config-types.js';
 
@@ -162,7 +163,7 @@ async function linkTarget(path: string): Promise<string> {
 
 /** Reads, changes and writes the file as one step. `change` returns the new content. Comments and links are kept. */
 export async function updateConfig(named: string, change: (config: ConfigFile) => ConfigFile): Promise<ConfigFile> {
-  const path = await linkTarget(named);
+  const path = await linkTarget(checkPath(named, 'SEQ_CONFIG'));
   try {
     makeFolder(dirname(path), 0o700);
   } catch (error) {

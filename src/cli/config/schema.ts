@@ -1,8 +1,9 @@
 // The form of the config file, checked with zod. Loaded only when there is a file to read, because yaml and zod cost
 // start-up time. For the same reason it uses zod/mini, of which the build keeps only what is used.
 import { LANE_NAME_OR_DEFAULT } from '../../core/text/lane-name.js';
-import { blank, seq } from '../../core/errors/steps.js';
+import { advice, blank, seq } from '../../core/errors/steps.js';
 import { parseDocument } from './yaml.js';
+import { findMisreadValue } from './yaml-values.js';
 import * as z from 'zod/mini';
 import english from 'zod/v4/locales/en.js';
 import { SeqError } from '../../core/errors/errors.js';
@@ -76,7 +77,8 @@ function checkSettings(values: Record<string, unknown> | undefined, where: strin
     try {
       reader(String(value), `${where}.${name}`);
     } catch (error) {
-      throw badConfig(path, error instanceof SeqError ? error.message : String(error));
+      if (!(error instanceof SeqError)) throw badConfig(path, String(error));
+      throw badConfig(path, error.message, { next: [...error.steps, advice(`edit ${path}`), seq('config validate')] });
     }
   }
 }
@@ -85,11 +87,14 @@ function checkSettings(values: Record<string, unknown> | undefined, where: strin
  * Aliases that multiply, that point nowhere or at themselves, and endless nesting are errors of the file like any
  * other.
  */
-function readYaml(text: string, path: string): unknown {
+function readYaml(text: string, path: string): { content: unknown; misread: string | undefined } {
   try {
     const document = parseDocument(text);
-    if (document.errors[0]) throw document.errors[0];
-    return document.toJS({ maxAliasCount: 10 }) as unknown;
+    // An unknown tag, as in `!env NAME`, would be dropped.
+    const error = document.errors[0] ?? document.warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED');
+    if (error) throw error;
+    const content: unknown = document.toJS({ maxAliasCount: 10 });
+    return { content: content ?? {}, misread: findMisreadValue(document, FILE_SETTINGS) };
   } catch (error) {
     throw badConfig(path, `invalid YAML: ${wrongYaml(error)}`);
   }
@@ -120,7 +125,7 @@ function wrongForm(issue: z.core.$ZodIssue | undefined): string {
 }
 
 export function parseConfig(text: string, path: string): ConfigFile {
-  const content = readYaml(text, path) ?? {};
+  const { content, misread } = readYaml(text, path);
   const { version } = content as { version?: unknown };
   if (typeof version === 'number' && version > VERSION)
     throw formatNewer(`${path} is a config file of version ${version}, and this release reads version ${VERSION}`);
@@ -128,6 +133,7 @@ export function parseConfig(text: string, path: string): ConfigFile {
   if (!result.success) {
     throw badConfig(path, wrongForm(result.error.issues[0]));
   }
+  if (misread !== undefined) throw badConfig(path, misread);
   const config = result.data as ConfigFile;
   if (config.current !== undefined && !config.contexts[config.current])
     throw badConfig(path, `current: there is no context '${config.current}'`, {

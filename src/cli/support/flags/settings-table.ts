@@ -97,7 +97,7 @@ export const RUN_GROUPS = {
       ...FILE,
       defaultHelp: 'the host name',
     }),
-    store: declare(text('DIR'), '', 'directory for the local copy of the chain', {
+    store: declare(types.DIRECTORY, '', 'directory for the local copy of the chain', {
       ...FILE,
       defaultHelp: 'under $XDG_STATE_HOME/seq/run',
     }),
@@ -179,7 +179,7 @@ export const RUN_GROUPS = {
       ...SERVICE,
       defaultHelp: 'keep everything',
     }),
-    backup: declare(text('TARGET'), '', 'back up continuously to a directory or s3://BUCKET[/PREFIX]', SERVICE),
+    backup: declare(types.BACKUP_TARGET, '', 'back up continuously to a directory or s3://BUCKET[/PREFIX]', SERVICE),
     'backup-every': declare(DURATION, 60_000, 'time between incremental backups', SERVICE),
     'backup-keep': declare(
       optional(AGE),
