@@ -159,7 +159,7 @@ describe('wait', () => {
     ['one that is not ready', [{ ready: false }], false],
     ['one that lags', [{ lag: 50, lagMs: 900 }], false],
     ['one that is silent', [{ alive: false }], false],
-    ['one that is cordoned', [{ cordoned: { by: 'ann', at: 1, reason: '' } as SequencerRow['cordoned'] }], false],
+    ['one that is cordoned', [{ cordoned: { by: 'ann', atMs: 1, reason: '' } }], false],
     ['a ready follower after one that is not', [{ ready: false }, {}], true],
   ])('wait: standby with %s', (_what, followers, met) => {
     const view = summarize('x9@3 x9@3 x9@3'.split(' ').map(node));
