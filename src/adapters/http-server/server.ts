@@ -48,20 +48,24 @@ import { submitRoute } from './submit/submit-route.js';
 import { termsRoute } from './routes/terms-route.js';
 import { traceRoute } from './routes/trace-route.js';
 import { DEFAULT_SERVER_BOUNDS, type ServerBounds } from './limits/bounds.js';
-import { closeApp, createApp, listenOn, replaceTls, type ServerTls } from './listener/listener.js';
+import { adminPortKind, closeApp, createApp, listenOn, replaceTls, type ServerTls } from './listener/listener.js';
 
 export interface HttpServerOptions {
   lanes: LaneDirectory;
   listen: Listen;
   /** Bearer token that every route except /livez requires. It is also sent when forwarding to the leader. */
   token?: string;
-  /** The tokens that are taken now, in place of `token`. The first one is sent when forwarding. */
-  tokens?: () => readonly [HttpToken, ...HttpToken[]];
+  /** The tokens that are taken now, in place of `token`. Without any, every caller is refused. */
+  tokens?: () => readonly HttpToken[];
+  /** The token that is sent when forwarding. The default is the first one. */
+  peerToken?: () => string | undefined;
+  /** Serves callers without credentials on any address, unless there are tokens or a client CA. */
+  allowsAnonymous?: boolean;
   /** Present while the tokens are about to change. */
   pendingTokens?: (() => Promise<void> | undefined) | undefined;
   /** A port of its own for health and metrics alone, with connections of its own. */
   admin?: Listen;
-  /** `clientCa`: every caller shows a certificate of this authority. The port of `admin` asks for none. */
+  /** `clientCa`: every caller shows a certificate of this authority. The health checks on `admin` need none. */
   tls?: ServerTls;
   /** As it is now, for forwarding to a leader that has a private certificate, or asks for one. */
   outgoingTls?: () => ClientTls;
@@ -109,15 +113,18 @@ export interface HttpServer {
 export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
   const tokens = tokensOf(options);
   const access = new TokenAccess(tokens, () => options.lanes.only && options.lanes.status().lane);
-  const appOptions = { id: options.lanes.status().id, tokens, pendingTokens: options.pendingTokens, tls: options.tls };
+  const { pendingTokens, tls, allowsAnonymous = false, peerToken = () => tokens?.()[0]?.token } = options;
+  const appOptions = { id: options.lanes.status().id, tokens, pendingTokens, tls, allowsAnonymous };
   const { authorize, readable } = access;
   const checkFeed = (request: FastifyRequest): void => authorizeFeed(request, access);
-  const protection = { token: tokens !== undefined, tls: options.tls !== undefined };
-  checkListen(options.listen, protection);
-  if (options.admin) checkListen(options.admin, protection, '--admin');
+  const admission = { hasTokens: tokens !== undefined, hasClientCa: tls?.clientCa !== undefined, allowsAnonymous };
+  checkListen(options.listen, admission);
+  if (options.admin) checkListen(options.admin, admission, '--admin');
   const bounds: ServerBounds = { ...DEFAULT_SERVER_BOUNDS, ...options.bounds };
   const { lanes: directory } = options;
-  const callers = new CallerMeter(options.facts, options.log);
+  const callers = new CallerMeter(options.facts, options.log, (lane) =>
+    lane === '' ? directory.only : directory.get(lane),
+  );
   const shown = { ...options.metrics, callers: callers.facts };
   const only = directory.only && {
     status: () => directory.only!.status(),
@@ -135,7 +142,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const metrics: ProcessMetrics = only ? new Metrics(only, shown) : new FleetMetrics(directory, shown);
   metrics.setFeedLimit(options.limits?.maxFeeds ?? maxConsumers);
   const closing = new AbortController();
-  const app = createApp(appOptions, access, bounds, true);
+  const app = createApp(appOptions, access, bounds, 'main');
   const followers = new FollowerConnections(app.server);
   closing.signal.addEventListener('abort', () => followers.closeAll());
   const rest = new EventLoopCooldown();
@@ -158,10 +165,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const queryBodies = new BodyReader(new TimeSlicer(QUERY_SLICE_MS, rest), 'queries');
   const resultPace = new TimeSlicer(RESULT_SLICE_MS, rest);
   const recent = new RecentSubmissions();
-  const leaders = new HttpLeaders(
-    () => ({ token: tokens?.()[0].token, tls: options.outgoingTls?.() }),
-    bounds.connectMs,
-  );
+  const leaders = new HttpLeaders(() => ({ token: peerToken(), tls: options.outgoingTls?.() }), bounds.connectMs);
   app.addHook('onClose', () => leaders.close());
   const outgoing = { clock: systemClock, leaders };
   const reads = { shares: new Shares(), mostOfLane: Math.ceil(requestConnections / 4) };
@@ -243,12 +247,12 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   app.get('/v1/openapi.json', async (_request, reply) =>
     reply.type('application/json').send((description ??= await readOpenApi())),
   );
-  const admin = options.admin ? createApp(appOptions, access, bounds, false) : undefined;
+  const admin = options.admin && createApp(appOptions, access, bounds, adminPortKind(options.admin, admission));
   const apps = admin ? [app, admin] : [app];
   for (const one of apps) {
     countAnswers(one, metrics);
     callers.countResponsesOf(one);
-    // Reading needs a client certificate then, and the admin port asks for none.
+    // Reading needs a client certificate then, which the admin port does not need for /readyz.
     const readsNothing = one === admin && options.tls?.clientCa !== undefined;
     healthRoutes(one, {
       lanes: directory,

@@ -8,7 +8,10 @@ import { closeApp, createApp, listenOn } from './listener/listener.js';
 import type { HttpServerOptions } from './server.js';
 import { TokenAccess } from './auth/token-access.js';
 
-export interface WaitingServerOptions extends Pick<HttpServerOptions, 'listen' | 'admin' | 'tokens' | 'tls'> {
+export interface WaitingServerOptions extends Pick<
+  HttpServerOptions,
+  'listen' | 'admin' | 'tokens' | 'tls' | 'allowsAnonymous'
+> {
   id: string;
   /** Undefined for a process with `--lanes`. */
   lane: string | undefined;
@@ -24,7 +27,7 @@ export async function startWaitingServer(options: WaitingServerOptions): Promise
   };
   try {
     for (const listen of options.admin ? [options.listen, options.admin] : [options.listen]) {
-      const app = createApp(options, access, DEFAULT_SERVER_BOUNDS, listen === options.listen);
+      const app = createApp(options, access, DEFAULT_SERVER_BOUNDS, listen === options.listen ? 'main' : 'admin');
       apps.push(app);
       addRoutes(app, options);
       await listenOn(app, listen, options.tls !== undefined);

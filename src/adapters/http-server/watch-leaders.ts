@@ -26,7 +26,7 @@ export function watchLeaders(
   const over = new AbortController();
   setMaxListeners(0, over.signal);
   const reach = new LeaderReach((url) => {
-    const token = files.tokens === undefined ? {} : { token: files.tokens.current()[0].token };
+    const token = files.tokens === undefined ? {} : { token: files.tokens.peerToken() };
     return askStatus(url, { ...token, tls: files.outgoing }, LIMIT_MS, over.signal);
   });
   const round = async (): Promise<void> => {

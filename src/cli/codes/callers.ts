@@ -367,12 +367,15 @@ export const CALLERS = {
     todo: ['use a local address, such as --http 127.0.0.1:7070'],
   },
   HTTP_NOT_LOOPBACK: {
-    meaning: 'The sequencer refuses to listen on a non-loopback address without a token or TLS.',
-    causes: ['--http has an address such as 0.0.0.0:PORT'],
-    todo: ['add --http-token-file FILE, or listen on a loopback address'],
+    meaning: 'The sequencer refuses to listen on a non-loopback address without a token file or a client CA.',
+    causes: ['--http or --admin has an address such as 0.0.0.0:PORT', '--http-cert alone authenticates no caller'],
+    todo: [
+      'add --http-token-file FILE or --http-client-ca FILE, or listen on a loopback address',
+      'behind a gateway that authenticates callers, add --http-anonymous',
+    ],
   },
   HTTP_TOKEN_FILE: {
-    meaning: 'The HTTP token file cannot be used. A running sequencer keeps its previous tokens.',
+    meaning: 'The HTTP token file cannot be used. A running sequencer keeps only the tokens whose lines are unchanged.',
     causes: ['the file is missing, unreadable, empty or malformed'],
     todo: ['write a long random token to the file, and set its mode to 0600'],
   },

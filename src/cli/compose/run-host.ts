@@ -179,7 +179,7 @@ async function runOnce(
       utilization: machine.utilization,
       peerPort: machine.optionalParts?.timedPeers(peerPort) ?? peerPort,
       peerTls: () => files.outgoing,
-      ...(files.tokens && { peerToken: () => files.tokens!.current()[0].token }),
+      ...(files.tokens && { peerToken: () => files.tokens!.peerToken() }),
       ...(listen && {
         async serve(lanes, members) {
           currentMembers = members;

@@ -61,7 +61,7 @@ export class WaitingListener {
   ) {}
 
   show({ message }: StartObstacle): void {
-    const { id, listen, admin, lanes, files } = this.settings;
+    const { id, listen, admin, allowsAnonymous, lanes, files } = this.settings;
     this.why = message;
     if (listen === null) return;
     // A port that is in use is tried again at the next wait. The real server reports it.
@@ -69,6 +69,7 @@ export class WaitingListener {
       .serveWhileWaiting?.({
         id,
         listen,
+        allowsAnonymous,
         lane: lanes === '' ? this.lane : undefined,
         why: () => this.why,
         ...(admin && { admin }),

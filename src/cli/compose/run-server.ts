@@ -5,7 +5,6 @@ import type { LaneDirectory } from '../../core/host/directory.js';
 import type { HostServer } from '../../core/host/ports.js';
 import type { SeqLog } from '../../adapters/log/log.js';
 import type { CertificateInUse } from '../../core/net/certificates.js';
-import { isLoopback } from '../../core/net/loopback.js';
 import type { NodePort } from '../../core/ports/ports.js';
 import type { Listen } from '../../adapters/http-server/listener/listen.js';
 import { startHttpServer, type HttpServer } from '../../adapters/http-server/server.js';
@@ -22,10 +21,6 @@ import { watchTokens } from '../../adapters/http-server/auth/watch-tokens.js';
 const HOLD_BEYOND_LEASE_MS = 1000;
 const HOLD_LIMIT_MS = 10_000;
 
-const NO_AUTHENTICATION =
-  'the HTTP server has TLS but no authentication, so anyone who reaches it may submit and read; ' +
-  'set --http-token-file or --http-client-ca';
-
 export interface RunServerOptions {
   settings: RunSettings;
   listen: Listen;
@@ -39,7 +34,7 @@ export interface RunServerOptions {
 
 export async function startRunServer(options: RunServerOptions): Promise<HostServer & HttpServer> {
   const { settings, listen, cluster, facts, log, lanes, members, certificates } = options;
-  const { timing, files, admin, version } = settings;
+  const { timing, files, admin, allowsAnonymous, version } = settings;
   const expected = (): string => lanes.only?.status().cluster ?? '';
   const apis = () => (lanes.only ? [lanes.only] : lanes.list().map(({ api }) => api));
   const fleet = lanes.only ? undefined : new FleetReader(await laneAccess(cluster), lanes);
@@ -53,6 +48,8 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
       : { tokens: () => files.tokens!.current(), pendingTokens: () => files.tokens!.pendingChange() }),
     ...(files.certificate ? { tls: files.certificate } : {}),
     ...(admin ? { admin } : {}),
+    allowsAnonymous,
+    peerToken: () => files.token,
     outgoingTls: () => files.outgoing,
     facts,
     log,
@@ -62,8 +59,6 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
   if (warning !== '') log.line('warn', warning, { url: http.url });
   else if (url !== http.url) log.line('info', `other sequencers reach this one at ${url}`, { advertised: url });
   log.line('info', `listening on ${http.url}`, { url: http.url });
-  if (!isLoopback(listen.host) && files.tokens === undefined && files.certificate?.clientCa === undefined)
-    log.line('warn', NO_AUTHENTICATION, { url: http.url });
   if (http.adminUrl !== '')
     log.line('info', `serving only health checks and metrics on ${http.adminUrl}`, { admin: http.adminUrl });
   const stopWatching = watchLeaders(settings, apis, facts, log);

@@ -32,7 +32,7 @@ export function snapshotsOf(
           {
             tls: files.outgoing,
             headers: { [REPLICATION_HEADER]: '1' },
-            ...(files.tokens && { token: files.tokens.current()[0].token }),
+            ...(files.tokens && { token: files.tokens.peerToken() }),
           },
           signal,
         ),

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { SeqError } from '../../core/errors/errors.js';
 import type { HostLog, Level } from '../../core/ports/log.js';
 import type { HttpFiles } from '../../adapters/http-server/auth/http-files.js';
+import { INVALID_FILE_EFFECT } from '../../adapters/http-server/auth/watch-tokens.js';
 import type { HttpServer } from '../../adapters/http-server/server.js';
 import { secretCopies } from './launch.js';
 import { credentialsRead, unusableCredentials, type NodeAddress } from '../cluster/address.js';
@@ -61,7 +62,7 @@ export function describeOutcome(problems: number, env: NodeJS.ProcessEnv): { lev
 export function watchTlsFiles({ files, http, log, onReloaded }: Reloadable): () => void {
   let failedPolls = 0;
   const timer = setInterval(() => {
-    if (failedPolls === 0 && files.tlsVersion === files.readTlsVersion) return;
+    if (failedPolls === 0 && files.tlsProblems.length === 0 && files.tlsVersion === files.readTlsVersion) return;
     const before = files.certificate;
     const [problem] = files.reload('tls');
     if (files.certificate && !isDeepStrictEqual(files.certificate, before)) http?.useCertificate(files.certificate);
@@ -78,6 +79,7 @@ export function watchTlsFiles({ files, http, log, onReloaded }: Reloadable): () 
 
 function describe(problem: unknown): string {
   const why = problem instanceof SeqError ? ` (${problem.why})` : '';
+  if (codeOf(problem) === 'HTTP_TOKEN_FILE') return `${(problem as Error).message}${why}. ${INVALID_FILE_EFFECT}`;
   return `${(problem as Error).message}${why}; the previously loaded version remains in use`;
 }
 

@@ -19,7 +19,7 @@ import type { LogLevel } from '../../adapters/log/log.js';
 import { lanePattern } from '../../core/fleet/pattern.js';
 import type { SecretFiles } from '../../core/ports/secret-files.js';
 import { HttpFiles } from '../../adapters/http-server/auth/http-files.js';
-import { checkListen, parseListen, type Listen } from '../../adapters/http-server/listener/listen.js';
+import { checkListen, parseListen, type Admission, type Listen } from '../../adapters/http-server/listener/listen.js';
 import { checkAdvertised } from '../../adapters/http-server/listener/advertised-url.js';
 import { readGivenAgreedSettings } from './given-agreed-settings.js';
 import { describeStart, REMEMBERED_SETTINGS, type ChildCommand, type StartDescription } from './run-record.js';
@@ -48,6 +48,8 @@ export interface RunSettings extends StartSettings {
   advertise: string;
   /** Where health and metrics alone are answered. */
   admin: Listen | null;
+  /** `--http-anonymous`. */
+  allowsAnonymous: boolean;
   /** Tokens, certificate and authority. They may change while it runs. */
   files: HttpFiles;
   /** The child. `applies`: it only applies the items of batches (--apply). Otherwise it makes the blocks. */
@@ -130,9 +132,9 @@ export async function runSettings(
   const listen = http === '' ? null : parseListen(http);
   const admin = get('admin') === '' ? null : parseListen(get('admin'), '--admin');
   // Checked again before binding. It is checked here so that a bad address is reported before the nodes are asked.
-  const protection = { token: files.tokens !== undefined, tls: files.certificate !== undefined };
-  if (listen) checkListen(listen, protection);
-  if (admin) checkListen(admin, protection, '--admin');
+  const admission = admissionOf(sources);
+  if (listen) checkListen(listen, admission);
+  if (admin) checkListen(admin, admission, '--admin');
   const lanes = get('lanes');
   if (lanes !== '') lanePattern(lanes);
   const identity = runIdentity(sources);
@@ -185,6 +187,7 @@ export async function runSettings(
     listen,
     advertise: checkAdvertised(get('advertise')),
     admin,
+    allowsAnonymous: admission.allowsAnonymous,
     files,
     agreed,
     warnings,
@@ -192,6 +195,14 @@ export async function runSettings(
     intended,
     logLevel: logLevelOf(sources),
     secrets: files.tokens === undefined ? [] : files.tokens.current().map((one) => one.token),
+  };
+}
+
+export function admissionOf(sources: Sources): Admission {
+  return {
+    hasTokens: setting(sources, 'http-token-file').value !== '',
+    hasClientCa: setting(sources, 'http-client-ca').value !== '',
+    allowsAnonymous: setting(sources, 'http-anonymous').value,
   };
 }
 

@@ -168,6 +168,7 @@ function isBlockedByChild({ role, disk, eligibility, child }: StatusParts): bool
 /** These change often and concern the whole process, so a fleet publishes them only in its default lane. */
 function processReports({ facts, hostFacts, identity }: SequencerOptions): SequencerFacts {
   const own = facts.lanes === 'many' && identity.lane !== DEFAULT_LANE ? undefined : hostFacts;
+  const isRefused = hostFacts?.refusedLanes?.some(({ lane }) => lane === identity.lane);
   return {
     links: own?.links,
     httpErrors: own?.httpErrors,
@@ -175,6 +176,7 @@ function processReports({ facts, hostFacts, identity }: SequencerOptions): Seque
     consumers: own?.consumers,
     unreachedGroups: own?.unreachedGroups,
     failingLanes: own?.failingLanes,
+    refusedLanes: (isRefused ? hostFacts : own)?.refusedLanes,
     // It shows that the late backups of several processes have one cause.
     backupFailure: (hostFacts?.backupBehind === undefined ? own : hostFacts)?.backupFailure,
     backupProgress: own?.backupProgress,
@@ -219,6 +221,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     options.hostFacts?.tokenDeniedBy?.join(),
     options.hostFacts?.certificateDeniedBy?.join(),
     options.hostFacts?.tokenFileProblem,
+    options.hostFacts?.secretProblem,
     options.hostFacts?.unresponsiveParts,
     options.hostFacts?.backupBehind,
     options.hostFacts?.backupPurgeFailure,

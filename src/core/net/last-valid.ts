@@ -14,6 +14,8 @@ interface Entry {
 }
 
 export class LastValid {
+  /** Counts how often the content in force has been replaced. */
+  revision = 0;
   readonly #entries = new Map<string, Entry>();
   /** At most one read for each source. `waited` resolves when it has ended, or is no longer worth waiting for. */
   readonly #reads = new Map<string, { ended: Promise<unknown>; waited: Promise<unknown> }>();
@@ -45,6 +47,7 @@ export class LastValid {
       const isKnownValid = last?.isValid === true && isDeepStrictEqual(content, last.content);
       const fault = isKnownValid ? undefined : faultOf(content);
       if (fault !== undefined && last?.isValid) throw fault;
+      if (last !== undefined && !isDeepStrictEqual(content, last.content)) this.revision += 1;
       this.#entries.set(source, { content, isValid: fault === undefined });
       return content;
     } catch (error) {
@@ -56,7 +59,7 @@ export class LastValid {
   }
 
   /** One for each source whose present content is not in force. */
-  problems(): Error[] {
-    return [...this.#entries.values()].flatMap(({ problem }) => problem ?? []);
+  problems(sources: Iterable<string> = this.#entries.keys()): Error[] {
+    return [...sources].flatMap((source) => this.#entries.get(source)?.problem ?? []);
   }
 }

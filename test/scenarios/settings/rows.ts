@@ -56,6 +56,7 @@ export const ROWS: Record<SettingName, Row[]> = {
   'http-key': [[null, 'refused']],
   'http-client-ca': [[null, 'SETTING_DROPPED']],
   'http-ca': [[null, 'SETTING_DROPPED']],
+  'http-anonymous': [[true, 'harmless']],
 
   'retain-blocks': [['500', 'harmless']],
   'retain-bytes': [['8MiB', 'harmless']],

@@ -37,7 +37,11 @@ export function refuseForeignHostHeader(request: FastifyRequest): void {
     code: 'HOST_REFUSED',
     message: `this server does not accept requests for the host name ${JSON.stringify(host.slice(0, 100))}`,
     why: 'without a token, only requests to localhost, 127.0.0.1 or [::1] are accepted',
-    next: ['use 127.0.0.1 as the host of the request', 'or run with --http-token-file and send the token'],
+    next: [
+      'use 127.0.0.1 as the host of the request',
+      'or run with --http-token-file and send the token',
+      'or, behind a gateway that authenticates callers, run with --http-anonymous',
+    ],
     retryable: false,
   });
 }

@@ -67,7 +67,7 @@ export class ClientCertificates {
     const connection = this.#connections.get(socket);
     if (connection && Date.now() < connection.closeAtMs - DRAIN_MS) return;
     void reply.header('connection', 'close');
-    if (connection === undefined) throw certificateNeeded(socket);
+    if (connection === undefined) throw certificateNeeded(socket, request.routeOptions.url === '/metrics');
     this.checkFeed(request);
   };
 
@@ -166,7 +166,7 @@ function scheduleClose(socket: TLSSocket, connection: CertifiedConnection): void
   ).unref();
 }
 
-function certificateNeeded({ authorized, authorizationError }: TLSSocket): HttpError {
+function certificateNeeded({ authorized, authorizationError }: TLSSocket, isMetrics: boolean): HttpError {
   return new HttpError({
     status: 403,
     code: 'CERTIFICATE_NEEDED',
@@ -174,7 +174,10 @@ function certificateNeeded({ authorized, authorizationError }: TLSSocket): HttpE
     why:
       'the client presented no valid certificate: ' +
       (authorized ? 'its TLS session has none' : String(authorizationError)),
-    next: ['call with a certificate and its key (seq: --http-cert, --http-key; curl: --cert, --key)'],
+    next: [
+      'call with a certificate and its key (seq: --http-cert, --http-key; curl: --cert, --key)',
+      ...(isMetrics ? ['or run with --http-token-file or --http-anonymous, and read /metrics from --admin'] : []),
+    ],
     retryable: false,
   });
 }

@@ -1,6 +1,7 @@
 // The files of the HTTP server that are replaced while it runs: tokens, its certificate and key, the authority that
-// signed the other sequencers' certificates, and the authority of callers' certificates. A file that cannot be used is
-// ignored, and its last valid content stays in effect.
+// signed the other sequencers' certificates, and the authority of callers' certificates. The last valid content of a
+// file that cannot be used stays in effect, except for the tokens and callers' authorities that the file has lost.
+import type { X509Certificate } from 'node:crypto';
 import { advice } from '../../../core/errors/steps.js';
 import {
   authorityIn,
@@ -15,6 +16,7 @@ import { caFault, pairFault } from '../../../core/net/pem.js';
 import type { SecretFiles } from '../../../core/ports/secret-files.js';
 import { readCaFile } from '../listener/listen.js';
 import { directFiles } from './direct-files.js';
+import { isFileGone, Revocations } from './revocations.js';
 import { TokenFile } from './tokens.js';
 
 /** '' for a file that is not in use. */
@@ -29,16 +31,21 @@ export interface HttpFilePaths {
 interface Certificate {
   cert: Buffer;
   key: Buffer;
+  /** '' trusts no caller. */
   clientCa?: string;
 }
 
 export class HttpFiles {
   readonly tokens: TokenFile | undefined;
-  private certified: Certificate | undefined;
+  private pair: Certificate | undefined;
+  private clientCa: string | undefined;
+  private readonly revocations = new Revocations<X509Certificate>(({ fingerprint256 }) => fingerprint256);
   private trusted: string | undefined;
 
   /** The `tlsVersion` that was last read, whether it could be used or not. */
   readTlsVersion: string;
+  /** What was wrong with those files then. */
+  tlsProblems: readonly SeqError[] = [];
 
   /** Throws SeqError 78. */
   static async open(paths: HttpFilePaths, source: SecretFiles = directFiles): Promise<HttpFiles> {
@@ -53,7 +60,8 @@ export class HttpFiles {
   ) {
     this.readTlsVersion = this.tlsVersion;
     this.tokens = paths.tokens === '' ? undefined : new TokenFile(paths.tokens, source);
-    this.certified = this.readCertificate();
+    this.pair = this.readPair();
+    this.loadClientCa();
     this.trusted = this.paths.authority === '' ? undefined : readCaFile(paths.authority, source);
   }
 
@@ -65,7 +73,7 @@ export class HttpFiles {
 
   /** The certificates that are in force. */
   certificates(): CertificateSource[] {
-    const { paths, certified, trusted } = this;
+    const { paths, certificate: certified, trusted } = this;
     const own = neededCertificates(certified?.cert, trusted);
     return [
       { use: 'http', source: paths.certificate, chain: own.map(validityOf) },
@@ -75,17 +83,17 @@ export class HttpFiles {
   }
 
   get certificate(): Certificate | undefined {
-    return this.certified;
+    return this.pair && this.clientCa !== undefined ? { ...this.pair, clientCa: this.clientCa } : this.pair;
   }
 
   /** For calls to other sequencers. One that asks for a certificate is shown the one of this server. */
   get outgoing(): ClientTls {
-    return { cert: this.certified?.cert, key: this.certified?.key, ca: this.trusted };
+    return { cert: this.pair?.cert, key: this.pair?.key, ca: this.trusted };
   }
 
   /** The token for calls to other sequencers. */
   get token(): string | undefined {
-    return this.tokens?.current()[0].token;
+    return this.tokens?.peerToken();
   }
 
   /** The current token and TLS settings for calls to other sequencers. */
@@ -105,18 +113,53 @@ export class HttpFiles {
         problems.push(error);
       }
     };
-    if (which === 'all') attempt(() => this.tokens?.reload());
-    attempt(() => (this.certified = this.readCertificate()));
+    attempt(() => (this.pair = this.readPair()));
+    attempt(() => this.loadClientCa());
     attempt(() => (this.trusted = this.readAuthority()));
+    this.tlsProblems = [...problems];
+    if (which === 'all') attempt(() => this.tokens?.reload());
     return problems;
   }
 
-  private readCertificate(): Certificate | undefined {
-    const { certificate, key, clientAuthority } = this.paths;
-    if (certificate === '') return undefined;
-    const pair = pemPair(certificate, key, this.source);
-    if (clientAuthority === '') return pair;
-    return { ...pair, clientCa: readAuthorities(clientAuthority, this.certified?.clientCa, this.source) };
+  private readPair(): Certificate | undefined {
+    const { certificate, key } = this.paths;
+    return certificate === '' ? undefined : pemPair(certificate, key, this.source);
+  }
+
+  /** Throws SeqError 78 for an invalid file, which only revokes. */
+  private loadClientCa(): void {
+    const { certificate, clientAuthority } = this.paths;
+    if (certificate === '' || clientAuthority === '') return;
+    try {
+      this.clientCa = readAuthorities(clientAuthority, this.clientCa, this.source);
+      this.revocations.clear();
+    } catch (error) {
+      if (this.clientCa === undefined || !(error instanceof SeqError)) throw error;
+      this.revokeClientCas();
+      const { message, steps, why } = error;
+      throw new SeqError({
+        code: 'CERTIFICATE_UNREADABLE',
+        message,
+        why: `${why}; the CAs that it has lost are revoked`,
+        changed: 'nothing',
+        next: [...steps],
+      });
+    }
+  }
+
+  private revokeClientCas(): void {
+    const loaded = certificatesIn(this.clientCa);
+    try {
+      const inFile = certificatesIn(this.source.read(this.paths.clientAuthority));
+      this.revocations.compare(
+        loaded,
+        inFile.map(({ fingerprint256 }) => fingerprint256),
+      );
+    } catch (error) {
+      if (isFileGone(error)) this.revocations.compare(loaded, []);
+    }
+    const kept = this.revocations.withoutRevoked(loaded);
+    if (kept !== loaded) this.clientCa = kept.map((one) => one.toString()).join('');
   }
 
   private readAuthority(): string | undefined {

@@ -12,6 +12,7 @@ import { lanePattern } from '../../../core/fleet/pattern.js';
 import { HELD_LANE } from '../../../core/format/heartbeat/process-lane.js';
 import type { SecretFiles } from '../../../core/ports/secret-files.js';
 import { directFiles } from './direct-files.js';
+import { isFileGone, Revocations } from './revocations.js';
 import { readTokenNames } from './token-names.js';
 import { isPlaceholder } from './token-placeholders.js';
 
@@ -30,6 +31,11 @@ export interface HttpToken {
   name?: string | undefined;
 }
 
+interface LoadedToken extends HttpToken {
+  /** Its line, without surrounding or repeated white space. */
+  text: string;
+}
+
 interface LaneScope {
   scope: Scope;
   pattern: string;
@@ -38,43 +44,52 @@ interface LaneScope {
 
 /** Room for a token for each of 10,000 lanes. */
 const MOST_BYTES = 1024 * 1024;
+/** A file that has outgrown that limit is still read, to see which tokens it has kept. */
+const MAX_READ_BYTES = 4 * MOST_BYTES;
 const RETRY_MS = 500;
 
 /** The first line's token, for a caller. Throws SeqError 78. */
 export function readTokenFile(path: string): string {
-  return readTokens(path, directFiles)[0]!.token;
+  return parseTokens(path, readText(path, directFiles))[0].token;
 }
 
-/** The tokens of a file that may change. */
+/**
+ * The tokens of a file that may change. An invalid file only revokes: a loaded token stays while its line is unchanged.
+ * Its other lines grant nothing, because the first half of a wrapped line is a token with full access.
+ */
 export class TokenFile {
-  private tokens: readonly [HttpToken, ...HttpToken[]];
-  private version: string;
+  private tokens: readonly LoadedToken[] = [];
+  private firstValidToken = '';
+  /** Undefined while the file is invalid. */
+  private version: string | undefined;
   /** A file that is of no use is not read for every request. */
   private refused: { version: string; until: number; problem: SeqError } | undefined;
+  private readonly revocations = new Revocations<LoadedToken>(({ text }) => text);
 
   /** Throws SeqError 78. */
   constructor(
     private readonly path: string,
     private readonly files: SecretFiles = directFiles,
   ) {
-    this.version = this.files.version(path);
-    this.tokens = this.read();
+    this.reload();
   }
 
   /**
-   * Looks at the file each time: a script takes the next step of a rotation as soon as it has written it. A file that
-   * cannot be read now, or holds no tokens, changes nothing.
+   * The accepted tokens, which may be none. Looks at the file each time: a script takes the next step of a rotation as
+   * soon as it has written it.
    */
-  current(): readonly [HttpToken, ...HttpToken[]] {
+  current(): readonly HttpToken[] {
     const version = this.files.version(this.path);
     if (version === this.version) return this.tokens;
     if (version === this.refused?.version && performance.now() < this.refused.until) return this.tokens;
-    try {
-      this.reload();
-    } catch (error) {
-      this.refused = { version, until: performance.now() + RETRY_MS, problem: error as SeqError };
-    }
+    this.load();
     return this.tokens;
+  }
+
+  /** The token for calls to other sequencers, which is the first one of the last valid file. */
+  peerToken(): string {
+    this.current();
+    return this.firstValidToken;
   }
 
   /** Present while a change of the file is not in force yet. Requests wait for it. */
@@ -89,22 +104,39 @@ export class TokenFile {
     return refused?.version === this.files.version(this.path) ? refused.problem : undefined;
   }
 
-  /** Reads the file now. Throws SeqError 78, and keeps what it had. */
+  /** Reads the file now. Throws SeqError 78 if it is invalid. */
   reload(): void {
-    const version = this.files.version(this.path);
-    this.tokens = this.read();
-    this.version = version;
-    this.refused = undefined;
+    const problem = this.load();
+    if (problem) throw problem;
   }
 
-  private read(): [HttpToken, ...HttpToken[]] {
-    const tokens = readTokens(this.path, this.files);
-    if (hasFullAccess(tokens[0])) return tokens;
-    throw refusal(
-      this.path,
-      `the first token in ${this.path} does not have full access`,
-      'the sequencers use that token to forward submissions to each other and to read blocks',
-    );
+  private load(): SeqError | undefined {
+    const version = this.files.version(this.path);
+    let text: string | undefined;
+    try {
+      text = readText(this.path, this.files);
+      const tokens = parseTokens(this.path, text);
+      if (!hasFullAccess(tokens[0]))
+        throw refusal(
+          this.path,
+          `the first token in ${this.path} does not have full access`,
+          'the sequencers use that token to forward submissions to each other and to read blocks',
+        );
+      this.tokens = tokens;
+      this.firstValidToken = tokens[0].token;
+      this.version = version;
+      this.refused = undefined;
+      this.revocations.clear();
+      return undefined;
+    } catch (error) {
+      const problem = error as SeqError;
+      this.version = undefined;
+      this.refused = { version, until: performance.now() + RETRY_MS, problem };
+      if (text !== undefined || isFileGone(problem.cause))
+        this.revocations.compare(this.tokens, (text ?? '').split('\n').map(normalizeLine));
+      this.tokens = this.revocations.withoutRevoked(this.tokens);
+      return problem;
+    }
   }
 }
 
@@ -113,23 +145,29 @@ export function hasFullAccess({ scopes }: HttpToken): boolean {
   return scopes.length >= SCOPES.length;
 }
 
-function readTokens(path: string, files: SecretFiles): [HttpToken, ...HttpToken[]] {
-  const refuse = (message: string, why: string, cause?: unknown) => refusal(path, message, why, cause);
-  let text: string;
+function readText(path: string, files: SecretFiles): string {
   try {
-    if (files.size(path) > MOST_BYTES)
-      throw refuse(`the token file ${path} is larger than ${MOST_BYTES} bytes`, 'each token should be one short line');
-    text = decodeSavedLines(files.read(path));
+    if (files.size(path) > MAX_READ_BYTES) throw Object.assign(new Error('it is far too large'), { code: 'EFBIG' });
+    return decodeSavedLines(files.read(path));
   } catch (error) {
-    if (error instanceof SeqError) throw error;
-    throw refuse(`the token file ${path} cannot be read`, (error as Error).message, error);
+    throw refusal(path, `the token file ${path} cannot be read`, (error as Error).message, error);
   }
+}
+
+function normalizeLine(line: string): string {
+  return line.trim().replace(/\s+/g, ' ');
+}
+
+function parseTokens(path: string, text: string): [LoadedToken, ...LoadedToken[]] {
+  const refuse = (message: string, why: string): SeqError => refusal(path, message, why);
+  if (text.length > MOST_BYTES)
+    throw refuse(`the token file ${path} is larger than ${MOST_BYTES} bytes`, 'each token should be one short line');
   const names = readTokenNames(text);
   const [first, ...others] = text
     .split('\n')
-    .map((line, at) => ({ raw: line, line: line.trim(), number: at + 1 }))
+    .map((line, at) => ({ raw: line, line: normalizeLine(line), number: at + 1 }))
     .filter(({ line }) => line !== '' && !line.startsWith('#'))
-    .map(({ raw, line, number }): HttpToken => {
+    .map(({ raw, line, number }): LoadedToken => {
       const [token = '', words, ...rest] = line.split(/\s+/);
       const missing = whyNoToken(token, raw);
       if (missing !== undefined) throw refuse(`line ${number} of the token file ${path} has no token`, missing);
@@ -138,7 +176,7 @@ function readTokens(path: string, files: SecretFiles): [HttpToken, ...HttpToken[
       const laneScopes = named.flatMap((word) => laneScopeOf(word) ?? []);
       const isUnderstood = rest.length === 0 && scopes.length + laneScopes.length === named.length;
       if (/^[\x21-\x7e]{8,4096}$/.test(token) && isUnderstood)
-        return { token, scopes, laneScopes, line: number, name: names.get(number) };
+        return { token, scopes, laneScopes, line: number, name: names.get(number), text: line };
       throw refuse(
         `the token file ${path} does not hold a token in each line: see line ${number}`,
         'each line is a token of at least 8 printable ASCII characters, optionally followed by scopes from ' +

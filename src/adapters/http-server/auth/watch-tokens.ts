@@ -1,5 +1,4 @@
-// Logs the changes of the token file, and when it cannot be used. Its last good content then stays in force, so whoever
-// has just removed a token must learn that it still works.
+// Logs the changes of the token file, and when it is invalid. It then revokes tokens, but grants none.
 import type { SeqError } from '../../../core/errors/errors.js';
 import type { HostLog } from '../../../core/ports/log.js';
 import type { HostFacts } from '../../../core/format/heartbeat/presence.js';
@@ -11,17 +10,16 @@ const LOOK_MS = 1000;
 const LOOKS_A_WARNING = 60;
 const MAX_NAMED_LINES = 10;
 
+export const INVALID_FILE_EFFECT =
+  'Until the file is corrected, new tokens are refused, and so are those whose line was changed or removed';
+
 /** Returns a function that stops it. */
 export function watchTokens(file: TokenFile, log: Pick<HostLog, 'line'>, facts: HostFacts = {}): () => void {
   /** In a row. The first one may have met the file while it was being written. */
   let badLooks = 0;
   let warnedOf: string | undefined;
   const warn = ({ code, message, why }: SeqError): void =>
-    log.line(
-      'warn',
-      `${message} (${why}). The previously loaded tokens remain valid, including any that were removed from the file`,
-      { code },
-    );
+    log.line('warn', `${message} (${why}). ${INVALID_FILE_EFFECT}`, { code });
   let logged = file.current();
   warnOfPlaceholders(logged, log);
   const timer = setInterval(() => {
@@ -30,12 +28,15 @@ export function watchTokens(file: TokenFile, log: Pick<HostLog, 'line'>, facts: 
     const hasChanged = tokens !== logged && rightsOf(tokens) !== rightsOf(logged);
     const isCorrected = problem === undefined && badLooks > 1;
     logged = tokens;
-    if (hasChanged || isCorrected) {
+    const count = `${tokens.length} token${tokens.length === 1 ? '' : 's'}`;
+    if (hasChanged && problem !== undefined) {
+      const left = tokens.length === 0 ? 'no token is left, so every caller is refused' : `${count} left`;
+      log.line('warn', `the invalid token file has revoked tokens: ${left}`, { event: 'tokens', count: tokens.length });
+    } else if (hasChanged || isCorrected) {
       const what = isCorrected ? 'is valid again, and has been loaded' : 'has changed, and was reloaded';
-      const count = `${tokens.length} token${tokens.length === 1 ? '' : 's'}`;
       log.line('info', `the token file ${what}: ${count}`, { event: 'tokens', count: tokens.length });
     }
-    if (hasChanged) warnOfPlaceholders(tokens, log);
+    if (hasChanged && problem === undefined) warnOfPlaceholders(tokens, log);
     badLooks = problem === undefined ? 0 : badLooks + 1;
     facts.tokenFileProblem = badLooks < 2 ? undefined : problem?.message;
     if (problem === undefined || badLooks < 2) return;

@@ -5,29 +5,42 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { HostLog } from '../../../core/ports/log.js';
 import type { Route } from '../../../core/format/http/routes.js';
 import type { HostFacts } from '../../../core/format/heartbeat/presence.js';
+import type { SequencerApi } from '../../../core/ports/ports.js';
 import { laneInPath } from '../lanes.js';
 import { routeOf } from '../route-lookup.js';
 import { CallerRates } from './caller-rates.js';
 import { ConsumerLags, type Consumer } from './consumer-lags.js';
+import { recentItemAgesMs } from './earlier-receipts.js';
 import { callerOf } from './identity.js';
+import { RefusedTraffic } from './refused-traffic.js';
 import { PERIOD_MS, Rejections } from './rejections.js';
 import { RelayFailures } from './relay-failures.js';
 
-export type CallerFacts = Pick<HostFacts, 'callers' | 'consumers' | 'httpErrors' | 'unreachedGroups' | 'failingLanes'>;
+export type CallerFacts = Pick<
+  HostFacts,
+  'callers' | 'consumers' | 'httpErrors' | 'unreachedGroups' | 'failingLanes' | 'refusedLanes'
+>;
 
 /** The start of an error envelope, which is a whole response or a line in the response to a batch. */
 const ERROR_LINE = /^\{"error":\{"code":"([A-Z_]{1,40})"/m;
+
+/** For this long after its start, a process may refuse callers that its predecessor has served. */
+const AFTER_START_MS = 120_000;
 
 export class CallerMeter {
   readonly relayFailures = new RelayFailures();
   readonly #rates = new CallerRates();
   readonly #consumers = new ConsumerLags();
+  readonly #refused = new RefusedTraffic();
   readonly #rejections: Rejections;
+  readonly #lanesWithHistory = new Set<string>();
+  readonly #startedAt = performance.now();
   #periodStartedAt = performance.now();
 
   constructor(
     readonly facts: CallerFacts = {},
     log: Pick<HostLog, 'line'> = { line() {} },
+    private readonly laneOf: (name: string) => SequencerApi | undefined = () => undefined,
   ) {
     this.#rejections = new Rejections(log);
   }
@@ -47,6 +60,7 @@ export class CallerMeter {
       this.#countRequest(request);
       const code = text && ERROR_LINE.exec(text)?.[1];
       if (code) this.countError(request, code);
+      if (code || statusCode === 200) this.#countSubmission(request, code);
       done();
     });
   }
@@ -84,6 +98,27 @@ export class CallerMeter {
     if (request.method === 'POST' || !isProbe(routeOf(request))) this.#rates.countersFor(name, address).requests += 1;
   }
 
+  #countSubmission(request: FastifyRequest, errorCode: string | undefined): void {
+    if (request.method !== 'POST' || !callerOf(request).isCounted || !routeOf(request)?.id.startsWith('submit')) return;
+    const lane = laneInPath(request) ?? '';
+    const now = performance.now();
+    if (!errorCode) return this.#refused.recordReceipt(lane, now);
+    if (now - this.#startedAt < AFTER_START_MS) this.#readHistory(lane, now);
+    this.#refused.recordRefusal(lane, errorCode, now);
+  }
+
+  /** Once for each lane, so that strangers cause no further reads. */
+  #readHistory(lane: string, now: number): void {
+    const api = this.laneOf(lane);
+    if (api === undefined || this.#lanesWithHistory.has(lane)) return;
+    this.#lanesWithHistory.add(lane);
+    this.#refused.recordHistory(
+      lane,
+      recentItemAgesMs(api, Date.now()).map((ageMs) => now - ageMs),
+      now,
+    );
+  }
+
   #publish(): void {
     const periodMs = performance.now() - this.#periodStartedAt;
     this.#periodStartedAt += periodMs;
@@ -92,6 +127,7 @@ export class CallerMeter {
     this.#update('callers', this.#rates.endPeriod(periodMs));
     this.#update('consumers', this.#consumers.endPeriod(periodMs, Date.now()));
     this.#update('failingLanes', this.relayFailures.endPeriod(performance.now()));
+    this.#update('refusedLanes', this.#refused.endPeriod(performance.now()));
   }
 
   /** A fleet writes a heartbeat whenever a fact is a new object. */

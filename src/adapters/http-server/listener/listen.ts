@@ -1,5 +1,5 @@
 // Checks the address on which the HTTP server is to listen. Loopback is open to every program on the machine. A wider
-// address needs a bearer token or TLS, because everybody who reaches the port can put items into the chain. An unsafe
+// address needs tokens or a client CA, because everybody who reaches the port could put items into the chain. An unsafe
 // address is refused before anything is bound (exit 78).
 import { advice, program } from '../../../core/errors/steps.js';
 import { SeqError } from '../../../core/errors/errors.js';
@@ -36,17 +36,27 @@ export function parseListen(text: string, flag = '--http'): Listen {
   return { host, port };
 }
 
-/** Throws SeqError 78 HTTP_NOT_LOOPBACK when a wider address has neither token nor TLS. */
-export function checkListen(listen: Listen, protection: { token: boolean; tls: boolean }, flag = '--http'): void {
-  if (isLoopback(listen.host) || protection.token || protection.tls) return;
+/** How a server decides whom it serves. Its own certificate is not among them, because it identifies no caller. */
+export interface Admission {
+  hasTokens: boolean;
+  hasClientCa: boolean;
+  /** `--http-anonymous`. */
+  allowsAnonymous: boolean;
+}
+
+/** Throws SeqError 78 HTTP_NOT_LOOPBACK when a wider address would serve anonymous callers without being told to. */
+export function checkListen(listen: Listen, admission: Admission, flag = '--http'): void {
+  if (isLoopback(listen.host) || admission.hasTokens || admission.hasClientCa || admission.allowsAnonymous) return;
+  const exposure = flag === '--http' ? 'put items into the chain and read it' : 'read the names of lanes and callers';
   throw new SeqError({
     code: 'HTTP_NOT_LOOPBACK',
-    message: `${flag} ${listen.host}:${listen.port} is not a loopback address, and there is neither a token nor TLS`,
-    why: 'anyone who reaches this port could put items into the chain and read it',
+    message: `${flag} ${listen.host}:${listen.port} is not a loopback address, and callers are not authenticated`,
+    why: `without a token file or a client CA, anyone who reaches this port could ${exposure}, even over TLS`,
     changed: 'nothing',
     next: [
-      advice(`--http 127.0.0.1:${listen.port}`),
-      advice('--http-token-file FILE (a secret that callers send as a bearer token)'),
+      advice('add --http-token-file FILE (secrets that callers send as bearer tokens), or --http-client-ca FILE'),
+      advice(`or listen on loopback: ${flag} 127.0.0.1:${listen.port}`),
+      advice('or, if only a gateway that authenticates callers can reach the port, add --http-anonymous'),
     ],
   });
 }

@@ -14,7 +14,8 @@ import { envelope, failureFrom, HttpError, retryAfter } from '../../../core/rout
 import { ID_HEADER } from '../../../core/routing/leader-port.js';
 import { jsonLine } from '../json-line.js';
 import { enableLingeringClose } from './lingering-close.js';
-import { listenError, type Listen } from './listen.js';
+import { isLoopback } from '../../../core/net/loopback.js';
+import { listenError, type Admission, type Listen } from './listen.js';
 import { HEALTH_PROBES, refuseBrowsers, refuseForeignHostHeader } from '../auth/browser-guards.js';
 import { limitPipelining, limitUnsentAnswers } from '../limits/request-throttling.js';
 import { routeAt } from '../route-lookup.js';
@@ -82,7 +83,8 @@ export async function closeApp(app: FastifyInstance, closing: AbortController, c
  */
 function secureContext({ cert, key, clientCa }: ServerTls, asksClients: boolean): TlsOptions {
   return asksClients && clientCa !== undefined
-    ? { cert, key, ca: clientCa, requestCert: true, rejectUnauthorized: false }
+    ? // Node takes an empty text for "trust the public authorities", and an empty list for "trust nobody".
+      { cert, key, ca: clientCa.length === 0 ? [] : clientCa, requestCert: true, rejectUnauthorized: false }
     : { cert, key };
 }
 
@@ -97,6 +99,15 @@ interface AppOptions {
   tokens?: () => readonly HttpToken[];
   pendingTokens?: (() => Promise<void> | undefined) | undefined;
   tls?: ServerTls;
+  allowsAnonymous?: boolean;
+}
+
+/** With a client CA, `main` needs a certificate for every route, and `certified-admin` for all but the health probes. */
+type PortKind = 'main' | 'admin' | 'certified-admin';
+
+/** Metrics name lanes and callers, so beyond loopback a certificate guards them if no token does. */
+export function adminPortKind({ host }: Listen, { hasTokens, allowsAnonymous }: Admission): PortKind {
+  return isLoopback(host) || hasTokens || allowsAnonymous ? 'admin' : 'certified-admin';
 }
 
 /** A listener with the limits, access checks and error responses that all of a sequencer's ports share. */
@@ -104,8 +115,9 @@ export function createApp(
   options: AppOptions,
   access: TokenAccess,
   bounds: ServerBounds,
-  asksClients: boolean,
+  kind: PortKind,
 ): FastifyInstance {
+  const asksClients = kind !== 'admin';
   // Says who answers: an address may lead to another sequencer than the one that announced it.
   const { id } = options;
   const shared = {
@@ -135,7 +147,11 @@ export function createApp(
         https: { ...http, ...secureContext(options.tls, asksClients), handshakeTimeout: bounds.requestMs },
       })
     : Fastify({ ...shared, http })) as unknown as FastifyInstance;
-  limitConnections(app.server, asksClients ? bounds.connections : bounds.adminConnections, options.tls !== undefined);
+  limitConnections(
+    app.server,
+    kind === 'main' ? bounds.connections : bounds.adminConnections,
+    options.tls !== undefined,
+  );
   enableLingeringClose(app.server);
   limitSlowBodies(app.server, bounds.requestMs, (socket) =>
     refuseUnread(socket, id, { code: TIMED_OUT, message: 'timed out while receiving the request body' }),
@@ -168,7 +184,8 @@ export function createApp(
     });
   app.addHook('onRequest', (request, reply, done) => {
     reply.header(ID_HEADER, id);
-    certificates?.checkRequest(request, reply);
+    if (kind === 'main' || !HEALTH_PROBES.has(request.routeOptions.url ?? ''))
+      certificates?.checkRequest(request, reply);
     for (const guard of guards) guard(request);
     done();
   });
@@ -225,8 +242,8 @@ function refuseUnread(socket: Duplex, id: string, error: { code?: string; messag
 /** The access checks of the routes. Each throws its refusal. */
 function guardsOf(options: AppOptions, access: TokenAccess): ((request: FastifyRequest) => void)[] {
   if (options.tokens !== undefined) return [access.authorize];
-  // A certificate is proof of the name already.
-  return [refuseBrowsers, ...(options.tls ? [] : [refuseForeignHostHeader])];
+  // A certificate is proof of the name already, and a gateway passes on names of its own.
+  return [refuseBrowsers, ...(options.tls || options.allowsAnonymous ? [] : [refuseForeignHostHeader])];
 }
 
 function sendFailure(reply: FastifyReply, error: unknown): void {

@@ -147,16 +147,22 @@ export const RUN_GROUPS = {
       ...SERVICE,
       perHost: true,
     }),
-    'http-token-file': declare(text('FILE'), '', 'bearer tokens; required beyond loopback unless TLS is on', FILE),
+    'http-token-file': declare(
+      text('FILE'),
+      '',
+      'bearer tokens; beyond loopback, this or a client CA is required',
+      FILE,
+    ),
     'http-cert': declare(text('FILE'), '', 'TLS certificate (PEM) for HTTPS', FILE),
     'http-key': declare(text('FILE'), '', 'private key (PEM) of --http-cert', FILE),
     'http-client-ca': declare(
       text('FILE'),
       '',
-      'require client certificates from this CA (PEM), except on --admin',
+      'require client certificates from this CA (PEM), except for health checks on --admin',
       FILE,
     ),
     'http-ca': declare(text('FILE'), '', 'CA (PEM) that verifies the certificates of other sequencers', FILE),
+    'http-anonymous': declare(SWITCH, false, 'serve callers without credentials, for use behind a gateway', SERVICE),
   },
   'RETENTION AND BACKUP': {
     'retain-blocks': declare(

@@ -80,6 +80,15 @@ export interface FailingLane {
   forMs: number;
 }
 
+/** A lane whose steady submissions to a process have turned into refusals for this long. */
+export interface RefusedLane {
+  /** As in the path of the requests. '' for a path without a lane. */
+  lane: string;
+  /** The code of the latest refusal. */
+  code: string;
+  forMs: number;
+}
+
 /** The value of `CallerRow.lane` for items that went to these lanes. */
 export function onlyLane([first = '', ...others]: readonly string[]): string {
   return others.every((lane) => lane === first) ? first : '';
@@ -133,6 +142,10 @@ export function readUnreachedGroups(text: string): UnreachedGroup[] | undefined 
 
 export function readFailingLanes(text: string): FailingLane[] | undefined {
   return readRows(text, { lane: '', forMs: 0 });
+}
+
+export function readRefusedLanes(text: string): RefusedLane[] | undefined {
+  return readRows(text, { lane: '', code: '', forMs: 0 });
 }
 
 /** Keeps only rows with the fields and types of `shape`, because anyone with access to a node can write a heartbeat. */

@@ -15,6 +15,7 @@ import {
   readFailingLanes,
   readHttpErrors,
   readLinks,
+  readRefusedLanes,
   readUnreachedGroups,
 } from './host-reports.js';
 import { readLoad, writeLoad, type PublishedLoad } from './load-summary.js';
@@ -119,6 +120,7 @@ const HOST = {
   consumers: rows(readConsumers),
   unreachedGroups: rows(readUnreachedGroups),
   failingLanes: rows(readFailingLanes),
+  refusedLanes: rows(readRefusedLanes),
   /** Why the latest backup run failed. */
   backupFailure: text,
   /** How far the current backup run is, once it takes long. */
@@ -150,6 +152,8 @@ const HOST = {
   certificateDeniedBy: ids,
   /** Why its token file cannot be loaded. */
   tokenFileProblem: text,
+  /** Why a certificate, key, CA or password cannot be used as it is now. */
+  secretProblem: text,
   /** The optional parts that do not respond, and those that are slow or fail, in words. */
   unresponsiveParts: text,
   degradedParts: text,

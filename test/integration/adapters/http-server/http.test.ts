@@ -13,7 +13,7 @@ import { httpPeers } from '../../../../src/adapters/peer-client/http-peers.js';
 import { BlockAwaitsSource } from '../../../../src/core/ports/store-backfill.js';
 import { SeqError } from '../../../../src/core/errors/errors.js';
 import type { SubmitOutcome } from '../../../../src/core/ports/ports.js';
-import { checkListen, parseListen } from '../../../../src/adapters/http-server/listener/listen.js';
+import { parseListen } from '../../../../src/adapters/http-server/listener/listen.js';
 import { readTokenFile, TokenFile } from '../../../../src/adapters/http-server/auth/tokens.js';
 import { startHttpServer, type HttpServer, type HttpServerOptions } from '../../../support/network/http-server.js';
 import { makeAuthority } from '../../../support/network/certificates.js';
@@ -888,7 +888,7 @@ describe('guarding', () => {
       const ask = async (token: string) => (await post(server, 'x', { authorization: `Bearer ${token}` })).status;
       /** Until the file's new content is in use. */
       const taken = (file: TokenFile, first: string, count: number) =>
-        until('the file to be read again', () => file.current()[0].token === first && file.current().length === count);
+        until('the file to be read again', () => file.peerToken() === first && file.current().length === count);
       for (const [text, first, count, working] of [
         ['token-of-old\ntoken-of-new\n', 'token-of-old', 2, ['token-of-old', 'token-of-new']],
         ['token-of-new\ntoken-of-old\n', 'token-of-new', 2, ['token-of-old', 'token-of-new']],
@@ -1095,7 +1095,7 @@ describe('guarding', () => {
     else expect(parseListen(text)).toEqual({ host, port });
   });
 
-  test('http: beyond loopback without token or TLS → 78 HTTP_NOT_LOOPBACK before anything is bound', async () => {
+  test('http: beyond loopback without authentication → 78 HTTP_NOT_LOOPBACK before anything is bound', async () => {
     for (const host of ['127.0.0.1', '127.8.9.1', 'localhost', '::1', '0:0:0:0:0:0:0:1', '::ffff:127.0.0.1'])
       expect([host, isLoopback(host)]).toEqual([host, true]);
     for (const host of ['0.0.0.0', '::', '10.0.0.1', '127.evil.example', 'localhost.evil.example', '::2', '1::1', ''])
@@ -1103,8 +1103,6 @@ describe('guarding', () => {
     await expect(
       startHttpServer({ api: new FakeSequencer(), listen: { host: '0.0.0.0', port: 0 }, maxBlockBytes: 1024 }),
     ).rejects.toMatchObject({ code: 'HTTP_NOT_LOOPBACK', exit: 78 });
-    checkListen({ host: '0.0.0.0', port: 1 }, { token: true, tls: false });
-    checkListen({ host: '0.0.0.0', port: 1 }, { token: false, tls: true });
   });
 
   test('http: a port in use, an address of another machine → 78 with what to do', async () => {

@@ -301,6 +301,21 @@ describe('service print', () => {
     expect(stderr).toContain('HTTP_NOT_LOOPBACK');
   });
 
+  test.each([
+    ['systemd', { SEQ_HTTP: '0.0.0.0:7070' }],
+    ['systemd', { SEQ_ADMIN: '0.0.0.0:7071' }],
+    ['compose', {}],
+    ['kubernetes', {}],
+  ])('service: %s with %j and only a certificate → refused, unless it is for anonymous callers', async (kind, own) => {
+    context(PLAIN);
+    const words = ['service', 'print', kind, '--http-cert', files['ca.pem']!, '--http-key', files['ca.pem']!];
+    const env = { XDG_CONFIG_HOME: join(home, '.config'), ...own };
+    const refused = await runSeq(home, words, { env });
+    expect(refused).toMatchObject({ code: 78, stderr: expect.stringContaining('--http-anonymous') });
+    const printed = await runSeq(home, [...words, '--http-anonymous'], { env });
+    expect(printed).toMatchObject({ code: 0, stdout: expect.stringMatching(/SEQ_HTTP_ANONYMOUS(=|: ")true/) });
+  });
+
   test('compose: each sequencer has its own id, store and port; it may write nothing else', async () => {
     context(PLAIN);
     const made = parse(await print('compose', ...TOKEN)) as {

@@ -176,7 +176,7 @@ test('run: password, token and certificate are replaced under load → 0 failed 
   expect([...epochs]).toHaveLength(1);
   expect(sent).toBeGreaterThan(100);
 
-  // What cannot be used is told, and what was read last goes on.
+  // What cannot be used is logged, and the certificate that was read last stays in use.
   const last = await fingerprint(urls[0]!);
   copyFileSync(file('first.key'), file('http.key'));
   writeFileSync(file('tokens'), 'no\n');
@@ -184,7 +184,7 @@ test('run: password, token and certificate are replaced under load → 0 failed 
   await both[0].line(
     /^SIGHUP: .*http.key are not a usable certificate and key pair.*remains in use CERTIFICATE_UNREADABLE$/,
   );
-  await both[0].line(/^SIGHUP: the token file .*remains in use HTTP_TOKEN_FILE$/);
+  await both[0].line(/^SIGHUP: the token file .*changed or removed HTTP_TOKEN_FILE$/);
   expect(await fingerprint(urls[0]!)).toBe(last);
   expect(JSON.stringify(both.map((one) => one.lines()))).not.toMatch(/sesame|second-token/);
 });

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { stepFields } from '../../../../src/core/errors/step-lines.js';
 import type { SeqError } from '../../../../src/core/errors/errors.js';
+import { directFiles } from '../../../../src/adapters/http-server/auth/direct-files.js';
 import { TokenFile } from '../../../../src/adapters/http-server/auth/tokens.js';
 import { watchTokens } from '../../../../src/adapters/http-server/auth/watch-tokens.js';
 
@@ -67,7 +68,8 @@ test.each([
   if (text === undefined) rmSync(path);
   else writeFileSync(path, text);
   const warning = expect.stringMatching(new RegExp(`^warn .*${said}`));
-  expect([within(1), within(1), within(60)]).toEqual([[], [warning], [warning]]);
+  const revoked = expect.stringMatching(/^warn .*has revoked tokens/);
+  expect([within(1), within(1), within(60)]).toEqual([[], [warning], [revoked, warning]]);
   writeFileSync(path, 'short\n');
   expect(within(2)).toEqual([expect.stringContaining('see line 1')]);
   writeFileSync(path, 'token-of-all\n');
@@ -140,4 +142,75 @@ test("token file: the manual's steps, on files without a final newline → both 
     return new TokenFile(join(folder, 'token')).current().map(({ token }) => token.slice(-3));
   });
   expect(after).toEqual([['old', 'new'], ['new', 'old'], ['new']]);
+});
+
+const LOADED = 'token-of-peers\ntoken-of-shop submit\ntoken-of-audit read:t-*\n';
+const TYPO = 'token-of-typo raed\n';
+/** The content, or else the code with which reading fails, and for how long it stays. */
+type Write = [content: string | { code: string }, forMs: number];
+
+test.each<[string, Write[], string[]]>([
+  ['a line is replaced by a typo', [[`token-of-peers\ntoken-of-shop submit\n${TYPO}`, 3000]], ['peers', 'shop']],
+  ['a token is added beside a typo', [[`token-of-new\n${LOADED}${TYPO}`, 3000]], ['peers', 'shop', 'audit']],
+  ['a line is wrapped', [[LOADED.replace('audit read', 'audit\nread'), 3000]], ['peers', 'shop']],
+  ['a line is commented out', [[LOADED.replace('token-of-shop', '# token-of-shop') + TYPO, 3000]], ['peers', 'audit']],
+  ['a scope is added', [[LOADED.replace('submit', 'submit,read') + TYPO, 3000]], ['peers', 'audit']],
+  ['the first line is deleted', [[LOADED.replace('token-of-peers', ''), 3000]], ['shop', 'audit']],
+  [
+    'only white space changes',
+    [[LOADED.replaceAll(' ', '\t').replaceAll('\n', ' \r\n') + TYPO, 3000]],
+    ['peers', 'shop', 'audit'],
+  ],
+  ['the file outgrows its limit', [[`token-of-peers\n#${'x'.repeat(2 ** 20)}`, 3000]], ['peers']],
+  ['the file is emptied', [['', 3000]], []],
+  ['the file is deleted', [[{ code: 'ENOENT' }, 3000]], []],
+  ['the file may not be read', [[{ code: 'EACCES' }, 3000]], []],
+  ['the disk fails', [[{ code: 'EIO' }, 60_000]], ['peers', 'shop', 'audit']],
+  ['the file is empty for a second', [['', 1000]], ['peers', 'shop', 'audit']],
+  [
+    'an invalid file is rewritten',
+    [
+      [LOADED + TYPO, 9000],
+      ['', 1000],
+      [LOADED + TYPO, 9000],
+    ],
+    ['peers', 'shop', 'audit'],
+  ],
+  ['an invalid file keeps changing', [1, 2, 3, 4].map((n) => [`token-of-peers\n${TYPO.repeat(n)}`, 700]), ['peers']],
+  [
+    'a revoked line returns beside a typo',
+    [
+      ['', 3000],
+      [LOADED + TYPO, 3000],
+    ],
+    [],
+  ],
+  [
+    'the file is corrected',
+    [
+      ['', 3000],
+      [LOADED, 100],
+    ],
+    ['peers', 'shop', 'audit'],
+  ],
+])('token file: %s → the accepted tokens', (_, writes, accepted) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  let content: Write[0] = LOADED;
+  let version = 0;
+  const read = (): Buffer => {
+    if (typeof content !== 'string') throw Object.assign(new Error('unreadable'), content);
+    return Buffer.from(content);
+  };
+  const file = new TokenFile('tokens', { ...directFiles, version: () => String(version), size: () => 0, read });
+  for (const [next, forMs] of writes) {
+    content = next;
+    version += 1;
+    for (let ms = 0; ms < forMs; ms += 100) {
+      file.current();
+      vi.advanceTimersByTime(100);
+    }
+  }
+  expect(file.current().map(({ token }) => token.slice('token-of-'.length))).toEqual(accepted);
+  expect(file.peerToken()).toBe('token-of-peers');
 });

@@ -47,6 +47,21 @@ test.each([
   expect(warnings).toHaveLength(warned);
 });
 
+const TLS = { httpCert: PROTECTION.httpCert, httpKey: PROTECTION.httpKey };
+const WIDE = { http: '0.0.0.0:7070' };
+
+test.each([
+  ['a certificate alone', { ...WIDE, ...TLS }, 'HTTP_NOT_LOOPBACK'],
+  ['a certificate alone, for --admin', { http: '127.0.0.1:7070', admin: '[::]:7071', ...TLS }, 'HTTP_NOT_LOOPBACK'],
+  ['anonymous callers switched off', { ...WIDE, ...TLS, httpAnonymous: false }, 'HTTP_NOT_LOOPBACK'],
+  ['tokens', { ...WIDE, httpTokenFile: PROTECTION.httpTokenFile }, 'accepted'],
+  ['a client CA', { ...WIDE, ...TLS, httpClientCa: PROTECTION.httpClientCa }, 'accepted'],
+  ['anonymous callers', { ...WIDE, httpAnonymous: true }, 'accepted'],
+])('beyond loopback with %s', async (_, settings, outcome) => {
+  const started = settingsWith({}, {}, settings).then(() => 'accepted');
+  expect(await started.catch((error: { code: string }) => error.code)).toBe(outcome);
+});
+
 test.each([
   [{ 'http-token-file': '' }, []],
   [{ keep: '6m' }, [expect.stringContaining('--keep is 6 minutes')]],

@@ -1,4 +1,4 @@
-// Findings about the tokens and client certificates with which sequencers are called. Pure.
+// Findings about the tokens, certificates and passwords of sequencers. Pure.
 import { describeReload, type Launch } from '../../../errors/launch.js';
 import { advice } from '../../../errors/steps.js';
 import type { SequencerRow } from '../sequencers/presence.js';
@@ -10,8 +10,26 @@ const FINDINGS = {
     severity: 'WARN',
     check: 'leader',
     explanation: {
-      meaning: 'A sequencer cannot load its token file. It keeps the previous tokens, and would fail to restart.',
+      meaning:
+        'A sequencer cannot load its token file. It accepts only the loaded tokens whose lines are ' +
+        'unchanged, and would fail to restart.',
       causes: ['the file has a bad line, or cannot be read'],
+      todo: ['correct the file; the sequencer reloads it by itself, or under the printed unit at systemctl reload'],
+    },
+  },
+  SECRET_INVALID: {
+    kind: 'service',
+    severity: 'WARN',
+    check: 'leader',
+    explanation: {
+      meaning:
+        'A certificate, key, CA or password of a sequencer was replaced by one that cannot be used. The sequencer ' +
+        'still runs, but its next start may fail.',
+      causes: [
+        'a certificate was replaced without its key',
+        'the file is missing, empty, truncated or unreadable, or the password command fails',
+        'a node does not accept the new password',
+      ],
       todo: ['correct the file; the sequencer reloads it by itself, or under the printed unit at systemctl reload'],
     },
   },
@@ -21,6 +39,7 @@ export const CREDENTIALS: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
   rule: ({ facts }) => [
     ...facts.sequencers.filter((one) => one.alive && one.tokenFileProblem).map(invalidTokenFile),
+    ...facts.sequencers.filter((one) => one.alive && one.secretProblem).map(invalidSecret),
     ...facts.sequencers.flatMap((one) => deniedRelay(one, facts.leader?.id ?? '') ?? []),
   ],
 };
@@ -39,9 +58,18 @@ function deniedRelay(process: SequencerRow, leader: string): Observation | undef
 }
 
 function invalidTokenFile({ id, tokenFileProblem, launch }: SequencerRow): Observation {
-  const reason = [`${id} cannot load its token file, and keeps the previous tokens`, tokenFileProblem];
+  const reason = [
+    `${id} cannot load its token file, and accepts only the tokens whose lines are unchanged`,
+    tokenFileProblem,
+  ];
   const fix = advice(`correct the token file of ${id} before any restart; ${describeNextStep(launch)}`);
   return aboutSequencer(id, observed('TOKEN_FILE_INVALID', reason, [], [fix]));
+}
+
+function invalidSecret({ id, secretProblem, launch }: SequencerRow): Observation {
+  const reason = [`${id} cannot use a certificate or password, so its next start may fail`, secretProblem];
+  const fix = advice(`correct that file of ${id} before any restart; ${describeNextStep(launch)}`);
+  return aboutSequencer(id, observed('SECRET_INVALID', reason, [], [fix]));
 }
 
 /** What makes a changed file take effect. `more` follows a step that the operator has to take. */

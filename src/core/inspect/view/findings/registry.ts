@@ -8,6 +8,7 @@ import { CREDENTIALS } from './credentials.js';
 import { OLDER_SEQUENCERS } from './older-sequencers.js';
 import { OPTIONAL_PARTS } from './optional-parts.js';
 import { OUTAGE } from './outage.js';
+import { REFUSED_TRAFFIC } from './refused-traffic.js';
 import { DELETED_STORE } from './deleted-store.js';
 import { ERRORS } from './errors.js';
 import { FAILOVERS } from './flapping.js';
@@ -57,6 +58,7 @@ export const TOPICS = [
   DELETED_STORE,
   OUTAGE,
   OLDER_SEQUENCERS,
+  REFUSED_TRAFFIC,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 

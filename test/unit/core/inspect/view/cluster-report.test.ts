@@ -287,6 +287,7 @@ test.each<[Row, string, string]>([
     'FORWARDING_DEGRADED',
     '--http-token-file',
   ],
+  [{ secretProblem: 'no usable pair' }, 'SECRET_INVALID', 'before any restart'],
   [{ tokenFileProblem: 'see line 2' }, 'TOKEN_FILE_INVALID', 'token file'],
   [{ tokenFileProblem: 'see line 2', launch: { ...UNIT, reloads: true } }, 'TOKEN_FILE_INVALID', 'systemctl reload u'],
   [{ unreached: ['seq-a'], tokenDeniedBy: ['seq-a'], launch: UNIT }, 'LEADER_UNREACHED', 'systemctl restart u'],
@@ -416,7 +417,12 @@ test.each<[string, Row, Row, boolean]>([
   ['on one node', {}, failingOn(['r1']), false],
   ['like those of the leader', LOSSY, LOSSY, false],
   ['for a password', {}, failingOn(['r1', 'r2', 'r3'], 'NOAUTH'), false],
-  ['while it is starved', {}, { ...LOSSY, load: { ...IDLE_LOAD, sustained: { cpu: { forMs: 1, delayMs: 1 } } } }, false],
+  [
+    'while it is starved',
+    {},
+    { ...LOSSY, load: { ...IDLE_LOAD, sustained: { cpu: { forMs: 1, delayMs: 1 } } } },
+    false,
+  ],
 ])("a standby's requests fail %s → whether its network is blamed", (_, leader, standby, isBlamed) => {
   const view = viewOf(leader, { ...standby, ...UNREADY });
   expect(view.findings.find(({ code }) => code === 'NO_STANDBY')!.cause?.code === 'NODE_UNSTABLE').toBe(isBlamed);

@@ -53,3 +53,18 @@ test.each([
   const [outage] = withServiceFindings(viewOf(IDLE, IDLE, [{ ...relay('orders')[0], unreachedGroups }])).findings;
   expect([outage!.code, outage!.cause?.code]).toEqual(['OUTAGE', code]);
 });
+
+const refusedIn = (lane: string) => [{ lane, code: 'TOKEN_NEEDED', forMs: 20_000 }];
+const REFUSING = { ...IDLE, refusedLanes: JSON.stringify(refusedIn('')) };
+const fleet = (lane: string) => [{ id: 'c', alive: true, lanes: 'many', refusedLanes: refusedIn(lane) }];
+
+test.each<[string, Extra, Extra, string[], object[]?]>([
+  ['on the leader', REFUSING, IDLE, ['CALLERS_REFUSED']],
+  ['on a standby', IDLE, REFUSING, ['CALLERS_REFUSED']],
+  ['on a relay', IDLE, IDLE, ['CALLERS_REFUSED'], fleet('orders')],
+  ['on a relay, for another lane', IDLE, IDLE, [], fleet('users')],
+  ["while other callers' items are committed", load({ itemsPerSecond: 0.1 }), REFUSING, []],
+  ['in an outage', FAILING, REFUSING, ['OUTAGE']],
+])('steady submissions are refused %s', (_, leader, standby, codes, hosts) => {
+  expect(withServiceFindings(viewOf(leader, standby, hosts)).findings.map(({ code }) => code)).toEqual(codes);
+});
