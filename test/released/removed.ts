@@ -9,6 +9,9 @@ export const REMOVED: readonly RegExp[] = [
   /^command run \| --adopt-nodes$/,
   /^variables( of flags)? \| SEQ_ADOPT_NODES$/,
 
+  // Fields of the output. A child's arguments stay on its host.
+  /\.child\.failure\.replay\.command\b/,
+
   // Exports and files of the package.
   /^(import|types of) seqctl\/dist\/index\.js \| is gone$/,
   /^import seqctl \| (blockHash|genesisHash|makeBlock|quorumOf|checkTiming|usableLeaseMs|invariant|InvariantError)$/,

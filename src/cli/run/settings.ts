@@ -14,7 +14,7 @@ import { stateHome } from '../../core/base/home.js';
 import type { SnapshotEvery } from '../../core/ports/snapshots.js';
 import { chosenSettings } from '../../core/host/start/agreed-settings.js';
 import type { DefaultStore, StartSettings } from '../../core/host/start/ports.js';
-import { targetOf } from '../../core/net/http-call.js';
+import { baseUrlProblem } from '../../core/net/base-url.js';
 import type { LogLevel } from '../../adapters/log/log.js';
 import { lanePattern } from '../../core/fleet/pattern.js';
 import type { SecretFiles } from '../../core/ports/secret-files.js';
@@ -144,9 +144,9 @@ export async function runSettings(
   if (shortAge !== undefined) warnings.push(shortAge);
   const peers = get('peer');
   for (const peer of peers) {
-    const target = targetOf(peer, '/v1/blocks');
-    if (typeof target === 'string')
-      throw bad('PEER_URL', `--peer: ${target}`, 'a peer is the HTTP address of a sequencer, http://HOST:PORT');
+    const problem = baseUrlProblem(peer);
+    if (problem !== undefined)
+      throw bad('PEER_URL', `--peer: ${problem}`, 'a peer is the HTTP address of a sequencer, http://HOST:PORT');
   }
   const backup = backupOf(get('backup'), get('backup-every'), get('backup-keep'));
   const intended = intendedOf(sources.flags['intended'] as string | undefined);

@@ -7,7 +7,6 @@ export interface ReplayPlan {
   store: string;
   /** The child had begun from a snapshot. */
   fromSnapshot: boolean;
-  command?: undefined;
 }
 
 export interface ChildFailure {

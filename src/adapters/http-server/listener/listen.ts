@@ -3,6 +3,7 @@
 // address is refused before anything is bound (exit 78).
 import { advice, program } from '../../../core/errors/steps.js';
 import { SeqError } from '../../../core/errors/errors.js';
+import { hostPartOf } from '../../../core/text/address.js';
 import { isLoopback } from '../../../core/net/loopback.js';
 import type { SecretFiles } from '../../../core/ports/secret-files.js';
 import { directFiles } from '../auth/direct-files.js';
@@ -18,14 +19,14 @@ export interface Listen {
  */
 export function parseListen(text: string, flag = '--http'): Listen {
   const match =
-    /^(?:\[([0-9a-fA-F:.]+)\]|([^\s:\[\]]*)):(\d{1,5})$/.exec(text) ??
+    /^(?:\[([0-9a-fA-F:.]+)\]|([\p{L}\p{N}._-]*)):(\d{1,5})$/u.exec(text) ??
     (/^\d{1,5}$/.test(text) ? [text, undefined, '', text] : null);
   const port = match ? Number(match[3]) : NaN;
   const host = match ? (match[1] ?? (match[2] === '' ? '127.0.0.1' : match[2])) : undefined;
   if (host === undefined || !(port <= 65535)) {
     throw new SeqError({
       code: 'HTTP_ADDRESS',
-      message: `${flag} ${JSON.stringify(text)} is not HOST:PORT`,
+      message: `${flag} ${JSON.stringify(hostPartOf(text))} is not HOST:PORT`,
       why:
         'the address must be a host (or nothing, for loopback), a colon and a port from 0 to 65535; put IPv6 ' +
         'addresses in brackets',
