@@ -4,7 +4,7 @@ import { advice, seq, type NextStep } from '../../core/errors/steps.js';
 import type { ResumeState } from '../../core/submit/state-files.js';
 import { callerFlags, type HttpFlags } from './http-steps.js';
 
-export interface Repeat {
+interface Repeat {
   earlier: ResumeState;
   hasSameKeys: boolean;
   /** Lines that the application refused have changed, so --resume would not accept the input. */

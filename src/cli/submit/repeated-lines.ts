@@ -5,7 +5,7 @@ import { readItems } from '../../core/submit/item-reader.js';
 import type { ResumeState } from '../../core/submit/state-files.js';
 import type { FoundChain } from '../../core/submit/submit.js';
 
-export type Chunks = AsyncIterable<Buffer>;
+type Chunks = AsyncIterable<Buffer>;
 
 /** How many accepted items a state records, to recognise the input after its refused lines were corrected. */
 export const SAMPLE_ITEMS = 16;
