@@ -160,7 +160,8 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
       name: Key.slice(base.length),
       bytes: Size,
     }));
-    return { files, token: page.NextContinuationToken || undefined };
+    // Some servers send a token with the last page too.
+    return { files, token: page.IsTruncated === false ? undefined : page.NextContinuationToken || undefined };
   };
 
   return {

@@ -7,6 +7,8 @@ import { targetFailed, type BackupTarget, type ListedFile } from './target.js';
 const MIN_ORDERED_NAMES = 16;
 /** A listing with this many names in order is streamed before it is complete, which bounds its memory. */
 const MAX_BUFFERED_NAMES = 50_000;
+/** S3 returns empty pages while it skips deleted versions, about 1,000 of them for each page. */
+const MAX_PAGES_WITHOUT_PROGRESS = 1000;
 
 interface ListingPage {
   files: ListedFile[];
@@ -40,6 +42,7 @@ export function orderedListing(target: string, readPage: ReadPage, evidence: Lis
     let hasYielded = false;
     let previous = '';
     let isInOrder = true;
+    const requireProgress = progressCheck(target);
     let page = await readPage(request);
     for (let pages = 1; ; pages++) {
       for (const file of page.files) {
@@ -69,8 +72,25 @@ export function orderedListing(target: string, readPage: ReadPage, evidence: Lis
         yield* wanted;
       }
       if (page.token === undefined) return;
+      requireProgress(page);
       page = await readPage({ ...request, token: page.token });
     }
+  };
+}
+
+/** Returns a function for each page but the last, which throws if the server lists in a circle. */
+function progressCheck(target: string): (page: ListingPage) => void {
+  const lastNames = new Set<string>();
+  const tokens = new Set<string | undefined>();
+  return ({ files, token }) => {
+    const lastName = files.at(-1)?.name;
+    if (lastName !== undefined && !lastNames.has(lastName)) {
+      lastNames.add(lastName);
+      tokens.clear();
+    }
+    if (tokens.has(token) || tokens.size >= MAX_PAGES_WITHOUT_PROGRESS)
+      throw targetFailed(target, 'read', 'the server keeps continuing a listing without listing new names');
+    tokens.add(token);
   };
 }
 

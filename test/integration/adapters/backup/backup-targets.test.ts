@@ -124,6 +124,9 @@ const asHtml = (body: string) => (response: ServerResponse) =>
   void response.writeHead(200, { 'content-type': 'text/html' }).end(body);
 const page = asHtml('<html><body>maintenance</body></html>');
 const noFiles = asHtml('<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>');
+const lastWithToken = asHtml(
+  '<ListBucketResult><IsTruncated>false</IsTruncated><NextContinuationToken>t</NextContinuationToken></ListBucketResult>',
+);
 const tagged = (response: ServerResponse): void => void response.writeHead(200, { etag: '"1"' }).end();
 const REQUESTS = {
   list: (target: BackupTarget) => holdsAny(target, ''),
@@ -134,6 +137,7 @@ const REQUESTS = {
 test.each([
   ['list', 'a web page', 'BACKUP_UNREACHABLE', [page]],
   ['list', 'a listing of the wrong type', 'done', [noFiles]],
+  ['list', 'a token on the last page', 'done', [lastWithToken]],
   ['read', 'a web page', 'BACKUP_UNREACHABLE', [page]],
   ['read', 'a file of the wrong type', 'done', [asHtml('content')]],
   ['write', 'a web page', 'BACKUP_UNREACHABLE', [page, refuse(404, 'NoSuchKey')]],

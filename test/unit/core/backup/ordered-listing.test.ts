@@ -103,3 +103,29 @@ test('a trusted bucket loses its order within a listing → that listing fails, 
   await expect(namesIn(target, 'f/')).rejects.toMatchObject({ code: 'BACKUP_UNREACHABLE' });
   expect(await namesIn(target, 'f/')).toEqual(NAMES);
 });
+
+test.each<[string, (page: number) => [name: string | undefined, token: string | undefined], number | string]>([
+  ['the same page again', () => ['a', 't'], 'BACKUP_UNREACHABLE'],
+  ['pages in a circle', (page) => [`n${page % 3}`, `t${page % 3}`], 'BACKUP_UNREACHABLE'],
+  ['pages in a circle, with new tokens', (page) => [`n${page % 3}`, `t${page}`], 'BACKUP_UNREACHABLE'],
+  ['empty pages without end', (page) => [undefined, `t${page}`], 'BACKUP_UNREACHABLE'],
+  [
+    '500 empty pages after each name',
+    (page) => [page % 500 ? undefined : `n${page}`, page < 2000 ? `t${page}` : undefined],
+    5,
+  ],
+  ['new names under one token', (page) => [`n${page}`, page < 4 ? 't' : undefined], 5],
+])('a server sends %s → the listing ends', async (_, pageAt, outcome) => {
+  let pages = 0;
+  const readPage: ReadPage = async () => {
+    const [name, token] = pageAt(pages++);
+    return { files: name === undefined ? [] : [{ name, bytes: 1 }], token };
+  };
+  const target = { ...memoryTarget(), list: orderedListing('memory', readPage, new ListingEvidence()) };
+  expect(
+    await namesIn(target, '').then(
+      ({ length }) => length,
+      ({ code }) => code,
+    ),
+  ).toBe(outcome);
+});
