@@ -130,9 +130,8 @@ if type(first) == 'table' then return first end
 local function list_as_expendable(key)
   local index = expendable_index()
   if not index then return end
-  -- Released ACL rules lack MEMORY USAGE. A stream of unknown size counts as one byte.
-  local may_measure = not redis.acl_check_cmd or redis.acl_check_cmd('MEMORY', 'USAGE', key)
-  local bytes = may_measure and tonumber(redis.pcall('MEMORY', 'USAGE', key, 'SAMPLES', 0)) or 1
+  -- Released ACL rules lack MEMORY USAGE, and so do some servers. A stream of unknown size counts as one byte.
+  local bytes = may_call('MEMORY', 'USAGE', key) and tonumber(redis.pcall('MEMORY', 'USAGE', key, 'SAMPLES', 0)) or 1
   free_expendable(index, 0)
   local total = (must('ZRANGE', index, -1, -1, 'WITHSCORES')[2] or 0) + bytes
   must('ZADD', index, string.format('%d', total), string.format('%d %s', bytes, key))

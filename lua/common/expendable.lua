@@ -1,3 +1,9 @@
+-- Asks without an entry in the ACL log. acl_check_cmd raises an error for a command that the server does not have.
+local function may_call(...)
+  if not redis.acl_check_cmd then return true end
+  local is_known, is_allowed = pcall(redis.acl_check_cmd, ...)
+  return is_known and is_allowed
+end
 -- The index of the streams that were set aside after a restart, oldest first. They yield their memory to blocks
 -- without a second copy (section 6). A member is `<bytes> <key>`, and its score is the running total of the bytes.
 -- All lanes of a server share one index, because they share its memory. A user whose ACL rule covers one lane only has
@@ -5,8 +11,7 @@
 local function expendable_index()
   local own = string.sub(admission_key, 1, -#'node:admission' - 1) .. 'expendable'
   for _, index in ipairs({ 'seq:expendable', own }) do
-    local may_use = not redis.acl_check_cmd or redis.acl_check_cmd('ZCARD', index)
-    if may_use and type(redis.pcall('ZCARD', index)) == 'number' then return index end
+    if may_call('ZCARD', index) and type(redis.pcall('ZCARD', index)) == 'number' then return index end
   end
 end
 -- Drops the oldest members whose stream is gone, and deletes the oldest streams until `wanted_bytes` are freed. Returns

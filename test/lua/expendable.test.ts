@@ -1,9 +1,10 @@
 // Which streams that were set aside give their memory to blocks without a second copy (docs/PROTOCOL.md section 6)?
 import type { Redis } from 'ioredis';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import type { RedisNode } from '../../src/adapters/redis/node.js';
 import type { CallResult } from '../../src/core/protocol/types.js';
-import { A, chain, GENESIS, lead, must, TTL, withOneServer } from './fixture.js';
+import { startRedis } from '../support/servers/redis-server.js';
+import { A, chain, GENESIS, lead, must, openNode, plainClient, TTL, withOneServer } from './fixture.js';
 
 let node: RedisNode;
 let redis: Redis;
@@ -75,4 +76,20 @@ test('a released ACL rule, without MEMORY USAGE → the stream yields, and nothi
   await setAside('restart', 0.7);
   expect((await announce(false)).expendableMemory).toBe(1);
   expect([(await announce(true)).usedMemory < 7e6, await redis.acl('LOG')]).toEqual([true, []]);
+});
+
+test('a server without MEMORY → the admission begins, and the stream yields', async () => {
+  const server = await startRedis({ args: ['--rename-command', 'MEMORY', ''] });
+  const shared = { node, redis };
+  node = openNode(server);
+  redis = plainClient(server);
+  onTestFinished(() => server.stop());
+  try {
+    await setAside('restart', 0.7);
+    expect([await redis.hget(RECORD, 'pending'), (await announce(false)).expendableMemory]).toEqual(['n1', 1]);
+  } finally {
+    redis.disconnect();
+    await node.close();
+    ({ node, redis } = shared);
+  }
 });
