@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import type { Clock } from '../../core/ports/ports.js';
-import { kill, processIds, readProc, statOf } from '../../core/base/processes.js';
+import { isGroupAlive, kill, processIds, readProc, statOf } from '../../core/base/processes.js';
 
 /** The name of the mark. */
 const MARK = 'SEQUENCER_CHILD';
@@ -81,7 +81,7 @@ export class ProcessFamily {
   }
 
   private livesOn(): boolean {
-    return (this.pid !== undefined && kill(-this.pid, 0)) || this.marked().length > 0;
+    return (this.pid !== undefined && isGroupAlive(this.pid)) || this.marked().length > 0;
   }
 
   /** The living processes that bear the mark. [] where there is no /proc. */

@@ -11,6 +11,18 @@ export const SECRETS = '/run/secrets';
 export const TMP = '/tmp';
 export const USER = 65532;
 
+/**
+ * Process 1 inherits every orphan, such as a background job of a child that has crashed. Node.js cannot reap those,
+ * and a shell does while it waits. A signal interrupts `wait`, so it is repeated. The script has no `$$` and no `$(`,
+ * which Kubernetes would expand.
+ */
+const INIT_SCRIPT =
+  '"$@" & pid=$!; for signal in TERM INT HUP; do trap "again=1; kill -s $signal $pid" $signal; done; ' +
+  'again=1; while [ "$again" ]; do again=; wait $pid; code=$?; done; exit $code';
+
+/** Precedes a container's command where the runtime offers no init process. */
+export const INIT = ['sh', '-c', INIT_SCRIPT, 'init'];
+
 /** The user has no home in the image, and many programs need one that they can write. */
 export function childEnvironment(service: Service): Record<string, string> {
   return hasChild(service) ? { HOME: TMP } : {};

@@ -6,6 +6,7 @@ import {
   ask,
   childEnvironment,
   escapeDollars,
+  INIT,
   SECRETS,
   STORE,
   TMP,
@@ -131,7 +132,7 @@ function sequencerContainer(service: Service, { image, namespace }: KubernetesOp
   return {
     name: 'seq',
     image,
-    command: ['seqctl', ...service.args].map(escapeDollars),
+    command: [...INIT, 'seqctl', ...service.args.map(escapeDollars)],
     envFrom: [{ configMapRef: { name } }],
     env: [
       { name: 'SEQ_ID', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },

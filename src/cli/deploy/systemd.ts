@@ -126,6 +126,8 @@ export function systemdUnit(service: Service, options: SystemdOptions): string {
     'KillMode=mixed',
     `TimeoutStopSec=${service.stopSeconds}s`,
     'OOMScoreAdjust=-500',
+    '# The sequencer restarts a child or a backup process that the kernel has killed for lack of memory.',
+    'OOMPolicy=continue',
     'LimitNOFILE=8192',
     ...HARDENING,
     home ? 'ProtectHome=read-only' : 'ProtectHome=yes',

@@ -66,6 +66,16 @@ export function bootId(): string {
   return readProc('sys/kernel/random/boot_id').trim();
 }
 
+/** Zombies do not count, because they stay in their group for ever if process 1 does not reap them. */
+export function isGroupAlive(group: number): boolean {
+  if (!kill(-group, 0)) return false;
+  const members = processIds()
+    .flatMap((pid) => statOf(pid) ?? [])
+    .filter((one) => one.group === group);
+  // The group exists, so no members means that /proc does not show them.
+  return members.length === 0 || members.some(({ isDead }) => !isDead);
+}
+
 /** A negative `target` is a process group. False: there is nobody to be signalled. One of another user counts. */
 export function kill(target: number, signal: NodeJS.Signals | 0): boolean {
   try {

@@ -56,6 +56,7 @@ describe('service print', () => {
       'Type=notify',
       'WatchdogSec=30s',
       'DynamicUser=yes',
+      'OOMPolicy=continue',
       'Environment="SEQ_NODE=r1=rediss://10.0.0.1:6379 r2=rediss://10.0.0.2:6379 r3=rediss://10.0.0.3:6379"',
       'Environment=SEQ_LANE=orders',
       'Environment=SEQ_TTL=5s',
