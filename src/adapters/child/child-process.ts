@@ -3,6 +3,7 @@
 // child leads its own process group, so that a Ctrl-C meant for `seq` does not end it first. When `seq` itself is
 // killed, the child's stdin ends. This file knows nothing about blocks.
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
+import { noteProcessFailure } from '../../core/base/task-limit.js';
 import type { ChildEvents, ChildProcess, SpawnChild, SpawnOptions } from '../../core/ports/child-process.js';
 import type { Clock } from '../../core/ports/ports.js';
 import { StderrTail } from './stderr-tail.js';
@@ -95,13 +96,15 @@ class Child implements ChildProcess {
         over = this.isGone = true;
         this.cancelKill();
         cancelWait();
+        // A child that lacks a thread may hang, and is then ended from here.
+        const explained = noteProcessFailure(how);
         // A stop does not wait for a process that cannot be ended. A successor does.
         const cancelStop = options.clock.after(options.killAfterMs + STUCK_MS, resolve);
         const { clock, killAfterMs, log } = options;
         void this.family.gone(clock, exitedAt < 0 ? clock.now() : exitedAt, killAfterMs, log).then(() => {
           cancelStop();
           resolve();
-          events.ended(how, signal);
+          events.ended(explained, signal);
         });
       };
       // Listen to `exit` too, not only to `close`: a grandchild may hold the pipes open. It ends now, and the pipes do.

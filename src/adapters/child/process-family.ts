@@ -44,15 +44,30 @@ export class ProcessFamily {
   began(pid: number | undefined, unguarded: (why: string) => void): void {
     this.pid = pid;
     if (pid === undefined) return;
+    let isDismissed = false;
     const guard = spawn('/bin/sh', ['-c', GUARD, 'seq-guard', String(pid), this.mark], {
       stdio: ['pipe', 'ignore', 'ignore'],
       detached: true,
     });
-    guard.on('error', (error) => unguarded(`processes started by the child process may outlive seq: ${error.message}`));
+    const warn = ({ message }: Error): void =>
+      unguarded(`processes started by the child process may outlive seq: ${message}`);
+    guard.on('error', warn);
+    guard.on('exit', (_code, signal) => {
+      try {
+        if (signal !== null && !isDismissed) this.began(pid, unguarded);
+      } catch (error) {
+        warn(error as Error);
+      }
+    });
+    // Without free file descriptors it has no pipe.
+    if (guard.pid === undefined) return;
     guard.stdin.on('error', () => {}); // it is gone
     (guard.stdin as unknown as { unref?(): void }).unref?.();
     guard.unref();
-    this.dismiss = () => void guard.stdin.end('done\n');
+    this.dismiss = () => {
+      isDismissed = true;
+      guard.stdin.end('done\n');
+    };
   }
 
   signal(signal: NodeJS.Signals): void {

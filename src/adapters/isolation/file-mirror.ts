@@ -7,7 +7,7 @@ import { systemClock } from '../../core/base/system-clock.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { advice } from '../../core/errors/steps.js';
 import type { SecretFiles } from '../../core/ports/secret-files.js';
-import { NoResponse } from './io-process.js';
+import { NoResponse, NotStarted } from './io-process.js';
 import type { FileState, SystemCalls } from './system-calls.js';
 
 const POLL_MS = 1000;
@@ -115,14 +115,17 @@ export class FileMirror implements SecretFiles {
   }
 }
 
-function unreadable(path: string, { message }: NoResponse): SeqError {
-  const next = [advice('check the file system that holds the file')];
+function unreadable(path: string, error: NoResponse): SeqError {
+  const toCheck =
+    error instanceof NotStarted
+      ? "the sequencer's limits of tasks, memory and open files"
+      : 'the file system that holds the file';
   return new SeqError({
     code: 'SECRET_UNREADABLE',
     message: `${path} cannot be read`,
-    why: message,
+    why: error.message,
     changed: 'nothing',
-    next,
+    next: [advice(`check ${toCheck}`)],
   });
 }
 

@@ -49,4 +49,6 @@ process.on('message', (request: Request) => {
   running.add(call);
 });
 process.once('disconnect', endAfterLastCalls);
-if (!process.connected) setImmediate(endAfterLastCalls);
+// No call has the id 0. This tells the sequencer that the process has started.
+if (process.connected) process.send!({ id: 0 } satisfies Reply, undefined, undefined, () => undefined);
+else setImmediate(endAfterLastCalls);

@@ -1,7 +1,9 @@
 // Everything outside the store and the nodes that `seq run` waits for (docs/GUARANTEES.md, "Optional parts"). Each
 // kind of part has an I/O process of its own, and every call is timed, so that the heartbeat can name a part.
+import { write } from 'node:fs';
 import { isIP } from 'node:net';
 import { targetFailed, type BackupTarget } from '../../core/backup/target.js';
+import { recentTaskShortage } from '../../core/base/task-limit.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { advice } from '../../core/errors/steps.js';
 import type { HostFacts } from '../../core/format/heartbeat/presence.js';
@@ -12,11 +14,13 @@ import type { SecretFiles } from '../../core/ports/secret-files.js';
 import { snapshotDisk, type SnapshotDisk } from '../snapshot/disk.js';
 import type { BackupCalls } from './backup-calls.js';
 import { FileMirror } from './file-mirror.js';
-import { IoProcess, NoResponse } from './io-process.js';
+import { isNodeReplaced, isSeqReplaced } from './installation.js';
+import { IoProcess, NoResponse, NotStarted } from './io-process.js';
 import type { Service } from './messages.js';
 import { PartHealth, TICK_MS, type CallTraits, type EndCall } from './part-health.js';
 import { systemCalls, type SystemCalls } from './system-calls.js';
 
+const INSTALLATION_CHECK_MS = 2000;
 const FILE_TIMEOUT_MS = 10_000;
 /** Above the retries of a resolver, and the time for one file of a bucket on a slow link. */
 const NETWORK_TIMEOUT_MS = 120_000;
@@ -43,13 +47,18 @@ interface CallOptions extends CallTraits {
 
 export class OptionalParts {
   private readonly health = new PartHealth();
+  /**
+   * A file or name that hangs must leave threads for the others of its kind, but every thread counts against the limit
+   * of tasks (docs/OPERATING.md, "Sizing"). Lookups may use only half of a pool, rounded up.
+   */
   private readonly processes = {
-    secrets: new IoProcess('secrets'),
-    names: new IoProcess('names'),
-    snapshots: new IoProcess('snapshots'),
-    backup: new IoProcess('backup'),
-    log: new IoProcess('log', 'inherit'),
+    secrets: new IoProcess('secrets', 6),
+    names: new IoProcess('names', 7),
+    snapshots: new IoProcess('snapshots', 4),
+    backup: new IoProcess('backup', 4),
+    log: new IoProcess('log', 1, 'inherit'),
   };
+  private writesOwnLog = false;
   private lastListing = 0;
 
   /** The files of the HTTP server. */
@@ -58,7 +67,14 @@ export class OptionalParts {
   /** Keeps the facts about the parts up to date. Returns a function that stops it. */
   report(facts: HostFacts): () => void {
     const timer = setInterval(() => Object.assign(facts, this.health.tick()), TICK_MS).unref();
-    return () => clearInterval(timer);
+    let check: Promise<void> | undefined;
+    const checkHost = async (): Promise<void> => {
+      facts.taskShortage = recentTaskShortage();
+      facts.replacedProgram = await this.findReplacedProgram();
+      check = undefined;
+    };
+    const hostTimer = setInterval(() => void (check ??= checkHost()), INSTALLATION_CHECK_MS).unref();
+    return () => [timer, hostTimer].forEach(clearInterval);
   }
 
   readonly readSecretBytes = async (path: string): Promise<Buffer> => (await this.readSecret(path)).bytes!;
@@ -79,8 +95,7 @@ export class OptionalParts {
   readonly logOutput = {
     openFile: (): SystemCalls['writeStdout'] => {
       this.processes.log.start();
-      return (bytes) =>
-        this.processes.log.call({ service: 'system', method: 'writeStdout', args: [bytes] }) as Promise<number>;
+      return (bytes) => this.writeLog(bytes);
     },
     beginWrite: (): ((error?: NodeJS.ErrnoException | null) => void) => {
       const end = this.health.begin('the log');
@@ -94,8 +109,8 @@ export class OptionalParts {
       const limits = BULK_CALLS.includes(method) ? { expectedMs: BULK_EXPECTED_MS } : { timeoutMs: FILE_TIMEOUT_MS };
       const options = { process: this.processes.snapshots, part, normalCode: 'ENOENT', ...limits };
       const call = (...args: unknown[]): Promise<unknown> =>
-        this.call({ ...options, service: 'snapshots' }, method, args).catch((error: unknown) => {
-          throw error instanceof NoResponse ? snapshotsUnavailable(error) : error;
+        this.call({ ...options, service: 'snapshots' }, method, args).catch(async (error: unknown) => {
+          throw error instanceof NoResponse ? await this.withHostCause(snapshotsUnavailable(error), error) : error;
         });
       return [method, call];
     });
@@ -106,8 +121,8 @@ export class OptionalParts {
   backupTarget(name: string): BackupTarget {
     const options = { process: this.processes.backup, service: 'backup' } as const;
     const call = this.remote<BackupCalls>({ ...options, part: 'the backup', timeoutMs: NETWORK_TIMEOUT_MS });
-    const failed = (error: unknown): never => {
-      throw error instanceof SeqError ? error : targetFailed(name, 'read', error);
+    const failed = async (error: unknown): Promise<never> => {
+      throw await this.withHostCause(error instanceof SeqError ? error : targetFailed(name, 'read', error), error);
     };
     const readOnly = (): Promise<never> => Promise.reject(new Error('a sequencer does not write to its backup'));
     const newListing = (): number => ++this.lastListing;
@@ -158,6 +173,40 @@ export class OptionalParts {
         }
       },
     };
+  }
+
+  /** A log whose process cannot start is written by a thread of this process, because it would be lost otherwise. */
+  private async writeLog(bytes: Buffer): Promise<number> {
+    if (this.writesOwnLog) return systemCalls.writeStdout(bytes);
+    try {
+      return (await this.processes.log.call({ service: 'system', method: 'writeStdout', args: [bytes] })) as number;
+    } catch (error) {
+      if (!(error instanceof NotStarted)) throw error;
+      this.writesOwnLog = true;
+      const warning = `warning: the sequencer writes its log itself until it is restarted, because ${error.message}\n`;
+      // Like the log, stderr may be a file that blocks.
+      write(2, warning, () => undefined);
+      return systemCalls.writeStdout(bytes);
+    }
+  }
+
+  /** Another Node.js matters only where the running one cannot be started again. */
+  private async findReplacedProgram(): Promise<string | undefined> {
+    if (await isSeqReplaced()) return 'seq';
+    return Object.values(this.processes).some((one) => one.cannotStart) && isNodeReplaced() ? 'Node.js' : undefined;
+  }
+
+  /** Replaces the advice about a disk or a bucket if the call did not get that far. */
+  private async withHostCause(error: SeqError, cause: unknown): Promise<SeqError> {
+    const isLoadFailure =
+      cause instanceof NotStarted || (cause as NodeJS.ErrnoException).code === 'ERR_MODULE_NOT_FOUND';
+    if (!isLoadFailure) return error;
+    const replaced = await this.findReplacedProgram();
+    const step = replaced
+      ? `restart the sequencer, because ${replaced} was replaced while it ran`
+      : "check the sequencer's limits of tasks, memory and open files, then try again";
+    const { code, exit, message, why, changed, retryable } = error;
+    return new SeqError({ code, exit, message, why, changed, retryable, next: [advice(step)], cause });
   }
 
   private readSecret(path: string, version?: string): ReturnType<SystemCalls['readSecret']> {

@@ -1,10 +1,12 @@
 // `seq run --backup`: keeps `seq backup create --watch` running on this sequencer's store. It is a process of its own,
 // at a low priority, so that compressing, a hung disk or a slow bucket is never in the way of a commit.
-import { spawn, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
 import { parseObject } from '../../core/net/http-answer.js';
+import { spawnHelper } from '../../adapters/isolation/helper-process.js';
+import { noteProcessFailure } from '../../core/base/task-limit.js';
 import type { SeqLog } from '../../adapters/log/log.js';
 import type { HostFacts } from '../../core/format/heartbeat/presence.js';
 import { systemClock } from '../../core/base/system-clock.js';
@@ -267,13 +269,13 @@ export class RunningBackup {
       else this.noteProgress(message);
     });
     child.on('error', (error) =>
-      this.failed('BACKUP_UNREACHABLE', `could not start the backup process: ${error.message}`),
+      this.failed('BACKUP_UNREACHABLE', noteProcessFailure(`could not start the backup process: ${error.message}`)),
     );
     child.once('close', (_code, signal) => {
       this.child = undefined;
       this.endProgress();
       if (signal !== null && !this.stopped.signal.aborted)
-        this.failed('BACKUP_UNREACHABLE', `the backup process was terminated by ${signal}`);
+        this.failed('BACKUP_UNREACHABLE', noteProcessFailure(`the backup process was terminated by ${signal}`));
       else this.rounds.emit('outcome');
     });
   }
@@ -320,8 +322,14 @@ export class RunningBackup {
       },
     );
     lowerPriority(this.pruner);
-    this.pruner.on('error', (error) => warn(`could not start pruning the backup: ${error.message}`));
-    this.pruner.once('close', () => (this.pruner = undefined));
+    this.pruner.on('error', (error) =>
+      warn(noteProcessFailure(`could not start pruning the backup: ${error.message}`)),
+    );
+    this.pruner.once('close', (_code, signal) => {
+      this.pruner = undefined;
+      if (signal !== null && !this.stopped.signal.aborted)
+        warn(noteProcessFailure(`pruning was terminated by ${signal}`));
+    });
   }
 
   private logPrune({ removedFiles, removedBytes, writtenFiles, lanes }: Pruned): void {
@@ -443,11 +451,13 @@ function startCommand<Data>(
   answered: (envelope: Envelope<Data>) => void,
   variables: NodeJS.ProcessEnv = { [SUPERVISED_VARIABLE]: '[]' },
 ): ChildProcess {
-  const child = spawn(process.execPath, [SELF, 'backup', ...words, '-o', 'ndjson', '-q', '--', target], {
+  const child = spawnHelper([SELF, 'backup', ...words, '-o', 'ndjson', '-q', '--', target], {
     stdio: ['ignore', 'pipe', 'ignore', 'ipc'],
     env: { ...process.env, ...variables },
   });
-  createInterface({ input: child.stdout! }).on('line', (line) => answered(parseObject(Buffer.from(line)) ?? {}));
+  // Without free file descriptors there is no pipe, and `error` follows.
+  if (child.stdout)
+    createInterface({ input: child.stdout }).on('line', (line) => answered(parseObject(Buffer.from(line)) ?? {}));
   return child;
 }
 

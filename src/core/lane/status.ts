@@ -229,6 +229,8 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     options.hostFacts?.diskLow,
     options.hostFacts?.storeDeleted,
     options.hostFacts?.outOfDescriptors,
+    Boolean(options.hostFacts?.taskShortage),
+    options.hostFacts?.replacedProgram,
     ...Object.values(processReports(options)),
     options.hostFacts?.certificateExpired,
     options.hostFacts?.certificateExpiring,

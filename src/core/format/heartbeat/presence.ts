@@ -157,6 +157,10 @@ const HOST = {
   /** The optional parts that do not respond, and those that are slow or fail, in words. */
   unresponsiveParts: text,
   degradedParts: text,
+  /** The limit of tasks at which one of its processes has failed recently, in words. */
+  taskShortage: text,
+  /** `seq` or `Node.js`, if it needs a restart because that was replaced while it ran. */
+  replacedProgram: text,
   /** The certificate in use that expired first, and the next one whose warning period has begun, in words. */
   certificateExpired: text,
   certificateExpiring: text,

@@ -6,6 +6,7 @@ import { COPIES } from './copies.js';
 import { CORDON } from './cordon.js';
 import { CREDENTIALS } from './credentials.js';
 import { OLDER_SEQUENCERS } from './older-sequencers.js';
+import { OWN_PROCESSES } from './own-processes.js';
 import { OPTIONAL_PARTS } from './optional-parts.js';
 import { OUTAGE } from './outage.js';
 import { REFUSED_TRAFFIC } from './refused-traffic.js';
@@ -57,6 +58,7 @@ export const TOPICS = [
   SHORT_WINDOW,
   DELETED_STORE,
   OUTAGE,
+  OWN_PROCESSES,
   OLDER_SEQUENCERS,
   REFUSED_TRAFFIC,
   // New topics go last, so that a state keeps the code that a release reported for it.

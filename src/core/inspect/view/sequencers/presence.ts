@@ -236,6 +236,8 @@ const OPTIONAL_FACTS = [
   'secretProblem',
   'unresponsiveParts',
   'degradedParts',
+  'taskShortage',
+  'replacedProgram',
   'nodeProblems',
 ] as const;
 
