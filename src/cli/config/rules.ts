@@ -1,6 +1,6 @@
 // Checks the values and the combinations of settings against the settings table, whatever their source.
 import { SeqError } from '../../core/errors/errors.js';
-import type { ErrorCode } from '../../core/errors/error-codes.js';
+import type { CodeWithExit } from '../../core/errors/error-codes.js';
 import { advice, seq } from '../../core/errors/steps.js';
 import { usageError } from '../support/terminal/failure.js';
 import { shownSecretFile } from '../support/flags/secret-file.js';
@@ -35,7 +35,7 @@ export function checkSettings(sources: Sources, used: readonly SettingName[]): s
 }
 
 /** The error of reading the file would quote its name, and the error of a start is published on the nodes. */
-function refuseSecretAsFile(sources: Sources, name: SettingName, code: ErrorCode): void {
+function refuseSecretAsFile(sources: Sources, name: SettingName, code: CodeWithExit): void {
   const given = settingText(sources, name);
   if (shownSecretFile(given.value) === given.value) return;
   throw new SeqError({

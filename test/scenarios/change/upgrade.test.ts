@@ -68,6 +68,7 @@ class Site extends VirtualCluster {
           otherLanes: async () => [],
           again: seq('cluster upgrade'),
           expect: {},
+          expectedCluster: IDENTITY.cluster,
           operator: { by: 'ann@ops', host: 'ops', command: '' },
           reason: '',
           dryRun: false,

@@ -51,7 +51,7 @@ async function withSuspect() {
     void made.then(after(deadlineMs, () => producer.revoked('the deadline has passed')));
     pausedUntil = clock.now() + pauseMs;
     await clock.runUntil(clock.now() + 3 * USUAL_MS);
-    if (producer.refusal(items[0]!) !== null) return 'set aside';
+    if (producer.refusal!(items[0]!) !== null) return 'set aside';
     return ['left out', 'taken'][(await made)?.taken ?? -1] ?? 'failed';
   };
   expect([await offer(USUAL_MS), await offer(USUAL_MS)]).toEqual(['failed', 'left out']);

@@ -2,11 +2,11 @@
 // A start script runs `cluster init` again after a power cut, and its sequencers use default stores.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { afterTest, client, endAllAfterEach, flagsOf, redis, type Nodes } from '../../../support/live-sequencers.js';
+import { afterTest, client, endAllAfterEach, flagsOf, redis } from '../../../support/live-sequencers.js';
 import { eventually } from '../../../support/patience.js';
 import { startSequencer } from '../../../support/sequencer-process.js';
 import { newHome } from '../../../support/spawn-seq.js';
-import { ALL, done, LONG_MS, seq } from '../../../support/stories/fleet-operator.js';
+import { ALL, done, LONG_MS, seq, type Nodes } from '../../../support/stories/fleet-operator.js';
 
 endAllAfterEach();
 
