@@ -120,6 +120,8 @@ local aside = record[15]
 local has_restarted = record[3] and string.sub(record[3], 1, 40) ~= string.sub(run, 1, 40)
 local is_expendable = has_restarted and replaces == '' and not pending and head and floor and length == head - floor
 
+-- include common/may_rename.lua
+
 local time = redis.call('TIME')
 local challenge = time[1] .. '.' .. time[2]
 local first = redis.pcall('DEL', admission_key)

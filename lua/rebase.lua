@@ -33,6 +33,8 @@ if not keep or keep == 0 then return bad('keep_ms') end
 if head >= new_floor then return { 'refused', 'NOT_BEHIND', 'head', string.format('%d', head) } end
 local aside = redis.call('HGET', admission_key, 'aside')
 
+-- include common/may_rename.lua
+
 local first = redis.pcall('HDEL', admission_key, 'aside')
 if type(first) == 'table' then return first end
 if must('EXISTS', stream_key) == 1 then

@@ -93,6 +93,10 @@ used[#used + 1] = nonce
 local kept = table.concat(used, ' ', math.max(1, #used - NONCES_KEPT + 1))
 local aside = record[11]
 
+if keep == '0' then
+  -- include common/may_rename.lua
+end
+
 local time = redis.call('TIME')
 local challenge = time[1] .. '.' .. time[2]
 -- Under a clock that was set back, a handover from a dump would keep everybody else from leading for that long.

@@ -11,7 +11,8 @@ end
 local function expendable_index()
   local own = string.sub(admission_key, 1, -#'node:admission' - 1) .. 'expendable'
   for _, index in ipairs({ 'seq:expendable', own }) do
-    if may_call('ZCARD', index) and type(redis.pcall('ZCARD', index)) == 'number' then return index end
+    local may_use = may_call('ZRANGE', index, '0', '0') and may_call('ZADD', index, '0', 'member')
+    if may_use and type(redis.pcall('ZCARD', index)) == 'number' then return index end
   end
 end
 -- Drops the oldest members whose stream is gone, and deletes the oldest streams until `wanted_bytes` are freed. Returns

@@ -78,18 +78,36 @@ test('a released ACL rule, without MEMORY USAGE → the stream yields, and nothi
   expect([(await announce(true)).usedMemory < 7e6, await redis.acl('LOG')]).toEqual([true, []]);
 });
 
-test('a server without MEMORY → the admission begins, and the stream yields', async () => {
-  const server = await startRedis({ args: ['--rename-command', 'MEMORY', ''] });
+/** Runs `use` with `node` and `redis` on a server that lacks the command. */
+async function withoutCommand(command: string, use: () => Promise<void>): Promise<void> {
+  const server = await startRedis({ args: ['--rename-command', command, ''] });
   const shared = { node, redis };
   node = openNode(server);
   redis = plainClient(server);
   onTestFinished(() => server.stop());
   try {
-    await setAside('restart', 0.7);
-    expect([await redis.hget(RECORD, 'pending'), (await announce(false)).expendableMemory]).toEqual(['n1', 1]);
+    await use();
   } finally {
     redis.disconnect();
     await node.close();
     ({ node, redis } = shared);
   }
-});
+}
+
+test('a server without MEMORY → the admission begins, and the stream yields', () =>
+  withoutCommand('MEMORY', async () => {
+    await setAside('restart', 0.7);
+    expect([await redis.hget(RECORD, 'pending'), (await announce(false)).expendableMemory]).toEqual(['n1', 1]);
+  }));
+
+test.each(['begin_admission', 'rebase'] as const)('a server without RENAME → %s changes nothing', (script) =>
+  withoutCommand('RENAME', async () => {
+    await lead(node, chain(2));
+    if (script === 'begin_admission') await restart();
+    await redis.hset(RECORD, 'aside', 'n0');
+    const before = await redis.hgetall(RECORD);
+    const call = { script, owner: A, epoch: 1, nonce: 'n1', floor: 20, floorHash: GENESIS, keepMs: TTL };
+    expect((await node.call(call, TTL)).outcome).not.toBe('accepted');
+    expect([await redis.hgetall(RECORD), await redis.xlen('seq:block:stream')]).toEqual([before, 2]);
+  }),
+);
