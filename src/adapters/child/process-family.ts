@@ -10,6 +10,8 @@ import { isGroupAlive, kill, processIds, readProc, statOf } from '../../core/bas
 /** The name of the mark. */
 const MARK = 'SEQUENCER_CHILD';
 const CHECK_EVERY_MS = 50;
+/** A zombie looks alive to a successor that checks a pid file, so an init process gets this long to reap it. */
+const REAP_WAIT_MS = process.pid === 1 ? 0 : 3000;
 
 /**
  * A shell that waits until `seq` is gone, however it ended, and then ends the family. A word on its stdin sends it away
@@ -93,6 +95,9 @@ export class ProcessFamily {
       await new Promise<void>((done) => clock.after(CHECK_EVERY_MS, done));
     }
     this.dismiss();
+    const reapedBy = clock.now() + REAP_WAIT_MS;
+    while (this.pid !== undefined && kill(-this.pid, 0) && clock.now() < reapedBy)
+      await new Promise<void>((done) => clock.after(CHECK_EVERY_MS, done));
   }
 
   private livesOn(): boolean {
