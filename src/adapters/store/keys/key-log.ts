@@ -1,8 +1,8 @@
 // The stored form of the key index: an append-only list of fingerprints with their blocks, in numbered pages with
 // checksums (docs/decisions/0021). Only the last page is ever rewritten, and pages expire from the front.
+import { crc32 } from 'node:zlib';
 import type { Epoch, Height } from '../../../core/protocol/types.js';
 import type { Table, Writes } from '../chain-file.js';
-import { crc32 } from '../records/record-checksum.js';
 import { heightKey } from '../records/records.js';
 import { FINGERPRINT_BYTES, newSalt, writeFingerprint } from './fingerprint.js';
 import { PageDirectory } from './page-directory.js';

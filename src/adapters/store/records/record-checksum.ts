@@ -1,6 +1,6 @@
 // The checksum of a metadata record: a CRC-32, which also locates a single flipped bit. It is written as 32 tabs and
 // carriage returns, so the record stays valid for `JSON.parse` and `Number`, which ignore trailing white space.
-import zlib from 'node:zlib';
+import { crc32 } from 'node:zlib';
 
 export const CHECKSUM_BYTES = 32;
 const ZERO = 0x09;
@@ -14,21 +14,6 @@ export interface CheckedRecord {
 }
 
 const shift = (crc: number): number => (crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1);
-
-const CRC_TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit++) crc = shift(crc);
-  return crc;
-});
-
-function portableCrc32(bytes: Buffer, previous: number = 0): number {
-  let crc = ~previous;
-  for (let at = 0; at < bytes.length; at++) crc = CRC_TABLE[(crc ^ bytes[at]!) & 0xff]! ^ (crc >>> 8);
-  return ~crc >>> 0;
-}
-
-/** `zlib.crc32` needs Node.js 20.15. */
-export const crc32: (bytes: Buffer, previous?: number) => number = zlib.crc32 ?? portableCrc32;
 
 export function checksumOf(value: Buffer): Buffer {
   const crc = crc32(value);

@@ -1,10 +1,10 @@
 // The formats of a block's data (docs/PROTOCOL.md section 2). `seq/items/1` holds submitted items. `seq/exec/1` holds
 // the keys that a child took, then the child's data. The layout lets the de-duplication window be rebuilt from blocks
 // alone. Reading never throws: bytes that match neither format exactly are `malformed`.
-import * as crypto from 'node:crypto';
 import { SeqError } from '../../errors/errors.js';
 import type { Item } from '../../ports/ports.js';
 import { advice } from '../../errors/steps.js';
+import { sha256 } from './sha256.js';
 
 /** Longest key of an item, in bytes of UTF-8. Empty keys do not exist: key length 0 means an item without a key. */
 export const MAX_KEY_BYTES = 256;
@@ -41,11 +41,7 @@ export interface KeyedItem {
 }
 
 /** SHA-256 as hex: what a receipt remembers of an item's bytes. */
-export const itemDigest: (data: Uint8Array) => string =
-  // The one-shot call is twice as fast for small items; early releases of Node 20 lack it.
-  typeof crypto.hash === 'function'
-    ? (data) => crypto.hash('sha256', data, 'hex')
-    : (data) => crypto.createHash('sha256').update(data).digest('hex');
+export const itemDigest = (data: Uint8Array): string => sha256(data, 'hex');
 
 /** Says why this text cannot be an item's key. Null when it can: 1…256 bytes of printable text. */
 export function keyProblem(key: string): string | null {
