@@ -4,6 +4,7 @@
 import { createHash } from 'node:crypto';
 import { open, type FileHandle } from 'node:fs/promises';
 import { program, seq } from '../../core/errors/steps.js';
+import { LineSplitter } from '../../core/text/line-splitter.js';
 import { SeqError } from '../../core/errors/errors.js';
 import type { Height } from '../../core/protocol/types.js';
 import {
@@ -22,7 +23,6 @@ import {
 } from './format.js';
 
 const PIECE = 1024 * 1024;
-const NEWLINE = 10;
 
 /** Lines of ascending heights, as they stand in the file. `offsets` has one more element: the end. */
 interface Pass {
@@ -188,34 +188,23 @@ async function eachLine(
   most: () => number,
   take: (bytes: Buffer, at: number) => void,
 ): Promise<void> {
-  let parts: Buffer[] = [];
-  let held = 0;
+  const splitter = new LineSplitter();
   let lineAt = 0;
   let at = 0;
   for (;;) {
     signal?.throwIfAborted();
     const { bytesRead, buffer } = await handle.read(Buffer.allocUnsafe(PIECE), 0, PIECE, at);
     if (bytesRead === 0) break;
-    const piece = buffer.subarray(0, bytesRead);
     at += bytesRead;
-    let from = 0;
-    for (let newline = piece.indexOf(NEWLINE, from); newline >= 0; newline = piece.indexOf(NEWLINE, from)) {
-      const rest = piece.subarray(from, newline);
-      const whole = parts.length === 0 ? rest : Buffer.concat([...parts, rest]);
-      if (whole.length > most()) throw tooLong(path, most(), lineAt === 0);
-      take(whole, lineAt);
-      lineAt += whole.length + 1;
-      from = newline + 1;
-      parts = [];
-      held = 0;
+    for (const line of splitter.split(buffer.subarray(0, bytesRead))) {
+      if (line.length > most()) throw tooLong(path, most(), lineAt === 0);
+      take(line, lineAt);
+      lineAt += line.length + 1;
     }
-    if (from < piece.length) {
-      parts.push(piece.subarray(from));
-      held += piece.length - from;
-      if (held > most()) throw tooLong(path, most(), lineAt === 0);
-    }
+    if (splitter.pendingBytes > most()) throw tooLong(path, most(), lineAt === 0);
   }
-  if (held > 0 && lineAt === 0) throw bundleError('NOT_A_BUNDLE', path, 'the file has no complete line');
+  if (splitter.pendingBytes > 0 && lineAt === 0)
+    throw bundleError('NOT_A_BUNDLE', path, 'the file has no complete line');
 }
 
 function tooLong(path: string, most: number, first: boolean): SeqError {

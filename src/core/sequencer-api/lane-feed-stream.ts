@@ -4,6 +4,7 @@ import { HttpStream, type StreamRequest } from '../net/http-stream.js';
 import type { Received } from '../format/http/bodies.js';
 import { formatTarget, JSON_TYPE, type RouteQuery } from '../format/http/routes.js';
 import { MAX_LINE_BYTES } from './peer-feed.js';
+import { LineSplitter } from '../text/line-splitter.js';
 
 export const CLUSTER_HEADER = 'seq-cluster';
 
@@ -47,16 +48,13 @@ export async function* readLaneFeed(call: LaneFeedCall): AsyncGenerator<FeedLine
   try {
     const cluster = await open(stream);
     call.onOpen?.(cluster);
-    const parts: Buffer[] = [];
-    let size = 0;
+    const splitter = new LineSplitter();
     for (let chunk = await stream.read(); chunk; chunk = await stream.read()) {
-      const end = chunk.lastIndexOf(0x0a) + 1;
-      const whole = end === 0 ? '' : Buffer.concat([...parts.splice(0), chunk.subarray(0, end)]).toString();
-      if (end < chunk.length) parts.push(chunk.subarray(end));
-      size = (end === 0 ? size : 0) + chunk.length - end;
-      if (size > MAX_LINE_BYTES) throw new LaneFeedError(`a line is longer than ${MAX_LINE_BYTES} bytes`);
+      const texts = Array.from(splitter.split(chunk), (line) => line.toString('utf8'));
+      if (splitter.pendingBytes > MAX_LINE_BYTES)
+        throw new LaneFeedError(`a line is longer than ${MAX_LINE_BYTES} bytes`);
       const lines: FeedLine[] = [];
-      for (const text of whole.split('\n')) {
+      for (const text of texts) {
         if (text === '') continue;
         const fields = parseObject(text);
         if (typeof fields?.['type'] === 'string' && fields['type'] !== 'end') {

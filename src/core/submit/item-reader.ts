@@ -5,6 +5,7 @@
 import { advice, blank, seq } from '../errors/steps.js';
 import { RAISE_BLOCK_LIMIT } from '../errors/remedies.js';
 import { SeqError } from '../errors/errors.js';
+import { LineSplitter } from '../text/line-splitter.js';
 
 export interface RawItem {
   /** From 1: the line or frame number within the whole input. */
@@ -22,8 +23,6 @@ export interface ReadOptions {
   limitOf(number: number): number;
 }
 
-const NEWLINE = 0x0a;
-
 function tooLarge(number: number, { binary, firstNumber }: ReadOptions, bytes: string, limit: number): SeqError {
   const what = binary ? 'frame' : 'line';
   return new SeqError({
@@ -40,78 +39,72 @@ function tooLarge(number: number, { binary, firstNumber }: ReadOptions, bytes: s
 }
 
 /** Items, one array per chunk that completed any. Throws SeqError 65 at the first item that cannot be sent. */
-export async function* readItems(chunks: AsyncIterable<Buffer>, options: ReadOptions): AsyncGenerator<RawItem[]> {
+export function readItems(chunks: AsyncIterable<Buffer>, options: ReadOptions): AsyncGenerator<RawItem[]> {
+  return options.binary ? readFrames(chunks, options) : readLines(chunks, options);
+}
+
+async function* readLines(chunks: AsyncIterable<Buffer>, options: ReadOptions): AsyncGenerator<RawItem[]> {
   let number = options.firstNumber;
-  let rest: Buffer[] = [];
-  let restBytes = 0;
-  const join = (last: Buffer): Buffer => {
-    if (rest.length === 0) return last;
-    const whole = Buffer.concat([...rest, last], restBytes + last.length);
-    rest = [];
-    restBytes = 0;
-    return whole;
-  };
+  const splitter = new LineSplitter();
   for await (const chunk of chunks) {
     const items: RawItem[] = [];
     let problem: SeqError | undefined;
-    if (options.binary) {
-      // A frame's size is known from its first 4 bytes. So chunks are joined once it is complete, not at every chunk.
-      if (restBytes + chunk.length < frameNeed(rest)) {
-        rest.push(chunk);
-        restBytes += chunk.length;
-        continue;
+    for (const data of splitter.split(chunk)) {
+      const limit = options.limitOf(number);
+      if (data.length > limit) {
+        problem = tooLarge(number, options, String(data.length), limit);
+        break;
       }
-      const buffer = join(chunk);
-      let at = 0;
-      while (buffer.length - at >= 4) {
-        const length = buffer.readUInt32BE(at);
-        const limit = options.limitOf(number);
-        if (length > limit) {
-          problem = tooLarge(number, options, String(length), limit);
-          break;
-        }
-        if (buffer.length - at < 4 + length) break;
-        items.push({ number: number++, data: buffer.subarray(at + 4, at + 4 + length), consumed: 4 + length });
-        at += 4 + length;
-      }
-      if (!problem && at < buffer.length) {
-        rest = [buffer.subarray(at)];
-        restBytes = buffer.length - at;
-      }
-    } else {
-      let at = 0;
-      for (let end = chunk.indexOf(NEWLINE); end >= 0; end = chunk.indexOf(NEWLINE, at)) {
-        const data = join(chunk.subarray(at, end));
-        const limit = options.limitOf(number);
-        if (data.length > limit) {
-          problem = tooLarge(number, options, String(data.length), limit);
-          break;
-        }
-        items.push({ number: number++, data, consumed: data.length + 1 });
-        at = end + 1;
-      }
-      if (!problem && at < chunk.length) {
-        rest.push(chunk.subarray(at));
-        restBytes += chunk.length - at;
-        const limit = options.limitOf(number);
-        if (restBytes > limit) problem = tooLarge(number, options, `more than ${limit}`, limit);
-      }
+      items.push({ number: number++, data, consumed: data.length + 1 });
+    }
+    if (splitter.pendingBytes > 0) {
+      const limit = options.limitOf(number);
+      if (splitter.pendingBytes > limit) problem = tooLarge(number, options, `more than ${limit}`, limit);
     }
     if (items.length > 0) yield items;
     if (problem) throw problem;
   }
-  if (restBytes === 0) return;
-  if (options.binary) {
-    throw new SeqError({
-      code: 'FRAME_TRUNCATED',
-      message: `frame ${number} is truncated after ${restBytes} bytes`,
-      why: 'the input ended before the frame reached its declared length',
-      changed: number > options.firstNumber ? 'some' : 'nothing',
-      next: [advice('check how the input was written: each frame is a 4-byte big-endian length and that many bytes')],
-    });
+  const data = splitter.takePending();
+  if (data.length > 0) yield [{ number, data, consumed: data.length }];
+}
+
+async function* readFrames(chunks: AsyncIterable<Buffer>, options: ReadOptions): AsyncGenerator<RawItem[]> {
+  let number = options.firstNumber;
+  let rest: Buffer[] = [];
+  let restBytes = 0;
+  for await (const chunk of chunks) {
+    rest.push(chunk);
+    restBytes += chunk.length;
+    // A frame's size is known from its first 4 bytes. So chunks are joined once it is complete, not at every chunk.
+    if (restBytes < (rest.length === 1 ? 4 : frameNeed(rest))) continue;
+    const buffer = rest.length === 1 ? chunk : Buffer.concat(rest, restBytes);
+    const items: RawItem[] = [];
+    let problem: SeqError | undefined;
+    let at = 0;
+    while (buffer.length - at >= 4) {
+      const length = buffer.readUInt32BE(at);
+      const limit = options.limitOf(number);
+      if (length > limit) {
+        problem = tooLarge(number, options, String(length), limit);
+        break;
+      }
+      if (buffer.length - at < 4 + length) break;
+      items.push({ number: number++, data: buffer.subarray(at + 4, at + 4 + length), consumed: 4 + length });
+      at += 4 + length;
+    }
+    restBytes = buffer.length - at;
+    rest = restBytes > 0 ? [buffer.subarray(at)] : [];
+    if (items.length > 0) yield items;
+    if (problem) throw problem;
   }
-  const data = join(Buffer.alloc(0));
-  yield [{ number, data, consumed: data.length }];
+  if (restBytes === 0) return;
+  throw new SeqError({
+    code: 'FRAME_TRUNCATED',
+    message: `frame ${number} is truncated after ${restBytes} bytes`,
+    why: 'the input ended before the frame reached its declared length',
+    changed: number > options.firstNumber ? 'some' : 'nothing',
+    next: [advice('check how the input was written: each frame is a 4-byte big-endian length and that many bytes')],
+  });
 }
 
 /** Bytes needed before the pending frame can be complete. */
