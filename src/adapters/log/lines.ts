@@ -6,6 +6,9 @@ import { shortHash } from '../../core/protocol/describe.js';
 import { describeAnswer } from '../../core/format/node-records/describe-answer.js';
 import { readAnswer } from '../../core/format/node-records/leader-answer.js';
 import type { Level } from '../../core/ports/log.js';
+import { duration, type DurationStyle } from '../../core/text/duration.js';
+
+const PRECISE: DurationStyle = { millisecondsBelowMs: 1000, tenthsBelowMs: Infinity };
 
 export interface LogLine {
   level: Level;
@@ -74,7 +77,7 @@ export function lineOf(event: SeqEvent): LogLine {
     case 'leadership-ended':
       return {
         level: WANTED.test(event.code) ? 'info' : 'warn',
-        message: `leadership ended in epoch ${event.epoch} after ${duration(event.heldMs)}: ${event.reason}`,
+        message: `leadership ended in epoch ${event.epoch} after ${duration(event.heldMs, PRECISE)}: ${event.reason}`,
         fields,
       };
     case 'term-renewed':
@@ -197,15 +200,11 @@ function describeNode({ node, state, why, respondsAgain }: NodeEvent): string {
 }
 
 function describeLeaderChange({ from, to, epoch, cause, reason, height, gapMs }: LeaderChange): string {
-  const gap = gapMs === null ? '' : `, gap ${duration(gapMs)}`;
+  const gap = gapMs === null ? '' : `, gap ${duration(gapMs, PRECISE)}`;
   const position = `at height ${height} (epoch ${epoch}${gap})`;
   if (cause === 'first') return `${to} is the first leader, ${position}`;
   if (from === '') return `${to} became leader ${position}; the previous leader is unknown`;
   const change = from === to ? `${to} became leader again` : `leader changed from ${from} to ${to}`;
   const subject = cause === 'lost' || cause === 'released' ? `${from} ` : '';
   return `${change} ${position}; cause: ${subject}${reason || 'unknown'}`;
-}
-
-function duration(ms: number): string {
-  return ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }

@@ -1,4 +1,5 @@
 // One lane's details in `seq status`: its data, nodes and sequencers. Pure.
+import { duration } from '../../../core/text/duration.js';
 import { remarksOn } from '../../../core/format/heartbeat/child-report.js';
 import { groupBy } from '../../../core/base/group-by.js';
 import { namesText } from '../../../core/text/names-text.js';
@@ -215,5 +216,5 @@ function sequencerRow(s: SequencerRow, leader: string | undefined, isBrief: bool
 }
 
 export function seconds(ms: number): string {
-  return `${(Math.max(0, ms) / 1000).toFixed(1)}s`;
+  return duration(Math.max(0, ms), { tenthsBelowMs: Infinity, isCompact: true });
 }

@@ -78,5 +78,5 @@ export function leaderWatchMs(id: string, sequencers: readonly SequencerRow[]): 
 
 /** Seconds with one digit while that matters. */
 export function inWords(ms: number): string {
-  return ms < 60_000 ? `${(ms / 1000).toFixed(1)} s` : duration(ms);
+  return duration(ms, { tenthsBelowMs: 60_000 });
 }
