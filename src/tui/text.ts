@@ -2,6 +2,8 @@
 // are removed. All text from nodes and sequencers passes through here before it reaches the screen, so that no name can
 // move the cursor.
 import stringWidth from 'string-width';
+import wrapAnsi from 'wrap-ansi';
+import { duration as durationText } from '../core/text/duration.js';
 import { blanked } from '../core/text/printable.js';
 
 const PLAIN = /^[\x20-\x7e]*$/;
@@ -36,29 +38,11 @@ export function cut(text: string, width: number): string {
 
 /** Splits into lines of at most `width` cells, at spaces where there are any. */
 export function wrap(text: string, width: number): string[] {
-  const lines: string[] = [];
-  let line = '';
-  for (const word of clean(text).split(' ')) {
-    let rest = word;
-    if (line !== '' && widthOf(line) + 1 + widthOf(rest) <= width) {
-      line += ` ${rest}`;
-      continue;
-    }
-    if (line !== '') lines.push(line);
-    while (widthOf(rest) > width) {
-      let head = '';
-      for (const { segment } of graphemes.segment(rest)) {
-        if (widthOf(head + segment) > width) break;
-        head += segment;
-      }
-      if (head === '') break;
-      lines.push(head);
-      rest = rest.slice(head.length);
-    }
-    line = rest;
-  }
-  if (line !== '' || lines.length === 0) lines.push(line);
-  return lines;
+  const safe = clean(text).trimStart();
+  if (widthOf(safe) <= width) return [safe];
+  const fold = (part: string): string[] => wrapAnsi(part, Math.max(1, width), { hard: true }).split('\n');
+  // A word that is longer than a line, such as a URL, is cut first, so that it begins on a line of its own.
+  return fold(safe.replace(/[^ ]+/g, (word) => (widthOf(word) > width ? fold(word).join(' ') : word)));
 }
 
 /** `0.8s`, `12s`, `2m08s`, `3h12m`, `4d03h`. */
@@ -103,7 +87,8 @@ export function bytes(text: string | number | undefined): string {
 
 export function duration(ms: number | null): string {
   if (ms === null) return '?';
-  return ms < 9.95 ? `${ms.toFixed(1)}ms` : ms < 1000 ? `${Math.round(ms)}ms` : `${(ms / 1000).toFixed(1)}s`;
+  if (ms < 9.95) return `${ms.toFixed(1)}ms`;
+  return durationText(ms, { millisecondsBelowMs: 1000, tenthsBelowMs: Infinity, isCompact: true });
 }
 
 export function countText(value: number): string {

@@ -40,7 +40,10 @@ export function Header(): ReactNode {
   const firstWidth = columns - PADDING - widthOf(`${title} ${verdict ?? '?'}   `);
   const restWidth = columns - PADDING - GAP;
   const [first = ''] = maxRows === 1 ? [text] : wrap(text, firstWidth);
-  const rest = first === text ? [] : wrap(text.slice(text.indexOf(first) + first.length).trimStart(), restWidth);
+  // Wrapped lines are in Unicode's composed form.
+  const composed = text.normalize();
+  const afterFirst = composed.slice(composed.indexOf(first) + first.length).trimStart();
+  const rest = first === text ? [] : wrap(afterFirst, restWidth);
   const freeWidth = (): number => (rest.length === 0 ? firstWidth - widthOf(first) : restWidth - widthOf(rest.at(-1)!));
   if (rest.length + 1 < maxRows && minVitalsWidth > freeWidth()) rest.push('');
   if (rest.length >= maxRows) rest.push(rest.splice(maxRows - 2).join(' '));
