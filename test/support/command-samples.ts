@@ -30,6 +30,7 @@ export const SAMPLES: [id: string, sample: Sample][] = [
   ['doctor', { args: LAB, probe: true }],
   ['stream:inspect', { args: LAB, probe: true }],
   ['stream:verify', { args: LAB, probe: true }],
+  ['verify', { args: LAB, probe: true }],
   ['stream:diff', { args: [...LAB, '--on', 'r1'], probe: true }],
   ['stream:orphans', { args: LAB, probe: true }],
   ['stream:tail', { args: [...LAB, '--limit', '2'], probe: true }],

@@ -47,6 +47,7 @@ import { snapshotRoutes } from './routes/snapshot-routes.js';
 import { submitRoute } from './submit/submit-route.js';
 import { termsRoute } from './routes/terms-route.js';
 import { traceRoute } from './routes/trace-route.js';
+import { verifyRoute } from './routes/verify-route.js';
 import { DEFAULT_SERVER_BOUNDS, type ServerBounds } from './limits/bounds.js';
 import { adminPortKind, closeApp, createApp, listenOn, replaceTls, type ServerTls } from './listener/listener.js';
 
@@ -214,6 +215,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     });
     queryRoutes(app, { ...shared, indexOf, bodies: queryBodies, reads, readMs });
     termsRoute(app, one);
+    verifyRoute(app, one);
     traceRoute(app, { ...one, recent, readable });
     snapshotRoutes(app, { ...shared, directory, stallMs });
     submitRoute(app, {

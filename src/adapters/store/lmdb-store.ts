@@ -25,7 +25,7 @@ import { headerOf, type StoredHeader } from './records/records.js';
 import { closed, writeFailed } from './store-errors.js';
 import { ProvenBlocks } from './integrity/proven.js';
 import { RetainedFloor } from './retained-floor.js';
-import { Scrub } from './integrity/scrub.js';
+import { Scrub, warmBlocks } from './integrity/scrub.js';
 import { StoredHistory } from './records/stored-history.js';
 
 export interface StoreOptions {
@@ -73,6 +73,7 @@ export class LmdbStore implements ChainStore {
   private readonly scrubber: Scrub;
   private beginning = false;
   private scrubbing: Promise<boolean> = Promise.resolve(false);
+  private warming: Promise<unknown> = Promise.resolve();
 
   constructor(
     private readonly file: ChainFile,
@@ -242,6 +243,16 @@ export class LmdbStore implements ChainStore {
     return this.tail.at(height)?.block ?? this.proven.read(height);
   }
 
+  async warm(from: Height, limits: { blocks: number; bytes: number }): Promise<void> {
+    this.mustBeOpen();
+    const blocks = Math.min(limits.blocks, this.storedHeight() - from + 1);
+    if (blocks <= 0) return;
+    // A page that cannot be read is reported by `get`.
+    const read = warmBlocks(this.file, from, { ...limits, blocks }, () => this.isClosed).catch(() => {});
+    this.warming = this.warming.then(() => read);
+    await read;
+  }
+
   get damaged(): ReadonlyMap<Height, DamagedBlock> {
     return this.proven.damaged;
   }
@@ -407,6 +418,7 @@ export class LmdbStore implements ChainStore {
   private async finish(): Promise<void> {
     await Promise.all([this.flush().catch(() => {}), this.history.close()]);
     await this.scrubbing.catch(() => {});
+    await this.warming;
     await this.builder?.stopped();
     await this.firstBlock.moving;
     await this.onClosed();

@@ -10,6 +10,21 @@ export const REPAIR = {
       'run `seq stream diff --on ID` to see which blocks are missing',
     ],
   },
+  NOT_CHECKED: {
+    meaning: '`seq verify` could not read a store or a backup, so it is not known whether that copy is intact.',
+    causes: [
+      'the sequencer does not respond, runs without --http, or is of release 0.9.0 or earlier',
+      'the token lacks the read scope for the lane',
+      'no sequencer is running, or the context does not name the backup',
+    ],
+    todo: ["run `seq verify --store DIR` on the sequencer's host", 'run `seq verify --backup TARGET` to add a backup'],
+  },
+  CHAIN_GAP: {
+    meaning:
+      'A store or a backup ends below the first block of every newer copy, so the blocks between them are missing.',
+    causes: ['the stores were trimmed or lost before the blocks were backed up', 'the store of --store is very old'],
+    todo: ['run `seq verify --store DIR` with the store of each stopped sequencer, which may have the blocks'],
+  },
   NOT_COMPARED: {
     meaning: 'The comparison is incomplete, so it is not known whether the streams match.',
     causes: [

@@ -14,6 +14,7 @@ import { MEMBERS_OUTPUTS } from './members.js';
 import { REPAIR_OUTPUTS } from './repair.js';
 import { STATUS_OUTPUTS } from './status.js';
 import { STREAMS_OUTPUTS } from './streams.js';
+import { VERIFY_OUTPUTS } from './verify.js';
 import { WATCH_OUTPUTS } from './watch.js';
 
 export const OUTPUTS = {
@@ -29,6 +30,7 @@ export const OUTPUTS = {
   ...REPAIR_OUTPUTS,
   ...STATUS_OUTPUTS,
   ...STREAMS_OUTPUTS,
+  ...VERIFY_OUTPUTS,
   ...WATCH_OUTPUTS,
 };
 

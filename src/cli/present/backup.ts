@@ -1,6 +1,12 @@
 // What the backup commands answer.
 import type { Catalog } from '../../core/backup/catalog/catalog.js';
-import { describeDamage, describeDamages, describeShortOfKeys, laneName } from '../../core/backup/errors.js';
+import {
+  backupCure,
+  describeDamage,
+  describeDamages,
+  describeShortOfKeys,
+  laneName,
+} from '../../core/backup/errors.js';
 import type { Damage } from '../../core/backup/errors.js';
 import {
   absencesOf,
@@ -20,7 +26,7 @@ import { surplusOf } from '../../core/backup/catalog/surplus.js';
 import { namesText } from '../../core/text/names-text.js';
 import { systemctl } from '../../core/errors/launch.js';
 import { unitOfStore } from '../../core/errors/service-steps.js';
-import { advice, blank, seq, type NextStep } from '../../core/errors/steps.js';
+import { advice, seq, type NextStep } from '../../core/errors/steps.js';
 import { EXIT } from '../../core/errors/errors.js';
 import { formatSize } from '../../core/text/units.js';
 import type { Data } from '../output/outputs.js';
@@ -237,9 +243,6 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
       tables: [{ columns: HELD, rows: heldRows(catalog) }],
     };
   }
-  const toMove = found.some(({ file }) => file !== null)
-    ? 'move the damaged files out of the backup (-o wide lists them); '
-    : '';
   const more = found.length > 1 ? `; and ${found.length - 1} more` : '';
   const columns = [
     LANE,
@@ -255,8 +258,7 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
     warnings,
     tables: [{ columns, rows: damages.map(damageRow) }],
     next: [
-      advice(`${toMove}the command below backs up the missing data again`),
-      seq('backup create', target, { store: blank('DIR') }),
+      ...backupCure(target, found),
       advice(`blocks that are no longer in any store stay missing from the backup${untilOf(catalog, found)}`),
       advice('if all stores are lost, seq backup restore reports what it can still restore'),
     ],

@@ -32,7 +32,7 @@ const MAIN_COMMANDS: [command: string, summary: string][] = [
 const GROUPS: [title: string, names: string[]][] = [
   ['set up', ['lab', 'context', 'config', 'cluster', 'service', 'alerts', 'dashboard', 'completion']],
   ['use', ['submit', 'query', 'lock', 'snapshot', 'replay', 'bench', 'chaos']],
-  ['observe', ['check', 'doctor', 'explain', 'stream', 'history', 'events', 'trace', 'wait']],
+  ['observe', ['check', 'doctor', 'verify', 'explain', 'stream', 'history', 'events', 'trace', 'wait']],
   ['operate', ['node', 'lane', 'epoch', 'cordon', 'uncordon', 'hold', 'resume', 'backup', 'store']],
 ];
 

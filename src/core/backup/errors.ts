@@ -38,6 +38,16 @@ export function describeDamages(damages: readonly Damage[], most = 3): string {
   return [...damages.slice(0, most).map(describeDamage), ...more].join('; ');
 }
 
+/** The steps that replace what is damaged, as far as a store still has it. */
+export function backupCure(target: string, damages: readonly Damage[]): NextStep[] {
+  const hasFiles = damages.some(({ file }) => file !== null);
+  const toMove = hasFiles ? 'move the damaged files out of the backup (-o wide lists them); ' : '';
+  return [
+    advice(`${toMove}the command below backs up the missing data again`),
+    seq('backup create', target, { store: blank('DIR') }),
+  ];
+}
+
 /** `next`: what can be done all the same. */
 export function backupDamaged(
   target: string,

@@ -1,5 +1,6 @@
 // What the engine needs from outside: nodes, clock, randomness, store, producer. Production, simulator and tests each
 // bring their own implementation.
+import type { BlockCheck } from './block-check.js';
 import type { GenerationProof } from '../protocol/provenance.js';
 import type { Configuration } from '../protocol/configuration.js';
 import type {
@@ -257,6 +258,8 @@ export interface ChainStore {
    * For stores that must fetch blocks before `get` sees them. It fetches from `from` on, as many as fit into one batch.
    */
   prefetch?(from: Height, to: Height): Promise<void>;
+  /** Has another thread read the first blocks from `from` on into memory, so that `get` does not wait for the disk. */
+  warm?(from: Height, limits: { blocks: number; bytes: number }): Promise<void>;
   /** The block without its payload. Cheaper than get. */
   header(height: Height): (Omit<CommittedBlock, 'data'> & { size: number }) | undefined;
   /**
@@ -420,6 +423,8 @@ export interface BlockTimes {
 export interface SequencerApi {
   /** At most `limit` terms of the local store that have blocks below this height, newest first. */
   terms?(below: Height, limit: number): StoredTerm[];
+  /** Checks the first blocks of `from`…`to` in the local store. A damaged block is repaired in the background. */
+  checkStore?(from: Height, to: Height): Promise<BlockCheck>;
   /** Of its child's state. Absent: it has no child. */
   readonly snapshots?: SnapshotApi | undefined;
   /** Absent: it runs without a child. */

@@ -1,9 +1,13 @@
 // A store's directory as another process reads it, while its sequencer may write.
+import { SeqError } from '../errors/errors.js';
 import type { Provenance } from '../protocol/provenance.js';
 import type { Hash, Height } from '../protocol/types.js';
 import type { CommittedBlock, RegistryCopy } from './ports.js';
 import type { HistoryReader } from './state-history.js';
 import type { TombstoneReader } from './tombstones.js';
+
+/** A store cannot be read because its files are damaged, and not for lack of a permission or a resource. */
+export class StoreDamage extends SeqError {}
 
 /** A de-duplication window that was lowered at `untilMs`, or before. */
 export interface EarlierWindow {

@@ -44,6 +44,7 @@ export const CLIENT_ROUTES = {
   getHead: { maxReplyBytes: 64 * KIB, decode: decodeHead },
   getStatus: { maxReplyBytes: 256 * KIB, decode: decodeStatus },
   listTerms: { maxReplyBytes: MIB, decode: decodeTerms },
+  verifyStore: { maxReplyBytes: 64 * KIB, decode: decodeStoreCheck },
   trace: { maxReplyBytes: 256 * KIB, decode: decodeTrace },
   listSnapshots: { maxReplyBytes: MIB, decode: decodeSnapshotIds },
   takeSnapshot: { maxReplyBytes: MIB, decode: decodeSnapshot },
@@ -87,6 +88,17 @@ function decodeTerms({ terms }: Json): Received<'Terms'>['terms'] | undefined {
   const isTerm = (term: Json | null): boolean =>
     typeof term?.['leader'] === 'string' && TERM_NUMBERS.every((name) => isInteger(term[name]));
   return Array.isArray(terms) && terms.every(isTerm) ? (terms as Received<'Terms'>['terms']) : undefined;
+}
+
+function decodeStoreCheck(json: Json): Received<'StoreCheck'> | undefined {
+  const { id, cluster, lane, height, heightFrom, heightTo, parent, hash, damaged, damages } = json;
+  const isDamage = (one: Json | null): boolean => isInteger(one?.['height']) && typeof one['why'] === 'string';
+  const isValid =
+    [id, cluster, lane, parent ?? '', hash ?? ''].every((value) => typeof value === 'string') &&
+    [height, heightFrom, heightTo, damaged].every(isInteger) &&
+    Array.isArray(damages) &&
+    damages.every(isDamage);
+  return isValid ? (json as Received<'StoreCheck'>) : undefined;
 }
 
 function decodeTrace(json: object): TraceAnswer | undefined {

@@ -72,16 +72,8 @@ export class Scrub {
   private async next(): Promise<Height[]> {
     const { file } = this.options;
     const from = (this.at = Math.max(this.at, this.options.first()));
-    const wanted = Array.from({ length: Math.max(0, Math.min(STEP_BLOCKS, this.end - from + 1)) }, (_, i) => from + i);
-    await file.headers.prefetch(wanted.map(heightKey));
-    const heights: Height[] = [];
-    for (let bytes = 0; heights.length < wanted.length && (heights.length === 0 || bytes < STEP_BYTES);) {
-      if (this.options.closed()) return [];
-      const height = wanted[heights.length]!;
-      bytes += sizeOf(file, height);
-      heights.push(height);
-    }
-    await file.blocks.prefetch(heights.map(heightKey));
+    const limits = { blocks: Math.min(STEP_BLOCKS, this.end - from + 1), bytes: STEP_BYTES };
+    const heights = await warmBlocks(file, from, limits, () => this.options.closed());
     this.at += heights.length;
     return heights;
   }
@@ -96,6 +88,26 @@ export class Scrub {
     await written(file.headers.put(heightKey(height), encodeHeader(headerOf(block, keyed))));
     file.meta.report(`header ${height}`, 'rebuilt');
   }
+}
+
+/** Reads the first blocks from `from` on into memory, on another thread. Returns their heights. */
+export async function warmBlocks(
+  file: ChainFile,
+  from: Height,
+  limits: { blocks: number; bytes: number },
+  isClosed: () => boolean,
+): Promise<Height[]> {
+  const wanted = Array.from({ length: Math.max(0, limits.blocks) }, (_, i) => from + i);
+  await file.headers.prefetch(wanted.map(heightKey));
+  const heights: Height[] = [];
+  for (let bytes = 0; heights.length < wanted.length && bytes < limits.bytes;) {
+    if (isClosed()) return [];
+    const height = wanted[heights.length]!;
+    bytes += sizeOf(file, height);
+    heights.push(height);
+  }
+  await file.blocks.prefetch(heights.map(heightKey));
+  return heights;
 }
 
 async function written(write: Promise<unknown>): Promise<void> {

@@ -2,6 +2,7 @@
 import { join, resolve } from 'node:path';
 import { SeqError } from '../../../core/errors/errors.js';
 import { advice, program } from '../../../core/errors/steps.js';
+import { StoreDamage } from '../../../core/ports/store-folder.js';
 import { existsInStore } from '../store-errors.js';
 
 /** An operator makes this file to open a store whose journal is damaged. The next writer removes it. */
@@ -34,7 +35,7 @@ export function journalAlone(dir: string): SeqError {
 }
 
 export function damagedJournal(dir: string, damage: string): SeqError {
-  return new SeqError({
+  return new StoreDamage({
     code: 'STORE_UNREADABLE',
     message: `the journal of the store in ${dir} is damaged`,
     why: `${damage}, so the store may be missing its last few seconds of acknowledged blocks`,

@@ -19,6 +19,9 @@ import type { BackupTarget, Watcher } from '../target.js';
 
 const HASH_BYTES = 32;
 
+/** Gets consecutive blocks that are valid. */
+type BlockListener = (chain: BackedChain, blocks: readonly CommittedBlock[]) => void;
+
 /** What the files that were read so far say of one chain. */
 class ChainCheck {
   readonly sound: Range[] = [];
@@ -29,7 +32,10 @@ class ChainCheck {
   /** The hashes at the ends of the ranges that are linked so far. */
   private readonly ends = new Map<Height, Hash>();
 
-  constructor(readonly chain: BackedChain) {
+  constructor(
+    readonly chain: BackedChain,
+    private readonly onBlocks: BlockListener,
+  ) {
     if (chain.note) this.ends.set(0, genesisHash(chain.note.cluster, chain.lane));
     this.atSnapshots = Buffer.alloc(chain.snapshots.length * HASH_BYTES);
   }
@@ -53,13 +59,18 @@ class ChainCheck {
     for (let index = snapshots.countBelow(from - 1), end = snapshots.countBelow(to + 1); index < end; index++)
       this.atSnapshots.write(hashIn(blocks, snapshots.at(index).height)!, index * HASH_BYTES, 'hex');
     addRange(this.sound, { from, to });
+    this.onBlocks(this.chain, blocks);
     return true;
   }
 }
 
 /** Progress is counted in files. */
-export async function verifyBackup(catalog: Catalog, watcher: Watcher): Promise<Damage[]> {
-  const checks = new Map(catalog.chains.map((chain) => [chain.folder, new ChainCheck(chain)]));
+export async function verifyBackup(
+  catalog: Catalog,
+  watcher: Watcher,
+  onBlocks: BlockListener = () => {},
+): Promise<Damage[]> {
+  const checks = new Map(catalog.chains.map((chain) => [chain.folder, new ChainCheck(chain, onBlocks)]));
   const damages: Damage[] = [...catalog.damages];
   let done = 0;
   const read = (): void => {
@@ -82,7 +93,8 @@ export async function verifyBackup(catalog: Catalog, watcher: Watcher): Promise<
     return check ? unread(check, chain).map((range) => ({ chain, ...range })) : [];
   });
   for await (const piece of readChains(now, wants))
-    if ('damage' in piece)
+    if ('blocks' in piece) onBlocks(piece.want.chain, piece.blocks);
+    else
       damages.push(
         notHeld(piece.damage.lane, { from: Math.max(piece.want.from, piece.damage.range!.from), to: piece.want.to }),
       );

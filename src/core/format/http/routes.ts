@@ -315,6 +315,19 @@ const TABLE = {
     },
     responses: ok('Up to 100 terms, the newest first.', 'Terms'),
   },
+  verifyStore: {
+    method: 'GET',
+    path: '/verify',
+    ofLane: true,
+    needs: 'read',
+    isLocal: true,
+    summary: "Check the hashes and links of the blocks in this sequencer's store",
+    parameters: {
+      from: height("The first height. The default is the store's first block."),
+      to: height("The last height. The default is the store's newest block."),
+    },
+    responses: ok('The result for the first blocks of the range. Continue above `heightTo`.', 'StoreCheck'),
+  },
   trace: {
     method: 'GET',
     path: '/trace',

@@ -61,6 +61,7 @@ const OF_A_LANE = {
     'POST /query',
     'GET /sync',
     'GET /terms',
+    'GET /verify',
     'GET /trace?key=k',
     'GET /snapshots',
     'GET /snapshots/1',

@@ -1,0 +1,94 @@
+// Joins `seq verify` to the nodes, the sequencers, the store directories and the backups.
+import { resolve } from 'node:path';
+import type { Watcher } from '../../core/backup/target.js';
+import type { Waiter } from '../../core/base/pause.js';
+import { liveProcesses, type FleetMember } from '../../core/fleet/processes.js';
+import { PROCESS_LANE } from '../../core/format/heartbeat/process-lane.js';
+import type { Fleet } from '../../core/inspect/survey/fleet.js';
+import { bounded, tellAll } from '../../core/nodes/ask-all.js';
+import { BlockProgress } from '../../core/verify/block-progress.js';
+import { NODES } from '../../core/verify/node-copy.js';
+import { RunningStores, type SequencerAccess } from '../../core/verify/running-stores.js';
+import { StoppedStore } from '../../core/verify/stopped-stores.js';
+import { LANES_AT_ONCE, Verification, type VerifyReport } from '../../core/verify/verification.js';
+import { openTarget } from './backups.js';
+import { thisMachine, type Machine } from './machine.js';
+import type { Cluster } from './open-cluster.js';
+import { askOptions } from './target.js';
+
+export interface VerifyRequest {
+  cluster: Cluster;
+  /** Whether the lane of `cluster` is covered. */
+  includesOwnLane: boolean;
+  /** The other lanes. */
+  fleet: Fleet | null;
+  /** No lane was selected. */
+  coversAll: boolean;
+  stores: readonly string[];
+  backups: readonly string[];
+  access: SequencerAccess;
+  machine: Machine | undefined;
+  signal: AbortSignal;
+  onClose(close: () => Promise<void> | void): void;
+  beginProgress(what: string, unit: string): { at: Watcher['progress']; end(): void };
+}
+
+export async function verifyCluster(request: VerifyRequest): Promise<VerifyReport> {
+  const { cluster, signal } = request;
+  const waiter = { clock: cluster.clock, signal };
+  const bar = request.beginProgress('verified', 'blocks');
+  const progress = new BlockProgress(bar.at);
+  const stores: StoppedStore[] = [];
+  const running = new RunningStores(await readProcesses(cluster), request.access, waiter);
+  const verification = new Verification(running, stores, progress);
+  for (const dir of request.stores)
+    await openStore(dir, request, waiter).then(
+      (store) => stores.push(store),
+      (error: unknown) => verification.addFailure({ kind: 'store', name: dir }, error),
+    );
+  await readLanes(verification, progress, request).finally(() => bar.end());
+  for (const name of request.backups) await readBackup(verification, name, request);
+  return verification.finish();
+}
+
+async function readLanes(verification: Verification, progress: BlockProgress, request: VerifyRequest): Promise<void> {
+  const { cluster, fleet, signal } = request;
+  const options = { ...askOptions(cluster), signal };
+  if (request.includesOwnLane) await verification.readLane({ ...options, lane: cluster.identity.lane });
+  if (fleet === null) return;
+  const { doubt } = await fleet.lanes('with doubt').survey(({ name, nodes, view, entry, isListed }, total) => {
+    progress.beginLane(total);
+    const own = { lane: name, nodes, expectedCluster: view.cluster, assignment: isListed ? entry : undefined };
+    return verification.readLane({ ...options, ...own, limitMs: fleet.reader.options.limitMs });
+  }, LANES_AT_ONCE);
+  if (doubt !== null) verification.addFailure(NODES, doubt);
+}
+
+async function readBackup(verification: Verification, name: string, request: VerifyRequest): Promise<void> {
+  const { signal, coversAll } = request;
+  const bar = request.beginProgress('read', 'backup files');
+  try {
+    const target = await openTarget(name, signal, (close) => request.onClose(close));
+    const isTarget = (announced: string): boolean => resolve(announced) === resolve(name);
+    await verification.readBackup(target, { isTarget, coversAll, watcher: { signal, progress: bar.at } });
+  } catch (error) {
+    signal.throwIfAborted();
+    verification.addFailure({ kind: 'backup', name }, error);
+  } finally {
+    bar.end();
+  }
+}
+
+async function openStore(dir: string, request: VerifyRequest, waiter: Waiter): Promise<StoppedStore> {
+  const folder = (await (request.machine ?? thisMachine).storeReader())(dir);
+  request.onClose(() => folder.close());
+  return new StoppedStore(dir, folder, waiter);
+}
+
+async function readProcesses(cluster: Cluster): Promise<FleetMember[]> {
+  const { nodeTimeoutMs, clock } = cluster;
+  const replies = await tellAll((await cluster.lanes()).open(PROCESS_LANE, ''), (node) =>
+    bounded(node.call({ script: 'inspect', brief: true }, nodeTimeoutMs), nodeTimeoutMs, clock),
+  );
+  return liveProcesses(replies.flatMap((reply) => (reply.outcome === 'accepted' ? [reply.value] : [])));
+}

@@ -1,0 +1,149 @@
+// `seq verify` → Result. Pure. The names in `data` are a contract (schemas/verify.json).
+import { sizeOf } from '../../core/backup/ranges.js';
+import { groupBy } from '../../core/base/group-by.js';
+import { EXIT } from '../../core/errors/errors.js';
+import { distinct, inLane, type NextStep } from '../../core/errors/steps.js';
+import { ok, type Assessment } from '../../core/errors/verdicts.js';
+import { formatCount } from '../../core/inspect/view/text/words.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { describeLocation, isDamaged, isUnchecked, type LaneCopy, type Problem } from '../../core/verify/lane-copy.js';
+import type { VerifyReport } from '../../core/verify/verification.js';
+import type { Cell, Column, ResultOf, Table } from './result.js';
+
+/** With more lanes, a terminal shows one row for all lanes of a location. */
+const MAX_LISTED_LANES = 4;
+const MAX_LISTED_PROBLEMS = 10;
+
+const COPY_COLUMNS: Column[] = [
+  { key: 'location' },
+  { key: 'lane' },
+  { key: 'heightFrom', label: 'FIRST', align: 'right' },
+  { key: 'heightTo', label: 'HEIGHT', align: 'right' },
+  { key: 'blocks', align: 'right' },
+  { key: 'result' },
+];
+const PROBLEM_COLUMNS: Column[] = [
+  { key: 'location' },
+  { key: 'lane' },
+  { key: 'height', align: 'right' },
+  { key: 'code' },
+  { key: 'why', prose: true },
+];
+
+interface Found extends Problem {
+  copy: LaneCopy;
+}
+
+/** `isBrief`: a person reads it, so long lists are merged or cut. */
+export function presentVerification({ copies, warnings }: VerifyReport, isBrief: boolean): ResultOf<'verify'> {
+  const all = copies.flatMap((copy) => copy.problems.map((problem): Found => ({ ...problem, copy })));
+  const problems = [
+    ...all.filter(({ result }) => result === 'damaged'),
+    ...all.filter(({ result }) => result !== 'damaged'),
+  ];
+  const lanes = new Set(copies.flatMap(({ lane }) => lane ?? [])).size;
+  const { next, ...verdict } = assess(copies, problems, lanes);
+  const byLocation = groupBy(copies, ({ location }) => describeLocation(location));
+  const groups = isBrief && lanes > MAX_LISTED_LANES ? [...byLocation.values()] : copies.map((copy) => [copy]);
+  const rows = copies.map((copy) => ({ ...identify(copy), ...summarize([copy]) }));
+  return {
+    data: {
+      locations: rows,
+      problems: problems.map(({ copy, result, code, height, why }) => ({
+        ...identify(copy),
+        result,
+        code,
+        height,
+        why,
+      })),
+      next,
+    },
+    items: rows,
+    verdict,
+    next,
+    warnings,
+    tables: [
+      { columns: COPY_COLUMNS, rows: groups.map((group) => ({ ...cellsOf(group), ...summarize(group) })) },
+      problemTable(problems, isBrief),
+    ],
+    exit: { OK: EXIT.ok, WARN: EXIT.no, CRIT: EXIT.no, UNKNOWN: EXIT.unknown }[verdict.verdict],
+  };
+}
+
+function assess(copies: readonly LaneCopy[], problems: readonly Found[], lanes: number): Assessment {
+  const [first] = problems;
+  if (first === undefined) {
+    const count = (kind: string): number =>
+      new Set(copies.flatMap(({ location }) => (location.kind === kind ? location.name : []))).size;
+    const backups = count('backup') > 0 ? formatCount(count('backup'), 'backup') : 'no backup';
+    return ok(
+      `${formatCount(lanes, 'lane')} intact; checked the nodes, ${formatCount(count('store'), 'store')} and ${backups}`,
+    );
+  }
+  const { copy, result, code, height, why } = first;
+  const where = `${describeLocation(copy.location)}${copy.lane ? `, lane ${copy.lane}` : ''}`;
+  const what =
+    result === 'damaged'
+      ? `damage in ${where}${height === null ? '' : `, at height ${height}`}`
+      : `could not check ${where}`;
+  const more = problems.length > 1 ? `; and ${formatCount(problems.length - 1, 'more problem')}` : '';
+  const verdict = result === 'damaged' ? 'CRIT' : 'UNKNOWN';
+  return { verdict, reason: `${what}: ${why}${more}`, reasonCode: code, next: stepsOf(problems) };
+}
+
+/** A sequencer that is down fails in the same way for each of its lanes. */
+function groupAlike(problems: readonly Found[]): Found[][] {
+  const keyOf = ({ copy, result, code, height, why }: Found): string =>
+    [describeLocation(copy.location), result, code, height, why].join('\n');
+  return [...groupBy(problems, keyOf).values()];
+}
+
+/** Only the steps for the nodes depend on the lane. */
+function stepsOf(problems: readonly Found[]): NextStep[] {
+  const listed = groupAlike(problems).slice(0, MAX_LISTED_PROBLEMS);
+  return distinct(
+    listed.flatMap((alike) => {
+      const { copy, next } = alike[0]!;
+      return copy.location.kind === 'nodes' && copy.lane && alike.length === 1 ? inLane(copy.lane, next) : next;
+    }),
+  );
+}
+
+function problemTable(problems: readonly Found[], isBrief: boolean): Table {
+  const groups = isBrief ? groupAlike(problems) : problems.map((problem) => [problem]);
+  const shown = isBrief ? groups.slice(0, MAX_LISTED_PROBLEMS) : groups;
+  const rows = shown.map((alike) => {
+    const { height, code, why } = alike[0]!;
+    return { ...cellsOf(alike.map(({ copy }) => copy)), height, code, why };
+  });
+  const legend = shown.length < groups.length ? [`and ${groups.length - shown.length} more; -o wide lists them`] : [];
+  return { columns: PROBLEM_COLUMNS, rows, legend };
+}
+
+function identify({ location, lane }: LaneCopy): LaneCopy['location'] & Pick<LaneCopy, 'lane'> {
+  return { ...location, lane };
+}
+
+/** For copies in one location. */
+function cellsOf(copies: readonly LaneCopy[]): Record<'location' | 'lane', Cell> {
+  const { kind, name } = copies[0]!.location;
+  const lanes = copies.flatMap(({ lane }) => lane ?? []);
+  const only = lanes[0] === DEFAULT_LANE ? 'default' : lanes[0];
+  return { location: `${kind} ${name}`.trim(), lane: lanes.length > 1 ? formatCount(lanes.length, 'lane') : only };
+}
+
+function summarize(copies: readonly LaneCopy[]): {
+  heightFrom: number | null;
+  heightTo: number | null;
+  blocks: number;
+  result: 'intact' | Problem['result'];
+} {
+  const ranges = copies.flatMap((copy) => copy.ranges).filter(({ from, to }) => from <= to);
+  const worst = copies.some(isDamaged) ? 'damaged' : copies.some(isUnchecked) ? 'unchecked' : 'intact';
+  return {
+    heightFrom: ranges.length > 0 ? ranges.reduce((min, { from }) => Math.min(min, from), Infinity) : null,
+    heightTo: ranges.length > 0 ? ranges.reduce((max, { to }) => Math.max(max, to), 0) : null,
+    blocks: sizeOf(ranges),
+    result: worst,
+  };
+}

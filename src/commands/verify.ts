@@ -1,0 +1,69 @@
+import { Flags } from '@oclif/core';
+import { SeqCommand } from '../cli/command/base-command.js';
+import { CALLER_FLAGS } from '../cli/compose/caller.js';
+import { warnOfAcceptedLoss } from '../cli/compose/stores.js';
+import { verifyCluster } from '../cli/compose/verify.js';
+import type { ResultOf } from '../cli/present/result.js';
+import { presentVerification } from '../cli/present/verify.js';
+import { checkTarget } from '../cli/support/flags/backup-target.js';
+import { completes } from '../cli/support/flags/completes.js';
+import { LANES_FLAG } from '../cli/support/flags/flags.js';
+
+const REPEATED = { multiple: true, multipleNonGreedy: true } as const;
+
+export default class Verify extends SeqCommand<'verify'> {
+  static override summary = 'Check that all data is intact, on the nodes, in the stores and in the backup';
+  static override description = [
+    "Checks the hash and the link of every block of every lane: on the nodes, in each running sequencer's store, and " +
+      "in the context's backup. It then checks that they hold one chain without a gap. A sequencer reads its own " +
+      'store, which needs --http there and a token with the read scope here.',
+    'Exits with 1 if anything is damaged, and otherwise with 3 if anything could not be checked.',
+  ].join('\n');
+  static override examples = ['<%= config.bin %> verify -c lab', '<%= config.bin %> verify --store /var/lib/seq'];
+  static override deadline = false;
+  static override flags = {
+    ...LANES_FLAG,
+    store: completes(
+      ['directories'],
+      Flags.string({ ...REPEATED, helpValue: 'DIR', description: "also check a stopped sequencer's store (repeat)" }),
+    ),
+    backup: completes(
+      ['directories'],
+      Flags.string({
+        ...REPEATED,
+        helpValue: 'TARGET',
+        description: "a backup to check (repeat; default: the context's)",
+      }),
+    ),
+    ...CALLER_FLAGS,
+  };
+  protected readonly kind = 'verify';
+
+  protected async perform(): Promise<ResultOf<'verify'>> {
+    const { flags } = await this.parse(Verify);
+    const backups = flags.backup ?? [(await this.setting('backup')).value].filter(Boolean);
+    const stores = [...new Set(flags.store)];
+    for (const dir of stores) warnOfAcceptedLoss(dir, (text) => this.warning(text));
+    const { token, tls } = await this.callerAccess();
+    const scope = await this.scope(flags.lanes);
+    const { cluster, listed } = scope;
+    const fleet = listed ?? (flags.lane === undefined ? await scope.others() : null);
+    await listed?.refuseMistakes();
+    this.step('verifying the nodes, the stores and the backup');
+    const report = await verifyCluster({
+      cluster,
+      fleet,
+      // Servers that only have lanes of `cluster init --lane` have no default lane.
+      includesOwnLane: fleet === null || (listed === null && cluster.identity.cluster !== ''),
+      coversAll: listed === null && flags.lane === undefined && cluster.identity.lane === '',
+      stores,
+      backups: [...new Set(backups)].map(checkTarget),
+      access: { token, tls },
+      machine: this.machine,
+      signal: this.signal,
+      onClose: (close) => this.onClose(close),
+      beginProgress: (what, unit) => this.longReading(what, unit),
+    });
+    return presentVerification(report, await this.isBrief());
+  }
+}

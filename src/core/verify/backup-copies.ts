@@ -1,0 +1,104 @@
+// Verifies a backup with the code of `seq backup verify`, and notes the hashes at which other copies end. A file may
+// hold blocks of many lanes, so the backup is read once for all of them.
+import { requireCatalog } from '../backup/catalog/catalog.js';
+import { heldOf, headOf, missingOf, type BackedChain } from '../backup/catalog/holdings.js';
+import { backupCure, backupForeign, describeDamage, type Damage } from '../backup/errors.js';
+import { hashIn } from '../backup/layout/segments.js';
+import { union } from '../backup/ranges.js';
+import type { BackupTarget, Watcher } from '../backup/target.js';
+import { verifyBackup } from '../backup/verify/verify.js';
+import { groupBy } from '../base/group-by.js';
+import { advice, blank, seq } from '../errors/steps.js';
+import { clusterIdOf, familyOf } from '../format/chain/generation.js';
+import type { Height } from '../protocol/types.js';
+import { emptyCopy, type LaneCopy, type Location, type Problem } from './lane-copy.js';
+
+/** What the cluster has shown of a lane before the backup is listed. */
+export interface ExpectedLane {
+  lane: string;
+  /** Empty if no node says it. */
+  cluster: string;
+  /** The heights whose hashes are compared with other copies. */
+  heights: readonly Height[];
+  /** The sequencers of the lane say that this backup reaches this far. */
+  savedTo: Height;
+}
+
+interface BackupRequest {
+  lanes: readonly ExpectedLane[];
+  /** Also report the damage of other lanes, such as removed ones. */
+  coversAll: boolean;
+  watcher: Watcher;
+}
+
+/** Throws SeqError if the backup is absent, unreachable or of another cluster. */
+export async function verifyBackupCopies(target: BackupTarget, request: BackupRequest): Promise<LaneCopy[]> {
+  const { lanes, coversAll, watcher } = request;
+  const location: Location = { kind: 'backup', name: target.name };
+  const catalog = await requireCatalog(target, { readsAllNotes: true });
+  requireSameCluster(target, catalog.clusters, lanes);
+  const chainsOf = groupBy(catalog.chains, ({ lane }) => lane);
+  const copies = new Map<string | null, LaneCopy>();
+  const byFolder = new Map<string, { copy: LaneCopy; heights: Height[] }>();
+  for (const expected of lanes) {
+    const chain = chainsOf.get(expected.lane)?.findLast((one) => isChainOf(one, expected));
+    const head = chain ? headOf(chain) : 0;
+    const copy = emptyCopy(location, expected.lane);
+    if (head < expected.savedTo) copy.problems.push(endsEarly(target.name, head, expected.savedTo));
+    if (chain || copy.problems.length > 0) copies.set(expected.lane, copy);
+    if (chain === undefined) continue;
+    // Missing files are reported as damage, so they are no gap as well.
+    copy.ranges = union(heldOf(chain), missingOf(chain));
+    const ends = copy.ranges.flatMap(({ from, to }) => [from - 1, to]);
+    byFolder.set(chain.folder, { copy, heights: [...ends, ...expected.heights] });
+  }
+  const damages = await verifyBackup(catalog, watcher, ({ folder }, blocks) => {
+    const { copy, heights = [] } = byFolder.get(folder) ?? {};
+    for (const height of heights) {
+      const hash = hashIn(blocks, height);
+      if (hash !== undefined) copy?.hashes.set(height, hash);
+    }
+  });
+  const covered = new Set(lanes.map(({ lane }) => lane));
+  for (const [lane, found] of groupBy(damages, (damage) => (damage.of === 'round' ? null : damage.lane))) {
+    if (lane !== null && !coversAll && !covered.has(lane)) continue;
+    if (!copies.has(lane)) copies.set(lane, emptyCopy(location, lane));
+    copies.get(lane)!.problems.unshift(problemOfDamages(target.name, found));
+  }
+  return copies.size > 0 ? [...copies.values()] : [emptyCopy(location, null)];
+}
+
+/** A lane that was made anew has left its earlier chain in the backup. */
+function isChainOf({ note }: BackedChain, { cluster }: ExpectedLane): boolean {
+  return note === undefined || cluster === '' || note.cluster === familyOf(cluster);
+}
+
+function requireSameCluster(
+  target: BackupTarget,
+  held: readonly { id: string }[],
+  lanes: readonly ExpectedLane[],
+): void {
+  const ids = new Set(lanes.flatMap(({ cluster }) => (cluster === '' ? [] : clusterIdOf(cluster))));
+  if (held.length === 0 || ids.size === 0 || held.some(({ id }) => ids.has(id))) return;
+  throw backupForeign(target.name, `it holds cluster ${held[0]!.id}, and the nodes hold ${[...ids][0]!}`);
+}
+
+function problemOfDamages(target: string, damages: readonly Damage[]): Problem {
+  const first = damages[0]!;
+  const why = `${describeDamage(first)}${damages.length > 1 ? `; and ${damages.length - 1} more` : ''}`;
+  const next = [
+    advice('list the damaged files', seq('backup verify', target, { output: 'wide' })),
+    ...backupCure(target, damages),
+  ];
+  return { result: 'damaged', code: 'BACKUP_DAMAGED', height: first.range?.from ?? null, why, next };
+}
+
+function endsEarly(target: string, head: Height, savedTo: Height): Problem {
+  return {
+    result: 'damaged',
+    code: 'BACKUP_DAMAGED',
+    height: head + 1,
+    why: `the sequencers have saved blocks up to height ${savedTo}, but the files end at height ${head}`,
+    next: [advice('back up the missing blocks again', seq('backup create', target, { store: blank('DIR') }))],
+  };
+}

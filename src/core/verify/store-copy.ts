@@ -1,0 +1,73 @@
+// Verifies a lane in one store, page by page. Where the pages come from is left to running-stores.ts and
+// stopped-stores.ts.
+import { SeqError } from '../errors/errors.js';
+import type { NextStep } from '../errors/steps.js';
+import { joinChecks } from '../format/chain/block-check.js';
+import type { BlockCheck } from '../ports/block-check.js';
+import { formatCount } from '../inspect/view/text/words.js';
+import type { Hash, Height } from '../protocol/types.js';
+import { emptyCopy, problemOf, type LaneCopy, type Location } from './lane-copy.js';
+
+export interface StoreSource {
+  location: Location;
+  /** Checks the first blocks of `from`…`to`. Throws SeqError. */
+  check(from: Height, to?: Height): Promise<BlockCheck>;
+  /** What to do about a damaged block. */
+  cure: readonly NextStep[];
+}
+
+export interface BlockCounter {
+  /** More blocks are to be read. */
+  expect(blocks: number): void;
+  advance(blocks: number): void;
+}
+
+/** It ends at the store's head of the first page, because a busy lane never stops growing. */
+export async function verifyStore(lane: string, source: StoreSource, counter: BlockCounter): Promise<LaneCopy> {
+  const copy: LaneCopy = { ...emptyCopy(source.location, lane), readHash: (height) => readHash(source, height) };
+  let check: BlockCheck | undefined;
+  try {
+    check = await source.check(1);
+    const head = check.height;
+    counter.expect(head - check.heightFrom + 1);
+    counter.advance(check.heightTo - check.heightFrom + 1);
+    while (check.heightTo < head) {
+      const page = await source.check(check.heightTo + 1, head);
+      if (page.heightTo <= check.heightTo) throw shrunk(head, page.height);
+      counter.advance(Math.min(head, page.heightTo) - check.heightTo);
+      check = joinChecks(check, page);
+    }
+  } catch (error) {
+    if (!(error instanceof SeqError)) throw error;
+    copy.problems.push(problemOf(error));
+  }
+  if (check === undefined || check.heightTo < check.heightFrom) return copy;
+  const { heightFrom: from, heightTo: to, parent, hash, damaged, damages } = check;
+  copy.ranges.push({ from, to });
+  if (parent !== null) copy.hashes.set(from - 1, parent);
+  if (hash !== null) copy.hashes.set(to, hash);
+  const [first] = damages;
+  if (first !== undefined) {
+    const why = damaged > 1 ? `${first.why}; and ${formatCount(damaged - 1, 'more block')}` : first.why;
+    copy.problems.unshift({ result: 'damaged', code: 'STORE_DAMAGED', height: first.height, why, next: source.cure });
+  }
+  return copy;
+}
+
+async function readHash(source: StoreSource, height: Height): Promise<Hash | undefined> {
+  try {
+    const { heightTo, hash } = await source.check(height, height);
+    return heightTo === height ? (hash ?? undefined) : undefined;
+  } catch (error) {
+    if (error instanceof SeqError) return undefined;
+    throw error;
+  }
+}
+
+export function notChecked(message: string, why: string, next: readonly NextStep[]): SeqError {
+  return new SeqError({ code: 'NOT_CHECKED', message, why, changed: 'nothing', next: [...next] });
+}
+
+function shrunk(before: Height, now: Height): SeqError {
+  return notChecked('the store was replaced during the check', `its height fell from ${before} to ${now}`, []);
+}
