@@ -30,7 +30,7 @@ export async function until(what: string, holds: () => Promise<boolean> | boolea
 }
 
 export class RunningFleet {
-  readonly processes = new Map<string, { child: ChildProcess; port: number }>();
+  readonly processes = new Map<string, { child: ChildProcess; port: number; store: string }>();
   readonly clients: Redis[];
   private readonly dir = mkdtempSync(join(tmpdir(), 'seq-bench-fleet-'));
   private readonly logs: string[] = [];
@@ -76,7 +76,7 @@ export class RunningFleet {
       stdio: ['ignore', out, 'inherit'],
     });
     closeSync(out);
-    const entry = { child, port: 0 };
+    const entry = { child, port: 0, store: `${log}.store` };
     this.processes.set(id, entry);
     const url = (): string | undefined => linesOf(log).find((line) => line.url)?.url;
     await until(`${id} listens`, () => url() !== undefined);
@@ -105,6 +105,10 @@ export class RunningFleet {
 
   port(id: string): number {
     return this.processes.get(id)!.port;
+  }
+
+  storeOf(id: string): string {
+    return this.processes.get(id)!.store;
   }
 
   async balanced(): Promise<void> {

@@ -58,6 +58,7 @@ const ORDER = [
   'lanes',
   'fleet',
   'repair-fleet',
+  'verify',
   'many-lanes',
   'churn',
   'state',

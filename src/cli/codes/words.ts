@@ -196,6 +196,12 @@ export const WORDS: Record<string, Term[]> = {
       'seq history',
     ),
     term(
+      'location, first',
+      'In `seq verify`, a location holds a copy of a lane: the nodes, a store or a backup. Its RESULT is intact, ' +
+        'damaged or unchecked. FIRST is its lowest block.',
+      'docs/VERIFY.md',
+    ),
+    term(
       'by, at, before, after',
       'In the changes that `seq history` lists, AT is the time of a change, BY is who made it, and OUTCOME is its ' +
         'result. BEFORE and AFTER show the old and the new state.',

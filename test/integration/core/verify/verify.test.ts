@@ -1,0 +1,263 @@
+// @module-tag slow
+// `seq verify` on real processes: it finds every damage of the generator, and raises no false alarm.
+import { cpSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { builtRelease, PREVIOUS } from '../../../../scripts/releases.mjs';
+import { editOnRedis } from '../../../rehearsal/damage/editors.js';
+import { BACKUP_DAMAGES, STORE_DAMAGES } from '../../../rehearsal/damage/file-kinds.js';
+import { DAMAGES } from '../../../rehearsal/damage/kinds.js';
+import { keysOf } from '../../../../src/adapters/redis/keys.js';
+import { RedisNode } from '../../../../src/adapters/redis/node.js';
+import { Prng } from '../../../sim/random.js';
+import { client, endAll, flagsOf, redis } from '../../../support/live-sequencers.js';
+import { eventually, until } from '../../../support/patience.js';
+import { startSequencer, type SequencerProcess } from '../../../support/sequencer-process.js';
+import type { RedisServer } from '../../../support/servers/redis-server.js';
+import { newHome, runSeq } from '../../../support/spawn-seq.js';
+
+interface Row {
+  kind: string;
+  name: string;
+  lane: string | null;
+  result: string;
+}
+interface Verified {
+  exit: number | null;
+  locations: (Row & { heightFrom: string; heightTo: string })[];
+  problems: (Row & { code: string; why: string })[];
+}
+
+const TIMEOUT_MS = 300_000;
+const BLOCKS = 30;
+
+class Site {
+  readonly home = newHome();
+  readonly backup = join(this.home, 'backup');
+  private readonly running = new Map<string, SequencerProcess>();
+  private servers: Record<string, RedisServer> = {};
+
+  constructor(
+    readonly lane: string,
+    private readonly runFlags: string[],
+  ) {}
+
+  async open(...setUp: string[][]): Promise<void> {
+    this.servers = { r1: await redis(), r2: await redis(), r3: await redis() };
+    for (const words of setUp) await this.succeed(...words);
+  }
+
+  get node(): RedisServer {
+    return this.servers['r2']!;
+  }
+
+  get flags(): string[] {
+    return [...flagsOf(this.servers), '--node-timeout', '2s'];
+  }
+
+  dirOf(id: string): string {
+    return join(this.home, id);
+  }
+
+  async succeed(...words: string[]): Promise<void> {
+    const { code, stderr } = await runSeq(this.home, [...words, ...(words[0] === 'backup' ? [] : this.flags)]);
+    expect(code, stderr).toBe(0);
+  }
+
+  async start(id: string, more: string[] = [], bin?: string): Promise<void> {
+    const own = ['--id', id, '--store', this.dirOf(id), '--http', '127.0.0.1:0', '--eager', '--ttl', '8s'];
+    const sequencer = startSequencer(this.home, [...this.flags, ...own, ...this.runFlags, ...more], { bin });
+    this.running.set(id, sequencer);
+    await sequencer.url();
+  }
+
+  async stop(id: string): Promise<void> {
+    await this.running.get(id)!.stop();
+    this.running.delete(id);
+  }
+
+  async commit(id: string, blocks: number, token = ''): Promise<void> {
+    const path = this.runFlags.includes('--lanes') ? `/v1/lanes/${this.lane}/submit` : '/v1/submit';
+    const url = `${await this.running.get(id)!.url()}${path}`;
+    const request = { method: 'POST', body: 'item', headers: { authorization: `Bearer ${token}` } };
+    for (let sent = 0; sent < blocks; sent++)
+      await until('a receipt', async () => (await fetch(url, request)).ok || undefined);
+  }
+
+  async verify(...more: string[]): Promise<Verified> {
+    const { code, stdout } = await runSeq(this.home, ['verify', '--json', ...this.flags, ...more]);
+    const { data } = JSON.parse(stdout) as { data: Verified | null };
+    expect(data, stdout).not.toBeNull();
+    return { ...data!, exit: code };
+  }
+
+  async close(): Promise<void> {
+    for (const { child } of this.running.values()) child.kill('SIGKILL');
+    await endAll();
+  }
+}
+
+const damagedIn = ({ problems }: Verified): string[] => [
+  ...new Set(problems.filter(({ result }) => result === 'damaged').map(({ kind, name }) => `${kind} ${name}`.trim())),
+];
+
+const LAYOUTS: [name: string, lane: string, setUp: string[][], runFlags: string[]][] = [
+  ['one lane', '', [['cluster', 'init']], []],
+  ['a lane of its own', 'own', [['cluster', 'init', '--lane', 'own']], ['--lane', 'own']],
+  [
+    'a fleet with a group',
+    't-1',
+    [
+      ['cluster', 'init'],
+      ['lane', 'add', 't-1', 't-2'],
+    ],
+    ['--lanes', 't-*', '--group', 'g1'],
+  ],
+];
+
+describe.each(LAYOUTS)('%s', { timeout: TIMEOUT_MS }, (_, lane, setUp, runFlags) => {
+  const site = new Site(lane, [...runFlags, '--retain-blocks', '10', '--retain-uncopied', '0']);
+  const copy = join(site.home, 'copy');
+  const saveRound = () => site.succeed('backup', 'create', site.backup, '--store', site.dirOf('a'));
+  const freshCopy = (of: string): string => {
+    rmSync(copy, { recursive: true, force: true });
+    cpSync(of, copy, { recursive: true });
+    return copy;
+  };
+
+  beforeAll(async () => {
+    await site.open(...setUp);
+    await site.start('a');
+    for (let round = 0; round < 3; round++) {
+      await site.commit('a', BLOCKS / 3);
+      await saveRound();
+    }
+    await site.start('b');
+    await eventually(async () => {
+      const { exit, locations, problems } = await site.verify('--backup', site.backup);
+      expect({ exit, problems }).toEqual({ exit: 0, problems: [] });
+      const complete = locations.filter(
+        (row) => row.lane === lane && Number(row.heightFrom) === 1 && Number(row.heightTo) >= BLOCKS,
+      );
+      expect(complete.map(({ name }) => name)).toEqual(expect.arrayContaining(['a', 'b', site.backup]));
+    });
+    await site.stop('b');
+  }, TIMEOUT_MS);
+  afterAll(() => site.close());
+
+  test.each(Object.keys(STORE_DAMAGES))('a stopped store has a %s → exit 1, and only it is named', async (kind) => {
+    await STORE_DAMAGES[kind]!(freshCopy(site.dirOf('b')), lane, new Prng(1, `${lane} ${kind}`));
+    const verified = await site.verify('--store', copy);
+    expect([verified.exit, damagedIn(verified)], JSON.stringify(verified.problems)).toEqual([1, [`store ${copy}`]]);
+  });
+
+  test.each(Object.keys(BACKUP_DAMAGES))('the backup has a %s → exit 1, and only it is named', async (kind) => {
+    BACKUP_DAMAGES[kind]!(freshCopy(site.backup), new Prng(1, `${lane} ${kind}`));
+    const verified = await site.verify('--backup', copy);
+    expect([verified.exit, damagedIn(verified)], JSON.stringify(verified.problems)).toEqual([1, [`backup ${copy}`]]);
+  });
+
+  test.each(['--store', '--backup'])('%s names nothing → exit 3', async (flag) => {
+    const verified = await site.verify(flag, join(site.home, 'absent'));
+    expect([verified.exit, damagedIn(verified)]).toEqual([3, []]);
+  });
+
+  test('load, trimming, pruning and a change of leader → no damage is reported', async () => {
+    await site.start('b');
+    await site.commit('b', 1);
+    let isLoaded = true;
+    const load = (async () => {
+      while (isLoaded) await site.commit('b', 1);
+    })();
+    const changes = (async () => {
+      await saveRound();
+      await site.succeed('backup', 'prune', site.backup, '--keep', '1s', '--yes');
+      await site.stop('a');
+      await site.start('a');
+      await site.commit('a', 1);
+    })().finally(() => (isLoaded = false));
+    while (isLoaded)
+      expect(
+        (await site.verify('--backup', site.backup)).problems.filter(
+          ({ result, code }) => result === 'damaged' || code !== 'NOT_CHECKED',
+        ),
+      ).toEqual([]);
+    await Promise.all([load, changes]);
+    await eventually(async () => expect((await site.verify('--backup', site.backup)).problems).toEqual([]));
+  });
+
+  test('a running store has a corrupt block → exit 1, and then its sequencer has replaced the block', async () => {
+    await site.stop('b');
+    await STORE_DAMAGES['corrupt payload']!(site.dirOf('b'), lane, new Prng(2, lane));
+    await site.start('b');
+    await site.commit('b', 1);
+    const verified = await site.verify();
+    // The sequencer's own scrub may have come first.
+    if (verified.exit !== 0) expect([verified.exit, damagedIn(verified)]).toEqual([1, ['store b']]);
+    await eventually(async () => expect((await site.verify()).problems).toEqual([]));
+    await site.stop('b');
+    expect((await site.verify('--store', site.dirOf('b'))).problems).toEqual([]);
+  });
+
+  test('no sequencer runs → exit 3 for the blocks that the nodes have trimmed, and 0 with a store', async () => {
+    await site.stop('a');
+    expect((await site.verify()).exit).toBe(3);
+    expect((await site.verify('--store', site.dirOf('a'))).problems).toEqual([]);
+  });
+
+  // The other kinds change no block, or show only at the next write.
+  const NODE_DAMAGES = [
+    'corrupt payload',
+    'corrupt hash',
+    'corrupt parent',
+    'hole',
+    'deleted head',
+    'trim',
+    'stray entry',
+  ];
+  test.each(NODE_DAMAGES)('a node has a %s → exit 1, and only the nodes are named', async (kind) => {
+    const { url } = site.node;
+    const { stream } = keysOf(lane);
+    const server = client(site.node);
+    const intact = await server.dumpBuffer(stream);
+    const node = new RedisNode({ id: 'r2', guessed: true, url, identity: { cluster: '', lane } });
+    const read = await node.read({ from: 0, to: Infinity, limit: 10_000, data: true }, 10_000);
+    await node.close();
+    for (const edit of DAMAGES[kind]!(read.outcome === 'accepted' ? read.value.entries : [], new Prng(1, kind)))
+      if (edit.is !== 'restart') await editOnRedis(url, lane, edit);
+    const verified = await site.verify('--store', site.dirOf('a'));
+    await server.restore(stream, 0, intact, 'REPLACE');
+    expect([verified.exit, damagedIn(verified)], JSON.stringify(verified.problems)).toEqual([1, ['nodes']]);
+  });
+});
+
+describe('a store that cannot be checked', { timeout: TIMEOUT_MS }, () => {
+  const site = new Site('', []);
+  const unchecked = ({ exit, problems }: Verified) => [exit, problems.map(({ name, result }) => `${name} ${result}`)];
+  const previous = (): string => join(builtRelease(PREVIOUS), 'bin/run.js');
+  beforeAll(async () => {
+    await site.open();
+    expect((await runSeq(site.home, ['cluster', 'init', ...site.flags], { bin: previous() })).code).toBe(0);
+  }, TIMEOUT_MS);
+  afterAll(() => site.close());
+
+  test('its sequencer is of the previous release → exit 3, unless --store names its directory', async () => {
+    await site.start('a', [], previous());
+    await site.commit('a', 3);
+    const verified = await site.verify();
+    expect(unchecked(verified)).toEqual([3, ['a unchecked']]);
+    expect(verified.problems[0]!.why).toContain('too old');
+    expect(unchecked(await site.verify('--store', site.dirOf('a')))).toEqual([0, []]);
+    await site.stop('a');
+  });
+
+  test('the caller has no token → exit 3', async () => {
+    const token = 'Zk3v9Qw8Lr2Xy7Pn4Tb6Hs1Md5Cj0GaE';
+    const file = join(site.home, 'token');
+    writeFileSync(file, token, { mode: 0o600 });
+    await site.start('a', ['--http-token-file', file]);
+    await site.commit('a', 1, token);
+    expect(unchecked(await site.verify())).toEqual([3, ['a unchecked']]);
+    expect(unchecked(await site.verify('--http-token-file', file))).toEqual([0, []]);
+  });
+});
