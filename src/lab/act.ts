@@ -9,7 +9,8 @@ import { pathsOf } from './plan.js';
 import { stopProcess, waitUntil, waitUntilDead } from './processes.js';
 import { signalIfOurs, stateOf, type ProcessIdentity, type ProcessState } from './process-identity.js';
 import { startRecorded, type StartOptions } from './start.js';
-import { openState, withLabLock, type LabState, type ProcessRecord } from './state.js';
+import { openState, type LabState, type ProcessRecord } from './state.js';
+import { withLabLock } from './state-writer.js';
 
 /** What was done to which process. `state` is the state that was seen afterwards. */
 export interface ActResult {

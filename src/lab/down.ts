@@ -3,7 +3,8 @@
 // Otherwise a later `up` could not know about them.
 import { rmSync } from 'node:fs';
 import { stopProcess } from './processes.js';
-import { openState, withLabLock, writeState } from './state.js';
+import { openState } from './state.js';
+import { withLabLock, writeState } from './state-writer.js';
 
 export interface DownResult {
   stopped: { name: string; pid: number; how: 'term' | 'kill' }[];

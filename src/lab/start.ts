@@ -6,7 +6,8 @@ import { waitUntilAnswering } from './answering.js';
 import { pathsOf, redisSpec, sequencerSpec } from './plan.js';
 import { spawnDetached, stopProcess } from './processes.js';
 import { findRedisServer, redisConfig } from './redis-server.js';
-import { writeState, type LabState, type ProcessRecord } from './state.js';
+import type { LabState, ProcessRecord } from './state.js';
+import { writeState } from './state-writer.js';
 
 /** Everything that is needed to start a process. `record` is one of `state.processes`. */
 export interface StartOptions {

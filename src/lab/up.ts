@@ -30,7 +30,8 @@ import { stateOf } from './process-identity.js';
 import { findRedisServer } from './redis-server.js';
 import { getJson } from './http-get.js';
 import { startRecorded } from './start.js';
-import { readState, withLabLock, writeState, type LabState, type ProcessRecord } from './state.js';
+import { readState, type LabState, type ProcessRecord } from './state.js';
+import { withLabLock, writeState } from './state-writer.js';
 import { rowsOf, type ProcessRow } from './status.js';
 
 /** What the lab needs from the rest of the program. */

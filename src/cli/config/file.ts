@@ -3,12 +3,14 @@
 // mode and owner, because a service may read it under a user of its own; a new file has the mode 0600. A lock file
 // keeps two writers apart. The file refers to secrets and never stores them.
 import { randomBytes } from 'node:crypto';
-import { link, open, readFile, readlink, realpath, rename, rm, stat, type FileHandle } from 'node:fs/promises';
+import { open, readFile, readlink, realpath, rename, rm, stat, type FileHandle } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { advice } from '../../core/errors/steps.js';
 import { amended, SeqError } from '../../core/errors/errors.js';
 import { configHome, makeFolder } from '../../core/base/home.js';
+import { PidLock, type HolderState } from '../../core/base/pid-lock.js';
+import { kill } from '../../core/base/processes.js';
 import { decodeSavedLines } from '../../core/text/saved-text.js';
 import { checkPath } from '../support/flags/path-value.js';
 import { badConfig } from './config-errors.js';
@@ -58,94 +60,50 @@ async function readText(path: string, named: boolean): Promise<string | null> {
   }
 }
 
-/** A writer's turn. `isHeld`: nobody has taken the lock from this writer since. */
-interface Lock {
-  isHeld(): Promise<boolean>;
-}
-
-async function withLock<T>(path: string, work: (lock: Lock) => Promise<T>): Promise<T> {
-  const lock = `${path}.lock`;
-  const own = `${process.pid} ${randomBytes(8).toString('hex')}\n`;
-  let holder: string | null = null;
+async function withLock<T>(path: string, work: (lock: PidLock) => Promise<T>): Promise<T> {
+  const lock = new PidLock(`${path}.lock`, `${process.pid} ${randomBytes(8).toString('hex')}\n`, checkHolder);
+  let holder: string | undefined;
   let until = 0;
-  while (!(await take(lock, own, path))) {
-    const seen = await readLock(lock);
-    if (seen === null) continue;
+  for (let seen = take(lock, path); seen !== undefined; seen = take(lock, path)) {
     // The limit is per holder. Many writers in turn are progress, however long the last one waits.
     if (seen !== holder) {
       holder = seen;
       until = performance.now() + LOCK_WAIT_MS;
     }
-    if (await isAbandoned(lock, seen)) {
-      await removeAbandoned(lock, seen);
-      continue;
-    }
     if (performance.now() > until) {
       throw new SeqError({
         code: 'CONFIG_LOCKED',
         message: `the config file has been locked for more than ${LOCK_WAIT_MS / 1000} s`,
-        why: `another process holds ${lock}`,
+        why: `another process holds ${lock.path}`,
         changed: 'nothing',
-        next: [advice('run the command again'), advice(`if no other command is changing the file, remove ${lock}`)],
+        next: [
+          advice('run the command again'),
+          advice(`if no other command is changing the file, remove ${lock.path}`),
+        ],
         retryable: true,
       });
     }
     await delay(20);
   }
-  const isHeld = async (): Promise<boolean> => (await readLock(lock)) === own;
   try {
-    return await work({ isHeld });
+    return await work(lock);
   } finally {
-    if (await isHeld()) await rm(lock, { force: true });
+    lock.release();
   }
 }
 
-/** False when somebody else has the lock. */
-async function take(lock: string, own: string, path: string): Promise<boolean> {
+function take(lock: PidLock, path: string): string | undefined {
   try {
-    const handle = await open(lock, 'wx', 0o600);
-    await handle.writeFile(own);
-    await handle.close();
-    return true;
+    return lock.tryTake();
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
     throw cannotWrite(path, error);
   }
 }
 
-/** What its holder wrote into the lock file. Null when there is no lock file. */
-async function readLock(lock: string): Promise<string | null> {
-  return readFile(lock, 'utf8').catch(() => null);
-}
-
-/** True when its writer is dead, or ended before it wrote its pid. */
-async function isAbandoned(lock: string, seen: string): Promise<boolean> {
-  const pid = Number(seen.trim().split(' ')[0]);
-  if (Number.isInteger(pid) && pid > 0) {
-    try {
-      process.kill(pid, 0);
-      return false;
-    } catch (error) {
-      return (error as NodeJS.ErrnoException).code === 'ESRCH';
-    }
-  }
-  const made = await stat(lock).catch(() => null);
-  return made !== null && Date.now() - made.mtimeMs > LOCK_WAIT_MS;
-}
-
-/**
- * Moves the lock away by name: of two writers only one wins the rename. A slow writer may move the lock that a third
- * one has taken meanwhile. It then puts that lock back, and the third one checks again before it writes.
- */
-async function removeAbandoned(lock: string, seen: string): Promise<void> {
-  const aside = `${lock}.${randomBytes(4).toString('hex')}`;
-  try {
-    await rename(lock, aside);
-  } catch {
-    return;
-  }
-  if ((await readLock(aside)) !== seen) await link(aside, lock).catch(() => undefined);
-  await rm(aside, { force: true });
+function checkHolder(text: string): HolderState {
+  const pid = Number(text.trim().split(' ')[0]);
+  if (!Number.isInteger(pid) || pid <= 0) return 'unnamed';
+  return kill(pid, 0) ? 'alive' : 'dead';
 }
 
 /**
@@ -199,7 +157,7 @@ export async function updateConfig(named: string, change: (config: ConfigFile) =
 type Edit = (text: string) => { config: ConfigFile; text: string };
 
 /** Returns null and writes nothing when another writer has taken the lock meanwhile. */
-async function writeChanged(path: string, edit: Edit, lock: Lock): Promise<ConfigFile | null> {
+async function writeChanged(path: string, edit: Edit, lock: PidLock): Promise<ConfigFile | null> {
   const { config: after, text } = edit((await readText(path, false)) ?? '');
   const temporary = `${path}.${process.pid}.${randomBytes(4).toString('hex')}.tmp`;
   try {
@@ -208,7 +166,7 @@ async function writeChanged(path: string, edit: Edit, lock: Lock): Promise<Confi
     await likeBefore(handle, path);
     await handle.sync();
     await handle.close();
-    if (!(await lock.isHeld())) {
+    if (!lock.isHeld()) {
       await rm(temporary, { force: true });
       return null;
     }

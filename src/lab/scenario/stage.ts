@@ -2,7 +2,8 @@
 import { seq } from '../../core/errors/steps.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { rejectApplicationLab, REPLACE_LAB } from '../application.js';
-import { openState, withLabLock, type LabState } from '../state.js';
+import { openState, type LabState } from '../state.js';
+import { withLabLock } from '../state-writer.js';
 import { SCENARIOS, type Scenario, type ScenarioName, type Staged } from './catalog.js';
 import type { RunningLab } from './running-lab.js';
 

@@ -11,7 +11,8 @@ import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { PrivateCluster } from '../../../src/lab/private-cluster.js';
 import { readWithPs, signalIfOurs, startTokenOf, stateOf } from '../../../src/lab/process-identity.js';
 import { spawnDetached, stopProcess, waitForLog, waitUntil } from '../../../src/lab/processes.js';
-import { labDirectory, readState, withLabLock, writeState } from '../../../src/lab/state.js';
+import { labDirectory, readState } from '../../../src/lab/state.js';
+import { withLabLock, writeState } from '../../../src/lab/state-writer.js';
 import { DEFAULT_SETTINGS } from '../../../src/lab/plan.js';
 import { startTcpProxy, type TcpProxy } from '../../support/network/tcp-proxy.js';
 
