@@ -54,16 +54,22 @@ class Child implements ChildProcess {
   ) {
     const { command, args, cwd } = options;
     this.maskArguments = argumentMasker(args);
-    this.process = spawn(command, [...args], {
-      env: { ...process.env, ...options.env, ...this.family.environment },
-      cwd,
-      stdio: 'pipe',
-      shell: false,
-      detached: true,
-    });
+    this.family.startGuard(options.log);
+    try {
+      this.process = spawn(command, [...args], {
+        env: { ...process.env, ...options.env, ...this.family.environment },
+        cwd,
+        stdio: 'pipe',
+        shell: false,
+        detached: true,
+      });
+    } catch (error) {
+      this.family.began(undefined);
+      throw error;
+    }
     this.process.on('error', (error) => (this.spawnError = error));
     this.pid = this.process.pid;
-    this.family.began(this.pid, options.log);
+    this.family.began(this.pid);
     const unread: (string | { tooLong: string })[] = [];
     const lines = new LineReader(
       options.maxLineBytes,

@@ -4,6 +4,7 @@
 // of another user, or one with an empty environment outside of the group, cannot be found: EXEC.md says so.
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import type { Socket } from 'node:net';
 import type { Clock } from '../../core/ports/ports.js';
 import { isGroupAlive, kill, processIds, readProc, statOf } from '../../core/base/processes.js';
 
@@ -14,12 +15,14 @@ const CHECK_EVERY_MS = 50;
 const REAP_WAIT_MS = process.pid === 1 ? 0 : 3000;
 
 /**
- * A shell that waits until `seq` is gone, however it ended, and then ends the family. A word on its stdin sends it away
- * before. It has a session of its own, so that nothing that is meant for the family reaches it.
+ * A shell that waits until `seq` is gone, however it ended, and then ends the family. It reads the child's pid, and a
+ * further line sends it away. It has a session of its own, so that nothing that is meant for the family reaches it.
  */
 const GUARD = `
 trap '' TERM INT HUP USR1 USR2
+read -r group || exit 0
 read -r word && exit 0
+set -- "$group" "$1"
 marked() {
   for file in /proc/[0-9]*/environ; do
     if grep -qsa "${MARK}=$2" "$file"; then pid=\${file#/proc/}; kill -s "$1" "\${pid%/environ}"; fi
@@ -35,46 +38,54 @@ marked KILL "$2"
 export class ProcessFamily {
   private readonly mark = randomBytes(8).toString('hex');
   private pid: number | undefined;
-  private dismiss = (): void => {};
+  /** A zombie has no environment, so its mark is gone. */
+  private readonly signalled = new Set<number>();
+  private guardInput: Socket | undefined;
 
   /** What the child's environment gets. */
   get environment(): Record<string, string> {
     return { [MARK]: this.mark };
   }
 
-  /** The child was started. `unguarded` is called when nothing ends the family if `seq` is killed. */
-  began(pid: number | undefined, unguarded: (why: string) => void): void {
-    this.pid = pid;
-    if (pid === undefined) return;
-    let isDismissed = false;
-    const guard = spawn('/bin/sh', ['-c', GUARD, 'seq-guard', String(pid), this.mark], {
-      stdio: ['pipe', 'ignore', 'ignore'],
-      detached: true,
-    });
+  /**
+   * Call it before the child is started, whose threads may use up the limit of tasks. `unguarded` is called when
+   * nothing ends the family if `seq` is killed.
+   */
+  startGuard(unguarded: (why: string) => void): void {
     const warn = ({ message }: Error): void =>
       unguarded(`processes started by the child process may outlive seq: ${message}`);
-    guard.on('error', warn);
-    guard.on('exit', (_code, signal) => {
-      try {
-        if (signal !== null && !isDismissed) this.began(pid, unguarded);
-      } catch (error) {
-        warn(error as Error);
-      }
-    });
-    // Without free file descriptors it has no pipe.
-    if (guard.pid === undefined) return;
-    guard.stdin.on('error', () => {}); // it is gone
-    (guard.stdin as unknown as { unref?(): void }).unref?.();
-    guard.unref();
-    this.dismiss = () => {
-      isDismissed = true;
-      guard.stdin.end('done\n');
-    };
+    try {
+      const guard = spawn('/bin/sh', ['-c', GUARD, 'seq-guard', this.mark], {
+        stdio: ['pipe', 'ignore', 'ignore'],
+        detached: true,
+      });
+      guard.on('error', warn).unref();
+      guard.on('exit', (_code, signal) => {
+        if (signal !== null && this.guardInput !== undefined) this.startGuard(unguarded);
+      });
+      // Without free file descriptors it has no pipe.
+      if (guard.pid === undefined) return;
+      this.guardInput = guard.stdin as Socket;
+      this.guardInput.on('error', () => {}).unref();
+      if (this.pid !== undefined) this.began(this.pid);
+    } catch (error) {
+      warn(error as Error);
+    }
+  }
+
+  /** `pid` is undefined if the child could not be started. */
+  began(pid: number | undefined): void {
+    this.pid = pid;
+    if (pid === undefined) this.dismiss();
+    else this.guardInput?.write(`${pid}\n`);
   }
 
   signal(signal: NodeJS.Signals): void {
     if (this.pid !== undefined) kill(-this.pid, signal);
-    for (const pid of this.marked()) kill(pid, signal);
+    for (const pid of this.marked()) {
+      this.signalled.add(pid);
+      kill(pid, signal);
+    }
   }
 
   /**
@@ -96,8 +107,18 @@ export class ProcessFamily {
     }
     this.dismiss();
     const reapedBy = clock.now() + REAP_WAIT_MS;
-    while (this.pid !== undefined && kill(-this.pid, 0) && clock.now() < reapedBy)
+    while (this.hasZombies() && clock.now() < reapedBy)
       await new Promise<void>((done) => clock.after(CHECK_EVERY_MS, done));
+  }
+
+  private dismiss(): void {
+    this.guardInput?.end(this.pid === undefined ? undefined : 'done\n');
+    this.guardInput = undefined;
+  }
+
+  /** For when nobody is alive any more. */
+  private hasZombies(): boolean {
+    return (this.pid !== undefined && kill(-this.pid, 0)) || [...this.signalled].some((pid) => statOf(pid)?.isDead);
   }
 
   private livesOn(): boolean {

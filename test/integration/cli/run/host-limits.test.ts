@@ -210,11 +210,29 @@ test.skipIf(!mayLimit).each([
   await eventually(() => expect(site.read('err')).toMatch(stderr));
 });
 
-test.skipIf(!mayLimit)('the limit has no room for the child → status names the limit', async () => {
-  const site = await openSite();
-  site.start([...limitedTo(19), process.execPath, bin, 'run', '--apply', '--', process.execPath, TALLY]);
-  await eventually(async () => expect((await site.seq('status', '-o', 'table')).stdout).toMatch(/of 19 allowed tasks/));
-});
+test.skipIf(!mayLimit)(
+  'the limit has no room for the child → status names it, and nothing outlives the sequencer',
+  async () => {
+    const site = await openSite();
+    const { pid } = site.start([
+      ...limitedTo(19),
+      process.execPath,
+      bin,
+      'run',
+      '--apply',
+      '--',
+      process.execPath,
+      TALLY,
+    ]);
+    await eventually(async () =>
+      expect((await site.seq('status', '-o', 'table')).stdout).toMatch(/of 19 allowed tasks/),
+    );
+    await until('a child', () => descendantsOf(pid).some((one) => commandOf(one) === `${process.execPath} ${TALLY} `));
+    const all = descendantsOf(pid);
+    kill(pid, 'SIGKILL');
+    await eventually(() => expect(all.filter(isAlive)).toEqual([]));
+  },
+);
 
 test.runIf(process.platform === 'linux')(
   'the helpers are stopped, and the sequencer is killed → none outlives it',
