@@ -3,7 +3,7 @@ import { setMaxListeners } from 'node:events';
 import { isErrorCode } from '../core/errors/error-codes.js';
 import { AdaptiveTimeout } from '../core/net/adaptive-timeout.js';
 import type { CommittedBlock } from '../core/ports/public-types.js';
-import type { StatusAnswer } from '../core/sequencer-api/sequencer-client.js';
+import { LANE_ADDRESS, type StatusAnswer } from '../core/sequencer-api/sequencer-client.js';
 import type { MemoryShares } from '../core/submit/memory-shares.js';
 import { Querier } from '../core/submit/query.js';
 import type { Sequencers } from '../core/submit/sequencers.js';
@@ -112,8 +112,10 @@ export class LaneCalls {
     const { skip, ...range } = itemRangeOf(options);
     for await (const block of this.#blocks(range)) {
       const items = itemsOf(block);
+      // A removed lane has no sequencer that names it, so only its address does.
+      const lane = this.sequencers.lane ?? LANE_ADDRESS.exec(this.urls[0]!)?.[0].split('/')[2];
       for (let at = block.height === range.seen ? skip : 0; at < items.length && !range.signal?.aborted; at += 1)
-        yield items[at]!;
+        yield { lane, ...items[at]! };
     }
   }
 

@@ -32,6 +32,7 @@ interface EventBase {
 
 export interface LaneItem extends EventBase, ChainItem {
   type: 'item';
+  lane: string;
 }
 
 /** The lane is removed, and all its items have been delivered. */

@@ -176,6 +176,8 @@ export interface FollowItemsOptions extends CallOptions {
 
 /** One item of the chain. */
 export interface ChainItem {
+  /** Empty for the default lane. Only `itemsOf` leaves it out, because a block does not name its lane. */
+  lane?: string;
   height: Height;
   index: number;
   /** Undefined for an item that was submitted without a key. */

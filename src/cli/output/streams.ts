@@ -124,8 +124,6 @@ const exportedNode = fields({ id: text, answered: boolean, copies: integer, dama
   'What the bundle holds of one node.',
 );
 
-const tailLane = { lane: text.describe('With --lanes.') };
-
 const tailBlock = fields(
   {
     height: uint64,
@@ -137,12 +135,19 @@ const tailBlock = fields(
     bytes: integer,
     data: base64,
   },
-  tailLane,
+  { lane: text.describe('With --lanes, or if --fields names it.') },
 ).describe('A committed block.');
 
 const tailItem = fields(
   { height: uint64, index: integer },
-  { key: text, data: text, cursor: text, base64: text, ...tailLane },
+  {
+    key: text,
+    data: text,
+    cursor: text,
+    base64: text,
+    lane: text.describe('Empty for the default lane.'),
+    timestamp: integer.describe('The time of its block, in ms since 1970.'),
+  },
 ).meta({
   description: 'An item of a committed block. It has `data` if it is printable text, and `base64` otherwise.',
   oneOf: [{ required: ['data'] }, { required: ['base64'] }],

@@ -4,7 +4,7 @@ import { blanked, csvCell, printableDocument } from '../../core/text/printable.j
 import { advice } from '../../core/errors/steps.js';
 import { SeqError } from '../../core/errors/errors.js';
 import type { OutputFormat } from '../support/flags/flags.js';
-import { usageError } from '../support/terminal/failure.js';
+import { requireKnownFields } from '../support/flags/known-fields.js';
 import { pickFields } from '../present/fields.js';
 import type { Kind, Line } from '../output/outputs.js';
 import { wireLine } from '../present/wire.js';
@@ -44,9 +44,7 @@ export class MatrixWriter<Row, K extends Kind> {
     const all = options.columns;
     this.keys = fields.length > 0 ? fields : [...all];
     if (!this.streams || format === 'ndjson') return;
-    const unknown = fields.filter((field) => !all.includes(field));
-    if (unknown.length > 0)
-      throw usageError(`--fields: there is no field ${unknown.join(', ')}`, [advice(`choose from: ${all.join(', ')}`)]);
+    requireKnownFields(fields, all);
     if (quiet) return;
     const header = format === 'csv' ? this.keys.join(',') : this.keys.map((key) => key.toUpperCase()).join('\t');
     this.text = `${header}\n`;

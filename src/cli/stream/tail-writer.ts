@@ -6,16 +6,19 @@ import { SeqError } from '../../core/errors/errors.js';
 import type { CommittedBlock } from '../../core/ports/ports.js';
 import { cursorText } from '../../core/format/chain/cursor.js';
 import type { OutputFormat } from '../support/flags/flags.js';
+import { requireKnownFields } from '../support/flags/known-fields.js';
 import { pickFields } from '../present/fields.js';
 import {
   BLOCK_COLUMNS,
+  BLOCK_FIELDS,
   blockCells,
   blockData,
   ITEM_COLUMNS,
+  ITEM_FIELDS,
+  itemCell,
   itemData,
   itemLine,
   itemsOf,
-  itemText,
   type BlockData,
   type ItemData,
   type ShownItem,
@@ -30,7 +33,7 @@ export interface TailWriterOptions {
   format: OutputFormat;
   items: boolean;
   raw: boolean;
-  /** Each line begins with its lane. */
+  /** Each line has its lane without --fields, too. */
   hasLanes?: boolean;
   fields: string[];
   quiet: boolean;
@@ -53,10 +56,11 @@ export class TailWriter {
   constructor(private readonly options: TailWriterOptions) {
     const { format, items, raw, fields, quiet } = options;
     this.document = !raw && (format === 'json' || format === 'yaml');
+    requireKnownFields(fields, selectableFields(options));
     const all: Column[] = [...(options.hasLanes ? [{ key: 'lane' }] : []), ...(items ? ITEM_COLUMNS : BLOCK_COLUMNS)];
     this.columns =
       fields.length > 0
-        ? all.filter((c) => fields.includes(c.key))
+        ? fields.map((key) => ({ key }))
         : format === 'wide' || format === 'plain' || format === 'csv'
           ? all
           : all.filter((c) => !c.wide);
@@ -71,7 +75,7 @@ export class TailWriter {
   }
 
   /** `skip`: how many items of the block the reader has already. */
-  async take(block: CommittedBlock, skip = 0, lane?: string): Promise<void> {
+  async take(block: CommittedBlock, skip: number, lane: string): Promise<void> {
     if (this.options.items || this.options.raw) {
       for (const item of itemsOf(block)) {
         if (this.full) return;
@@ -101,26 +105,35 @@ export class TailWriter {
     }
   }
 
-  private takeItem(block: CommittedBlock, item: ShownItem, lane: string | undefined): void {
+  private takeItem(block: CommittedBlock, item: ShownItem, lane: string): void {
     const { height } = block;
-    const { raw, format, fields } = this.options;
+    const { raw, format, fields, hasLanes } = this.options;
     if (raw) {
       this.pieces.push(item.bytes, NEWLINE);
       this.pieceBytes += item.bytes.length + 1;
     } else if (this.document) this.collect(this.collected.items, itemWithCursor(block, item, lane), item.bytes.length);
     else if (format === 'ndjson') this.text += this.json(itemWithCursor(block, item, lane));
-    else if (format === 'plain' && fields.length === 0) this.text += (lane ? `${lane}\t` : '') + itemLine(height, item);
-    else this.text += this.row({ lane, height, index: item.index, item: itemText(item.bytes) });
+    else if (format === 'plain' && fields.length === 0)
+      this.text += (hasLanes && lane ? `${lane}\t` : '') + itemLine(height, item);
+    else this.text += this.row(this.columns.map(({ key }) => itemCell(key, block, item, lane)));
   }
 
-  private takeBlock(block: CommittedBlock, lane: string | undefined): void {
-    if (this.document) this.collect(this.collected.blocks, blockData(block, lane), block.data.length);
-    else if (this.options.format === 'ndjson') this.text += this.json(blockData(block, lane));
-    else this.text += this.row({ ...blockCells(block), lane });
+  private takeBlock(block: CommittedBlock, lane: string): void {
+    const { format, fields, hasLanes } = this.options;
+    const shownLane =
+      hasLanes || fields.some((field) => field === 'lane' || field === 'blocks.lane') ? lane : undefined;
+    if (this.document) this.collect(this.collected.blocks, blockData(block, shownLane), block.data.length);
+    else if (format === 'ndjson') this.text += this.json(blockData(block, shownLane));
+    else {
+      // Encoding the payload is the expensive part of a block.
+      const cells: Record<string, unknown> = fields.includes('data')
+        ? blockData(block, lane)
+        : { ...blockCells(block), lane };
+      this.text += this.row(this.columns.map(({ key }) => String(cells[key])));
+    }
   }
 
-  private row(cells: Record<string, string | number | undefined>): string {
-    const values = this.columns.map((c) => String(cells[c.key]));
+  private row(values: string[]): string {
     if (this.options.format === 'csv') return `${values.map(csvText).join(',')}\n`;
     if (this.options.format === 'plain') return `${values.join('\t')}\n`;
     return `${values.map((v, at) => v.padEnd((this.columns[at] as Column).key.length)).join('  ')}\n`;
@@ -151,8 +164,15 @@ export class TailWriter {
   }
 }
 
-function itemWithCursor(block: CommittedBlock, item: ShownItem, lane: string | undefined): ItemData {
-  return itemData(block.height, item, cursorText(block, item.index), lane);
+function selectableFields({ format, items, raw }: TailWriterOptions): string[] {
+  if (raw) return [];
+  const [list, fields] = items ? ['items', ITEM_FIELDS] : ['blocks', BLOCK_FIELDS];
+  if (format === 'json' || format === 'yaml') return [list, ...fields.map((field) => `${list}.${field}`)];
+  return items && format !== 'ndjson' ? [...fields, 'item'] : fields;
+}
+
+function itemWithCursor(block: CommittedBlock, item: ShownItem, lane: string): ItemData {
+  return itemData(block.height, item, { cursor: cursorText(block, item.index), lane, timestamp: block.timestamp });
 }
 
 const NEWLINE = Buffer.from('\n');

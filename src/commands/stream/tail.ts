@@ -32,6 +32,8 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
       'UTF-8 is printed unchanged, and anything else as base64:…. --raw prints only the bytes of each ' +
       'item and a newline. A block built by a child process (--producer exec) is printed as a single ' +
       'item.',
+    'With --items, --fields selects from lane, height, index, timestamp (of the block, in ms since 1970), key, data, ' +
+      'base64 and cursor.',
     'In JSON each item has a `cursor`. --after continues after that item, and exits with 76 ' +
       "(CURSOR_LOST) if a cluster recovery has discarded that item's block.",
     '--since and --until select blocks by their timestamps, and include both ends. A --since before the available ' +
@@ -49,6 +51,7 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
     '<%= config.bin %> stream tail --items --from 1 -o plain',
     '<%= config.bin %> stream tail --raw --from 1 --to 100 > items.txt',
     '<%= config.bin %> stream tail --items --since 2h --until 1h',
+    '<%= config.bin %> stream tail --items --from 1 -o csv --fields timestamp,lane,key,data',
     "<%= config.bin %> stream tail --lanes 'tile-*' --items --from head --follow",
   ];
   static override deadline = false;
@@ -62,7 +65,7 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
     after: Flags.string({ helpValue: 'CURSOR', description: 'start after the item with this cursor' }),
     since: Flags.string({
       helpValue: 'AGE|TIME',
-      description: 'start at this age or time, such as 8h or 2026-03-01T12:00:00Z',
+      description: 'start at this age or time, such as 8h, 14:00 or 2026-03-01T12:00:00Z',
     }),
     until: Flags.string({ helpValue: 'AGE|TIME', description: 'end after this age or time' }),
     to: heightFlag({ description: 'end after this height' }),
@@ -223,7 +226,7 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
         break;
       }
       isAtFloor = false;
-      await writer.take(block, block.height === cursor?.height ? cursor.index + 1 : 0);
+      await writer.take(block, block.height === cursor?.height ? cursor.index + 1 : 0, lane);
       if (flags.follow && !asDocument) await writer.flush();
       if (writer.full) break;
     }

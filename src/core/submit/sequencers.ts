@@ -90,6 +90,11 @@ export class Sequencers {
     return { token, tls, agents: this.#pools.requests, gateway: this.gateway, lane: wanted?.lane, checksRegistry };
   }
 
+  /** The lane that the caller has named, or else that of the first sequencer that answered. */
+  get lane(): string | undefined {
+    return this.#wanted.lane;
+  }
+
   /** The lane that the caller has named, if the last search found only processes that do not run it. */
   get missingLane(): string | undefined {
     return this.#isLaneMissing ? this.options.wanted?.lane : undefined;

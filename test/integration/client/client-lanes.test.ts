@@ -73,6 +73,7 @@ test('lanes: one process creates a lane → the other serves it at once, and eit
   expect(listed[2]!.finalHeight).toBeGreaterThanOrEqual(receipt!.height);
   expect(await list(clientAt(a.url), 'm-?', false)).toEqual([{ lane: 'm-2', ...open }]);
   expect((await clientAt(b.url).lane('m-11').followItems({ removed: true }).next()).value).toMatchObject({
+    lane: 'm-11',
     key: 'last',
   });
   await expect(list(a.client, '*', false)).rejects.toMatchObject({ code: 'TOKEN_SCOPE' });

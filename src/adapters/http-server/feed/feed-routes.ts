@@ -119,7 +119,7 @@ export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): voi
         // An array is of no use before its end.
         if (framing === AS_ARRAY && range.to === Infinity && lane.sequencer)
           range.to = Math.max(lane.sequencer.status().height, range.after?.height ?? 0);
-        await serve(lane, reply, itemFeed(framing, range.after), range, options);
+        await serve(lane, reply, itemFeed(framing, range.after, lane.source.status().lane), range, options);
       } catch (error) {
         await sendItemFeedError(reply, error, options.callers);
       }

@@ -52,7 +52,9 @@ export const AS_ARRAY: Framing = {
   error: (json, isFirst) => `${isFirst ? '' : ','}${json}]`,
 };
 
-export function itemFeed(framing: Framing, after: Cursor | undefined): FeedForm {
+/** Omit `lane` if the framing names it. */
+export function itemFeed(framing: Framing, after: Cursor | undefined, lane?: string): FeedForm {
+  const laneField = lane === undefined ? '' : `,"lane":${JSON.stringify(lane)}`;
   let isEmpty = true;
   const failed = (failure: HttpFailure): string => framing.error(jsonLine(envelope(failure)), isEmpty);
   /** The cursor of the last item that was written. */
@@ -70,7 +72,7 @@ export function itemFeed(framing: Framing, after: Cursor | undefined): FeedForm 
         if (++index <= skipped) continue;
         const cursor = cursorText(block, index);
         const before = framing.beforeItem(cursor, isEmpty && text === '');
-        text += `${before}{${framing.fields ?? ''}${placeOf(block, index, item)},"cursor":"${cursor}",`;
+        text += `${before}{${framing.fields ?? ''}${placeOf(block, index, item)}${laneField},"cursor":"${cursor}",`;
         if ('data' in item && item.data.length > SLICE_BYTES) {
           yield longItem(text, asBuffer(item.data), end);
         } else {

@@ -3,6 +3,8 @@
 // line can be read back to the same bytes.
 import { seq } from '../../../core/errors/steps.js';
 import { asBuffer, decodeBlockData } from '../../../core/format/chain/items.js';
+import { cursorText } from '../../../core/format/chain/cursor.js';
+import { printable as escapeControls } from '../../../core/text/printable.js';
 import { SeqError } from '../../../core/errors/errors.js';
 import type { CommittedBlock } from '../../../core/ports/ports.js';
 import type { Line } from '../../output/outputs.js';
@@ -24,6 +26,10 @@ export const BLOCK_COLUMNS: Column[] = [
   { key: 'parent', wide: true },
 ];
 export const ITEM_COLUMNS: Column[] = [{ key: 'height' }, { key: 'index' }, { key: 'item' }];
+
+/** What --fields can select, in every format. */
+export const BLOCK_FIELDS = ['lane', ...BLOCK_COLUMNS.map(({ key }) => key), 'data'];
+export const ITEM_FIELDS = ['lane', 'height', 'index', 'timestamp', 'key', 'data', 'base64', 'cursor'];
 
 /**
  * The items of a block in order. A block of an exec child keeps only digests of the items that it took: the block's own
@@ -67,6 +73,27 @@ function printable(bytes: Buffer): string | null {
   return /[\u0080-\u009f\u2028\u2029\ufeff]/.test(text) || !Buffer.from(text).equals(bytes) ? null : text;
 }
 
+/** A row cannot leave a column out, so `data` and `base64` each have the content of any item. */
+export function itemCell(field: string, block: CommittedBlock, item: ShownItem, lane: string): string {
+  switch (field) {
+    case 'lane':
+      return lane;
+    case 'height':
+    case 'timestamp':
+      return String(block[field]);
+    case 'index':
+      return String(item.index);
+    case 'key':
+      return escapeControls(item.key ?? '');
+    case 'cursor':
+      return cursorText(block, item.index);
+    case 'base64':
+      return item.bytes.toString('base64');
+    default:
+      return itemText(item.bytes);
+  }
+}
+
 export function itemLine(height: number, item: ShownItem): string {
   return `${height}\t${item.index}\t${itemText(item.bytes)}\n`;
 }
@@ -76,10 +103,14 @@ export type ItemData = Extract<TailLine, { index: number }>;
 export type BlockData = Exclude<TailLine, ItemData>;
 
 /** This and `blockData` have the printed form already, so that a long stream needs no conversion. */
-export function itemData(height: number, { index, key, bytes }: ShownItem, cursor?: string, lane?: string): ItemData {
+export function itemData(
+  height: number,
+  { index, key, bytes }: ShownItem,
+  { cursor, lane, timestamp }: Partial<Pick<ItemData, 'cursor' | 'lane' | 'timestamp'>> = {},
+): ItemData {
   const data = printable(bytes) ?? undefined;
   const base64 = data === undefined ? bytes.toString('base64') : undefined;
-  return { height: String(height), index, key, data, base64, cursor, lane };
+  return { height: String(height), index, key, data, base64, cursor, lane, timestamp };
 }
 
 export function blockCells(

@@ -1,7 +1,7 @@
 // Parses the flags that take a time: --since, --until and --to-time. Pure.
 import { EXIT, type SeqError } from '../../../core/errors/errors.js';
 import { advice } from '../../../core/errors/steps.js';
-import { tryParseMoment, tryParseTime, type Moment } from '../../../core/text/time-text.js';
+import { tryParseMoment, tryParseTime, tryParseTimeOfToday, type Moment } from '../../../core/text/time-text.js';
 import { usageError } from '../terminal/failure.js';
 import { badValue, numberAsSeconds } from './units.js';
 
@@ -36,11 +36,12 @@ export function parseTimeWindow(
 function parseMoment(text: string, flag: string, note: Note | undefined): (nowMs: number) => number {
   const read = (nowMs: number): Moment => {
     // Like any duration, an age of 0 needs no unit.
-    const moment = text === '0' ? { ms: nowMs } : tryParseMoment(text, nowMs);
-    if (moment === undefined) throw badTime(flag, text, `an age like 8h, ${TIME_FORMS}`, numberAsSeconds(text));
+    const moment = text === '0' ? { ms: nowMs } : (tryParseTimeOfToday(text, nowMs) ?? tryParseMoment(text, nowMs));
+    if (moment === undefined)
+      throw badTime(flag, text, `an age like 8h, a time of today like 14:00, ${TIME_FORMS}`, numberAsSeconds(text));
     return moment;
   };
-  // Whether a text is valid does not depend on the present, so a bad one is refused before any node is asked.
+  // A bad text is refused before any node is asked.
   read(0);
   return (nowMs) => noted(read(nowMs), flag, note);
 }

@@ -159,6 +159,7 @@ const item = fields(
     ),
   },
   {
+    lane: text.describe('Empty for the default lane. Sequencers before 1.0 omit it.'),
     data: text.describe('The content of the item, if it is valid UTF-8.'),
     base64: base64.describe('The content of the item, if it is not valid UTF-8.'),
     digest: sha256.describe('With --producer exec: the SHA-256 of the item, in place of its content.'),
@@ -199,9 +200,9 @@ const feedRequest = fields(
 const feedEvent = fields(
   { type: text.describe('item, block, complete, checkpoint, problem, notice or end. Ignore other types.') },
   {
-    lane: text.describe('The lane, or * for a checkpoint.'),
     ...block.shape,
     ...item.shape,
+    lane: text.describe('The lane, or * for a checkpoint.'),
     data: text.describe('As in Item or Block.'),
     cluster: text.describe("With block 1: the lane's cluster, from which its parent is computed."),
     forget: texts.describe('With a checkpoint: the lanes whose cursors are no longer needed once it is saved.'),

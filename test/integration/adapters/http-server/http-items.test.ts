@@ -37,11 +37,12 @@ test('items: text, other bytes, and the items of a producing child → data, bas
   const first = api.push(encodeItems([{ key: 'k"1', data: Buffer.from(text) }, { data: Buffer.from([0xff]) }]));
   const digest = itemDigest(Buffer.from('x'));
   const second = api.push(encodeExec([{ key: 'k2', digest }], Buffer.from('of the child')));
+  const { lane } = api.status();
   const feed = await openFeed(`${(await serveLanes(api)).url}/v1/items?from=1&to=2`);
   expect(linesOf(await feed.ended)).toEqual([
-    { height: 1, index: 0, key: 'k"1', timestamp: 1000, cursor: cursorText(first, 0), data: text },
-    { height: 1, index: 1, key: null, timestamp: 1000, cursor: cursorText(first, 1), base64: '/w==' },
-    { height: 2, index: 0, key: 'k2', timestamp: 1001, cursor: cursorText(second, 0), digest },
+    { lane, height: 1, index: 0, key: 'k"1', timestamp: 1000, cursor: cursorText(first, 0), data: text },
+    { lane, height: 1, index: 1, key: null, timestamp: 1000, cursor: cursorText(first, 1), base64: '/w==' },
+    { lane, height: 2, index: 0, key: 'k2', timestamp: 1001, cursor: cursorText(second, 0), digest },
   ]);
 });
 

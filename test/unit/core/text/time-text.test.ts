@@ -1,5 +1,5 @@
 // Every form in which `seq` prints a time, through every place that reads one.
-import { describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { isoTime, renderParts } from '../../../../src/cli/present/text.js';
 import { parseTime, parseTimeWindow } from '../../../../src/cli/support/flags/time-window.js';
 import { parseDuration } from '../../../../src/cli/support/flags/units.js';
@@ -68,7 +68,7 @@ test.each([
   ['179876100', undefined],
   ['17987610020', undefined],
   ['1798761002000000', undefined],
-  ['23:50:02', undefined],
+  ['24:50:02', undefined],
   ['25:00:00Z', undefined],
   ['02-30 00:00:00Z', undefined],
 ])('--since %s → refused, and the advice is %s', (since, advised) =>
@@ -95,4 +95,30 @@ test.each([0, 999_999_999, 1_000_000_000, 9_999_999_999, 10_000_000_000, AT])('%
   expect(tryParseSince(formatSince(ms), NOW)?.ms).toBe(ms);
   // Release 0.6.0 reads it like this.
   expect(Number(/^\d{1,15}$/.exec(formatSince(ms)))).toBe(ms);
+});
+
+describe('a time of today', () => {
+  afterEach(() => void vi.unstubAllEnvs());
+  const since = (zone: string, now: string, text: string): string => {
+    vi.stubEnv('TZ', zone);
+    return new Date(parseTimeWindow({ since: text })!(Date.parse(now)).since).toISOString();
+  };
+
+  test.each([
+    ['UTC', '2026-03-01T10:00Z', '14:00', '2026-03-01T14:00:00.000Z'],
+    ['Europe/Berlin', '2026-07-01T15:00Z', '9:30:15', '2026-07-01T07:30:15.000Z'],
+    ['Asia/Tokyo', '2026-03-01T20:00Z', '00:00', '2026-03-01T15:00:00.000Z'],
+    ['Asia/Tokyo', '2026-03-01T20:00Z', '14:00Z', '2026-03-01T14:00:00.000Z'],
+    ['Europe/Berlin', '2026-10-25T12:00Z', '02:30', '2026-10-25T00:30:00.000Z'],
+  ])('in %s at %s, %s is %s', (zone, now, text, expected) => {
+    expect(since(zone, now, text)).toBe(expected);
+  });
+
+  test.each(['24:00', '14:60', '14:0', '2:00pm', '02:30'])('%s is refused when the clocks skip 02:00', (text) => {
+    expect(() => since('Europe/Berlin', '2026-03-29T12:00Z', text)).toThrow(expect.objectContaining({ exit: 64 }));
+  });
+
+  test('a sequencer does not read it in its own zone', () => {
+    expect(tryParseSince('14:00', AT)).toBeUndefined();
+  });
 });
