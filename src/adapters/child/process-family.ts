@@ -112,7 +112,7 @@ export class ProcessFamily {
   }
 
   private dismiss(): void {
-    this.guardInput?.end(this.pid === undefined ? undefined : 'done\n');
+    this.guardInput?.end(this.pid === undefined ? '' : 'done\n');
     this.guardInput = undefined;
   }
 
