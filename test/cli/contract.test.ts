@@ -327,9 +327,7 @@ describe('pipes, signals, limits', () => {
   test('limit: a node that never answers → within node timeout, nothing hangs', async () => {
     // --timeout cannot end it. --node-timeout ends it, or it is killed from outside.
     const { code, signal } = await runSeq(home, [
-      'completion',
-      'ids',
-      'sequencers',
+      'status',
       '--node',
       silentUrl,
       '--node-timeout',
@@ -337,7 +335,7 @@ describe('pipes, signals, limits', () => {
       '--timeout',
       '1h',
     ]);
-    expect([code, signal]).toEqual([0, null]);
+    expect([code, signal]).toEqual([69, null]);
   });
 
   test('watch: no node answers at any look → every look is reported, the last one decides', async () => {
@@ -362,27 +360,21 @@ describe('pipes, signals, limits', () => {
   });
 
   test('signal: the second Ctrl-C → ends at once', async () => {
-    const { code } = await runSeq(
-      home,
-      ['completion', 'ids', 'sequencers', '--node', silentUrl, '--node-timeout', '1h', '--timeout', '1h'],
-      {
-        during: async (child) => {
-          await new Promise<void>((resolve) => {
-            silent.once('connection', () => resolve());
-          });
-          child.kill('SIGINT');
-          child.kill('SIGINT');
-        },
+    const { code } = await runSeq(home, ['status', '--node', silentUrl, '--node-timeout', '1h', '--timeout', '1h'], {
+      during: async (child) => {
+        await new Promise<void>((resolve) => {
+          silent.once('connection', () => resolve());
+        });
+        child.kill('SIGINT');
+        child.kill('SIGINT');
       },
-    );
+    });
     expect(code).toBe(130);
   });
 
   test('limit: --timeout passes → 75, names the step, nothing changed', async () => {
     const { code, stdout } = await runSeq(home, [
-      'completion',
-      'ids',
-      'sequencers',
+      'status',
       '--node',
       silentUrl,
       '--node-timeout',
@@ -402,18 +394,14 @@ describe('pipes, signals, limits', () => {
     ['SIGTERM', 143],
     ['SIGHUP', 129],
   ] as const)('signal: %s → %d soon after, says what is known', async (signal, code) => {
-    const ran = await runSeq(
-      home,
-      ['completion', 'ids', 'sequencers', '-v', '--node', silentUrl, '--node-timeout', '1h', '--timeout', '1h'],
-      {
-        during: async (child) => {
-          await new Promise<void>((resolve) => {
-            silent.once('connection', () => resolve());
-          });
-          child.kill(signal);
-        },
+    const ran = await runSeq(home, ['status', '-v', '--node', silentUrl, '--node-timeout', '1h', '--timeout', '1h'], {
+      during: async (child) => {
+        await new Promise<void>((resolve) => {
+          silent.once('connection', () => resolve());
+        });
+        child.kill(signal);
       },
-    );
+    });
     expect(ran.code).toBe(code);
     expect(ran.stderr).toMatch(/INTERRUPTED: [\s\S]*changed: nothing/);
   });

@@ -191,8 +191,8 @@ export const WORDS: Record<string, Term[]> = {
     term(
       'ended, began, lasted, ≤, ≥',
       'In `seq history`, BEGAN is the time of the first block of a term, LASTED is the time from its ' +
-        'first block to its end or to the present, and ENDED says why the term ended. If a term has no complete record, ≤ ' +
-        'and ≥ mark values that are only upper or lower bounds.',
+        'first block to its end or to the present, and ENDED says why the term ended. If a term has no complete ' +
+        'record, ≤ and ≥ mark values that are only upper or lower bounds.',
       'seq history',
     ),
     term(

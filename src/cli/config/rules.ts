@@ -30,7 +30,8 @@ export function findViolations(sources: Sources, used: readonly SettingName[]): 
 export function checkSettings(sources: Sources, used: readonly SettingName[]): string[] {
   const violations = findViolations(sources, used);
   for (const { error } of violations) if (error) throw error;
-  for (const [name, code] of SECRET_FILES) if (used.includes(name)) refuseSecretAsFile(sources, name, code);
+  const read = used.filter((name) => !violations.some(({ rule }) => rule.setting === name));
+  for (const [name, code] of SECRET_FILES) if (read.includes(name)) refuseSecretAsFile(sources, name, code);
   return [...violations.map(({ rule, text }) => `${text}; --${rule.setting} is ignored`), ...lowValues(sources, used)];
 }
 

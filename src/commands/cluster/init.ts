@@ -40,7 +40,8 @@ export default class ClusterInit extends SeqCommand<'cluster.init'> {
     'auto-recover': Flags.boolean({
       allowNo: true,
       description:
-        'after a power cut, the sequencers rebuild the nodes by themselves if no data would be lost (default: on, except with --lane)',
+        'after a power cut, the sequencers rebuild the nodes by themselves if no data would be lost ' +
+        '(default: on, except with --lane)',
     }),
     producer: Flags.string({
       helpValue: 'batch|exec',

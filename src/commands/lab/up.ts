@@ -60,7 +60,8 @@ export default class LabUp extends SeqCommand<'lab.up'> {
     eager: Flags.boolean({
       allowNo: true,
       description:
-        'produce a block as soon as an item arrives (default: on, except for one lane with --block-time or --producer exec)',
+        'produce a block as soon as an item arrives ' +
+        '(default: on, except for one lane with --block-time or --producer exec)',
     }),
     watch: Flags.boolean({ description: 'open seq watch afterwards' }),
     tui: Flags.boolean({ description: 'same as --watch' }),

@@ -2,7 +2,9 @@
 // into words.
 import type { Rewrite } from './state-history.js';
 
-/** What `seq replay` needs to give a child the same blocks again, except the child's command: that stays on its host. */
+/**
+ * What `seq replay` needs to give a child the same blocks again, except the child's command: that stays on its host.
+ */
 export interface ReplayPlan {
   store: string;
   /** The child had begun from a snapshot. */

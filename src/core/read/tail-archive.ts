@@ -19,7 +19,9 @@ export interface Archive extends BlockCopy {
   readonly id?: string;
   /** Of a store directory: the sequencer that ran on it last, if the store records that. */
   readonly owner?: string | undefined;
-  /** The operator did not name it, and it may be out of date or on another host. It supplies blocks, but no evidence. */
+  /**
+   * The operator did not name it, and it may be out of date or on another host. It supplies blocks, but no evidence.
+   */
   readonly isFallback?: true;
   /**
    * Blocks from…to in order. If it ends early or throws, the archive does not have all of them. It throws NotReached

@@ -12,7 +12,8 @@ const YIELD_EVERY_MS = 5;
 
 const START_TO_REPAIR: NextStep[] = [
   advice(
-    'check the disk, and start the sequencer of this store; a check of the running sequencer makes it fetch a valid copy',
+    'check the disk, and start the sequencer of this store; ' +
+      'a check of the running sequencer makes it fetch a valid copy',
     seq('verify'),
   ),
 ];

@@ -102,7 +102,9 @@ interface AppOptions {
   allowsAnonymous?: boolean;
 }
 
-/** With a client CA, `main` needs a certificate for every route, and `certified-admin` for all but the health probes. */
+/**
+ * With a client CA, `main` needs a certificate for every route, and `certified-admin` for all but the health probes.
+ */
 type PortKind = 'main' | 'admin' | 'certified-admin';
 
 /** Metrics name lanes and callers, so beyond loopback a certificate guards them if no token does. */

@@ -28,7 +28,7 @@ export function checkPath(path: string, what: string): string {
     message:
       `${what}: ${JSON.stringify(masked(path))} ${problem}` +
       (hasData ? `, and ${JSON.stringify(resolve(path))} already exists` : ''),
-    why: 'seq takes a path literally, so it would use another place than the one that was meant',
+    why: 'a path is taken literally, so it names another place than the one that was meant',
     changed: 'nothing',
     next: [
       advice(`give ${what} as a plain absolute path`),

@@ -1,5 +1,5 @@
-// A sequencer without --store gets a new directory in every cluster. After a repeated `seq cluster init`, only the other
-// default stores of this host show that the nodes have lost a chain (docs/PROTOCOL.md section 8). Keeps I18.
+// A sequencer without --store gets a new directory in every cluster. After a repeated `seq cluster init`, only the
+// other default stores of this host show that the nodes have lost a chain (docs/PROTOCOL.md section 8). Keeps I18.
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { amended, SeqError } from '../../errors/errors.js';
 import { advice, seq } from '../../errors/steps.js';
@@ -89,7 +89,9 @@ async function isSuperseded({ lane, cluster }: FormerChain, at: LaneNodes): Prom
 function secondChain(dir: string, { cluster, height }: FormerChain): SeqError {
   return new SeqError({
     code: 'CHAIN_EXISTS',
-    message: `the store ${dir} holds ${height} blocks of cluster ${cluster}, which ran on these nodes, so a sequencer without --store would start a second chain`,
+    message:
+      `the store ${dir} holds ${height} blocks of cluster ${cluster}, which ran on these nodes, ` +
+      'so a sequencer without --store would start a second chain',
     why: 'the nodes have lost that chain, and each new cluster gets a new default store',
     changed: 'nothing',
     next: [seq('cluster recover', { store: dir, 'dry-run': true }), USE_NEW_STORE],

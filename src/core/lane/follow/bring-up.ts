@@ -191,9 +191,9 @@ export class BringUp {
   private mayBeginAnew(): boolean {
     const { store, keep, backup, isBackupDropped } = this.options;
     const { height } = store.head();
-    const savedTo = backup?.savedTo() ?? (isBackupDropped ? 0 : height);
     this.isNew ||= height === 0;
-    return this.isNew || (this.isOvertaken && keep !== undefined && savedTo >= height);
+    if (this.isNew) return true;
+    return this.isOvertaken && keep !== undefined && (backup?.savedTo() ?? (isBackupDropped ? 0 : height)) >= height;
   }
 
   /** It names no height that moves, because the text is announced whenever it changes. */

@@ -1,5 +1,6 @@
-// A rebuild takes the vote from a node until the leader has filled it again from its own store (docs/PROTOCOL.md section
-// 8). Only a read finds damage in that store, so the leader reads those blocks before it sets a stream aside on request.
+// A rebuild takes the vote from a node until the leader has filled it again from its own store (docs/PROTOCOL.md
+// section 8). Only a read finds damage in that store, so the leader reads those blocks before it sets a stream aside on
+// request.
 import { pause } from '../../base/pause.js';
 import type { ChainStore, Clock } from '../../ports/ports.js';
 import type { Height } from '../../protocol/types.js';

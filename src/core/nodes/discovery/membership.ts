@@ -27,7 +27,8 @@ export interface Answer {
 
 /**
  * The newest configuration that the nodes of this cluster know. Null in two cases: none of them knows one (a cluster
- * without a membership record, or no cluster), or the answers do not settle whose nodes these are. Then the named nodes count.
+ * without a membership record, or no cluster), or the answers do not settle whose nodes these are. Then the named nodes
+ * count.
  */
 export function configurationAmong(answers: readonly Answer[], expectedCluster = ''): Configuration | null {
   const found = newestOf(answers, expectedCluster);

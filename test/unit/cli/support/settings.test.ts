@@ -18,6 +18,9 @@ const SAMPLES: Record<string, [text: string, value: unknown]> = {
   DURATION: ['17s', 17_000],
   SIZE: ['7KiB', 7168],
   N: ['7', 7],
+  'HOST:PORT': ['host:7', 'host:7'],
+  URL: ['http://host:7', 'http://host:7'],
+  FILE: ['/seven', '/seven'],
   'AGE|all': ['7d', 7 * 86_400_000],
   'AGE|SIZE|BLOCKS': ['7GiB', '7GiB'],
   'DURATION|N|never': ['7', { blocks: 7, ms: Infinity }],
@@ -26,9 +29,9 @@ const SAMPLES: Record<string, [text: string, value: unknown]> = {
 
 function sampleOf({ type }: DeclaredSetting): [text: string, value: unknown] {
   if (type.flag === 'switch') return ['true', true];
-  if (type.flag === 'repeated') return ['seven', ['seven']];
-  const text = type.options?.at(-1) ?? 'seven';
-  return SAMPLES[type.placeholder!] ?? [text, text];
+  const word = type.options?.at(-1) ?? 'seven';
+  const [text, value] = SAMPLES[type.placeholder!] ?? [word, word];
+  return [text, type.flag === 'repeated' ? [value] : value];
 }
 
 const sourcesOf = (given: Partial<Sources>): Sources => ({

@@ -1,6 +1,6 @@
 // Detects a second leader on nodes of the same cluster. Two operators may each have declared a different node list
-// complete (`seq cluster upgrade --adopt-nodes`), or somebody wrote a configuration by hand. Then a node that is no member here may
-// vote for another leader, under another configuration. Pure.
+// complete (`seq cluster upgrade --adopt-nodes`), or somebody wrote a configuration by hand. Then a node that is no
+// member here may vote for another leader, under another configuration. Pure.
 import { memberOf, parseConfiguration, quorumFor } from '../../../protocol/configuration.js';
 import { sequencerOf, type NodeView } from '../../../protocol/types.js';
 import type { NodeProbe } from '../../../nodes/node-probe.js';

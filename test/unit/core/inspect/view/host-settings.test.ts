@@ -87,7 +87,7 @@ const KEEP = { keep: '30d' };
 // prettier-ignore
 test.each<[string, starts: Settings[], flags: string, statements: number]>([
   ['with its schedule', [{ ...BACKUP, ...SCHEDULE }, {}], '--backup /b --backup-every 5m --backup-keep all', 1],
-  ['beside --keep', [{ ...BACKUP, ...KEEP }, KEEP], '--backup /b', 2],
+  ['beside --keep, which then deletes nothing', [{ ...BACKUP, ...KEEP }, KEEP], '--backup /b', 1],
 ])('the backup was dropped %s → the advice restores all of it', (_, starts, flags, statements) => {
   const facts = { lane: '', leader: { id: 'a' }, sequencers: [host('a', starts)], absent: [] } as unknown as Facts;
   const [found] = HOST_SETTINGS.rule!({ facts, options: {}, blocker: undefined });
