@@ -6,7 +6,7 @@ import { SeqCommand } from '../cli/command/base-command.js';
 import { stepLine } from '../core/errors/step-lines.js';
 import { BUNDLE_FLAG, LANES_FLAG } from '../cli/support/flags/flags.js';
 import { PER_HOST_SETTINGS } from '../cli/support/flags/settings-table.js';
-import { uncheckedLaneWarnings, type Scope } from '../core/inspect/survey/scope.js';
+import { unreadLaneWarnings, type Scope } from '../core/inspect/survey/scope.js';
 import { checkNode, rulesWithoutNodes, type Cluster } from '../cli/compose/open-cluster.js';
 import { nodeFreeBytes } from '../cli/support/process/disk-room.js';
 import { aclResult, doctorResult, type DoctorData } from '../cli/present/cluster/doctor.js';
@@ -65,7 +65,7 @@ export default class Doctor extends SeqCommand<'doctor'> {
     const limitMs = Math.min(Math.max(2000, 10 * cluster.nodeTimeoutMs), 0.2 * (await this.setting('timeout')).value);
     // A list that cannot be read is a finding, and the findings about the servers tell why.
     const reading = await scope.read('with doubt', { limitMs });
-    const { own, others, isPattern, report } = reading;
+    const { own, others, isPattern } = reading;
     const judged = statusFindings(reading);
     // A bundle describes another time and perhaps another machine.
     const here = flags['from-bundle'] === undefined;
@@ -122,12 +122,7 @@ export default class Doctor extends SeqCommand<'doctor'> {
               : whatIsWrong(worst),
         reasonCode: verdict === 'OK' ? 'OK' : asJudged ? said.code : 'FINDINGS',
       },
-      warnings: [
-        ...(isPattern || (verdict !== 'OK' && report.counted.length === report.findings.length)
-          ? []
-          : uncheckedLaneWarnings(others, report)),
-        ...(unit ? [unit.warning] : []),
-      ],
+      warnings: [...unreadLaneWarnings(others), ...(unit ? [unit.warning] : [])],
       next: [
         ...nextOf(
           causes.flatMap(({ next }) => next),

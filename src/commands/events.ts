@@ -51,8 +51,9 @@ export default class Events extends SeqCommand<'events'> {
         await this.write(events.map((event) => eventLine(event, format === 'ndjson', flags.fields ?? [])).join(''));
     };
     const count = flags.follow ? flags.count : 1;
-    const fleet = await this.namedLanes(flags.lanes);
-    const cluster = fleet?.cluster ?? (await this.cluster());
+    const listed = await this.namedLanes(flags.lanes);
+    const cluster = listed?.cluster ?? (await this.cluster());
+    const fleet = listed ?? (await this.lanesWithItems(cluster));
     this.step('reading the nodes');
     const { signal } = this;
     const { clock, nodeTimeoutMs: limitMs } = cluster;

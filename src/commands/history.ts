@@ -47,12 +47,13 @@ export default class HistoryCommand extends SeqCommand<'history'> {
   protected async perform(): Promise<ResultOf<'history'>> {
     const { flags, metadata } = await this.parse(HistoryCommand);
     const windowAt = parseTimeWindow(flags, (text) => this.note(text));
-    const fleet = flags.lanes === undefined ? null : await this.fleet(flags.lanes);
-    const source = fleet ?? (await this.scope(undefined));
-    const { cluster } = source;
+    const listed = flags.lanes === undefined ? null : await this.fleet(flags.lanes);
+    const cluster = listed?.cluster ?? (await this.cluster());
     const window = windowAt?.(cluster.clock.wall());
+    // The default lane's timeline includes the other lanes.
+    const fleet = listed ?? (window ? null : await this.lanesWithItems(cluster));
     const list = await fleet?.list();
-    const others = window && 'others' in source ? await source.others() : null;
+    const others = window ? await this.otherLanes(cluster) : null;
     this.step('reading the term log, the retained blocks and the audit records');
     const progress = this.longReading('read', fleet === null ? undefined : 'lanes');
     let access: Promise<CallerAccess> | undefined;

@@ -36,6 +36,7 @@ export default class Hold extends ChangeCommand<'hold'> {
     if (flags.for === 0)
       throw usageError('--for must be greater than 0', [advice('to allow failover again, run seq resume')]);
     const cluster = await this.cluster();
+    await this.requireLaneSelection(cluster);
     const done = await holdPromotion({ ...this.changeOptions(flags, cluster), forMs: flags.for });
     return holdResult(done, Boolean(flags['dry-run']), this.asGiven, flags.for);
   }

@@ -5,6 +5,7 @@ import { resumeResult } from '../cli/present/cluster/hold.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { findFrozenLanes } from '../core/change/freeze/frozen-lanes.js';
 import { resumePromotion } from '../core/change/leadership/hold.js';
+import { acceptedViews } from '../core/nodes/discovery/found-cluster.js';
 
 export default class Resume extends ChangeCommand<'resume'> {
   static override summary = 'End the failover pause that seq hold has set';
@@ -23,6 +24,7 @@ export default class Resume extends ChangeCommand<'resume'> {
   protected async perform(): Promise<ResultOf<'resume'>> {
     const { flags } = await this.parse(Resume);
     const cluster = await this.cluster();
+    if (acceptedViews(cluster).every(({ hold }) => hold === null)) await this.requireLaneSelection(cluster);
     const done = await resumePromotion(this.changeOptions(flags, cluster));
     return withFreezeHint(resumeResult(done, Boolean(flags['dry-run']), this.asGiven), await findFrozenLanes(cluster));
   }

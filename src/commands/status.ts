@@ -21,7 +21,7 @@ export default class Status extends SeqCommand<'status'> {
       'shows all of them, and every step. The line `recent` reports a failover, a recovery or a re-admitted node ' +
       'of the last 15 minutes.',
     '--lanes evaluates many lanes and lists the worst first. Without it, the default lane is shown, and the verdict ' +
-      'is OK only if every other lane can commit too. If every sequencer runs with --lanes, a terminal shows the ' +
+      'covers every lane. If every sequencer runs with --lanes, a terminal shows the ' +
       'lanes, groups and sequencers instead.',
     'Exits with 0 whenever at least one node responds, even if the verdict is CRIT, and with 69 otherwise. Use ' +
       '`seq check` for exit codes that follow the verdict.',

@@ -57,6 +57,7 @@ export default class Stepdown extends ChangeCommand<'stepdown'> {
     // A lock that never expires would also keep `seq cluster upgrade` out.
     this.acceptsLowerLevel = flags.revoke;
     const cluster = await this.cluster();
+    await this.requireLaneSelection(cluster);
     const common = {
       ...this.changeOptions(flags, cluster),
       // Without --timeout, a holder is watched for as long as its lease requires.

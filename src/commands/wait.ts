@@ -31,7 +31,8 @@ export default class Wait extends SeqCommand<'wait'> {
       "epoch>E: the leader's epoch is above E.",
     'Succeeds at once if the condition is already met, and exits with 1 if it is not met within --timeout (10s). ' +
       'Unreachable nodes are not an error; the command keeps waiting.',
-    'With --lanes, the condition must hold in every open lane that matches.',
+    'With --lanes, the condition must hold in every open lane that matches. If the default lane takes no items, ' +
+      'leader and standby cover all other lanes, and height and epoch need --lane or --lanes.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> wait --for leader --timeout 30s',
@@ -108,7 +109,13 @@ export default class Wait extends SeqCommand<'wait'> {
     condition: Condition,
     pattern: string | undefined,
   ): Promise<{ scope: Scope; home: Scope | null }> {
-    if (condition.is !== 'restart-safe') return { scope: await this.scope(pattern), home: null };
+    if (condition.is !== 'restart-safe') {
+      const scope = await this.scope(pattern);
+      if (condition.is === 'height' || condition.is === 'epoch') await this.requireLaneSelection(scope.cluster);
+      const isOfEachLane = condition.is === 'leader' || condition.is === 'standby';
+      const fleet = isOfEachLane ? await this.lanesWithItems(scope.cluster) : null;
+      return { scope: fleet === null ? scope : await this.scope(fleet.pattern), home: null };
+    }
     const namesLane = pattern === undefined && (await this.surroundings()).clusterSettings().lane !== DEFAULT_LANE;
     // It is opened first, because the next steps name the lane that was opened last.
     const home = namesLane ? await this.scope(undefined, { lane: DEFAULT_LANE }) : null;

@@ -68,7 +68,7 @@ export default class Watch extends SeqCommand<'status'> {
     '--once prints one frame as text. Without a terminal on stdin and stdout, the command behaves like ' +
       '`seq status --watch -o ndjson`.',
     '--lanes shows a map of all matching lanes, the number of lanes per leader, and the lanes with problems. ' +
-      'Enter opens one lane.',
+      'Enter opens one lane. This is the default view if the default lane takes no items.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> watch -c lab',
@@ -128,19 +128,20 @@ export default class Watch extends SeqCommand<'status'> {
   }
 
   private async openTarget(flags: WatchFlags, budget?: Budget): Promise<Target> {
-    const fleet = await this.namedLanes(flags.lanes, { withUnlisted: true });
+    const listed = await this.namedLanes(flags.lanes, { withUnlisted: true });
+    const lanes = lanesOf(flags);
+    const clusters = listed
+      ? [listed.cluster]
+      : await Promise.all((lanes.length === 0 ? [undefined] : lanes).map((lane) => this.cluster({ lane })));
+    const fleet = listed ?? (lanes.length === 0 ? await this.lanesWithItems(clusters[0]!) : null);
     if (fleet !== null) {
       const sources = [await fleetSourceOf(fleet)];
       return { title: fleet.cluster.settings.context ?? fleet.pattern, isBundle: false, clock: systemClock, sources };
     }
-    const lanes = lanesOf(flags);
-    const clusters = await Promise.all(
-      (lanes.length === 0 ? [undefined] : lanes).map((lane) => this.cluster({ lane })),
-    );
     const { settings, identity, clock: recorded } = clusters[0]!;
     const isBundle = flags['from-bundle'] !== undefined;
     const clock = isBundle ? stillClock(recorded) : systemClock;
-    const isAlone = clusters.length === 1;
+    const isAlone = lanes.length === 0;
     const sources = clusters.map((cluster) => this.sourceOf(cluster, { clock, isBundle, isAlone, budget }));
     // The title has no generation, because a recovery changes that.
     return { title: settings.context ?? (familyOf(identity.cluster) || 'nodes'), isBundle, clock, sources };

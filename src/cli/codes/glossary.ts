@@ -50,7 +50,7 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'default lane',
-      'The lane without a name, which `seq cluster init` creates. Commands use it unless a lane is selected. ' +
+      'The lane without a name, which `seq cluster init` creates. `--lane _default` selects it. ' +
         'Its nodes also hold the lane registry and the locks of `seq lock`.',
     ),
     term(

@@ -24,8 +24,8 @@ import { Command, Config, type Interfaces } from '@oclif/core';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { printable } from '../../core/text/printable.js';
 import type { Aim } from '../../core/errors/step-lines.js';
-import type { NextStep } from '../../core/errors/steps.js';
 import { EXIT, SeqError } from '../../core/errors/errors.js';
+import { defaultLaneUse } from '../../core/fleet/unused-default-lane.js';
 import { sleep } from '../../core/base/pause.js';
 import { systemClock } from '../../core/base/system-clock.js';
 import type { Surroundings } from '../cluster/settings.js';
@@ -55,7 +55,7 @@ import { askedFormat, type MachineFormat } from './asked-format.js';
 import { CommandNodes, type OpenRequest } from './command-nodes.js';
 import { Deadline, DEFAULT_TIMEOUT_MS, GRACE_MS } from './deadline.js';
 import type { EachLane, LaneResult } from './each-lane.js';
-import { showFailure, showResult, writeAdvice, type Showing, type Wraps } from './rendering.js';
+import { showFailure, showResult, type Showing, type Wraps } from './rendering.js';
 import { watchLoop } from './watch-loop.js';
 import type { StartCommands } from '../../core/inspect/view/cluster-view.js';
 
@@ -104,8 +104,6 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   private readonly progress: Progress = { step: '', changed: 'nothing', changedNodes: [], command: '' };
   private readonly closers: (() => Promise<void> | void)[] = [];
   private readonly warnings = new Set<string>();
-  /** Follows the steps of the answer. */
-  private advice: NextStep[] = [];
   private given: AnyFlags = {};
   /** Set before `perform` runs. */
   private sources: Sources | undefined;
@@ -178,14 +176,8 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   }
 
   /** The cluster's nodes, connected lazily. `cluster.nodes` are all members, `cluster.asked` those of --on. */
-  protected async cluster(request: OpenRequest = {}): Promise<Cluster> {
-    const cluster = await this.nodes.open(request);
-    // A command that follows may never end, so it gives its advice first.
-    if (this.given['follow']) {
-      const advice = await this.nodes.defaultLaneAdvice(this.typedArgv);
-      writeAdvice({ ...this.showing(this.kind, false, await this.aim()), advice });
-    }
-    return cluster;
+  protected cluster(request: OpenRequest = {}): Promise<Cluster> {
+    return this.nodes.open(request);
   }
 
   /** How next steps name the cluster. A command needs it only to write a step into a text of its own. */
@@ -224,14 +216,55 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   /** What a survey covers: the lanes of `--lanes`, or else the lane of the settings. */
   protected async scope(pattern: string | undefined, request?: OpenRequest): Promise<Scope<Cluster>> {
     const listed = await this.namedLanes(pattern, { withUnlisted: true });
-    const [{ Scope }, cluster] = await Promise.all([
-      import('../../core/inspect/survey/scope.js'),
-      listed?.cluster ?? this.cluster(request),
-    ]);
+    return this.scopeOver(listed?.cluster ?? (await this.cluster(request)), listed);
+  }
+
+  private async scopeOver(cluster: Cluster, listed: Fleet<Cluster> | null): Promise<Scope<Cluster>> {
+    const { Scope } = await import('../../core/inspect/survey/scope.js');
     return new Scope(cluster, listed, this.signal, (await this.timeoutMs()) ?? DEFAULT_TIMEOUT_MS, {
       starts: await this.hooksOf(cluster),
       onPartialScan: (warning) => this.warning(warning),
+      isLaneSelected: await this.nodes.selectsLane(),
     });
+  }
+
+  /** Whether the operator has selected the default lane, which then means that lane alone. */
+  protected async selectsDefaultLane({ identity }: Cluster): Promise<boolean> {
+    return identity.lane === DEFAULT_LANE && this.given['lanes'] === undefined && (await this.nodes.selectsLane());
+  }
+
+  /** The lanes besides the default lane, which a command without a selection concerns too. Null if there are none. */
+  protected async otherLanes(cluster: Cluster): Promise<Fleet<Cluster> | null> {
+    if (this.given['lanes'] !== undefined || (await this.nodes.selectsLane())) return null;
+    return (await this.scopeOver(cluster, null)).othersIfReachable();
+  }
+
+  /** The same, but only if the default lane takes no items, so that the operator can only mean the others. */
+  protected async lanesWithItems(cluster: Cluster): Promise<Fleet<Cluster> | null> {
+    return ['held', 'unused'].includes(defaultLaneUse(cluster)) ? this.otherLanes(cluster) : null;
+  }
+
+  /** For work on one lane. Throws a usage error if it would reach only the unused default lane of a fleet. */
+  protected async requireLaneSelection(cluster: Cluster): Promise<void> {
+    if ((await this.lanesWithItems(cluster)) === null) return;
+    const { laneSelectionNeeded } = await import('./lane-selection.js');
+    throw laneSelectionNeeded({ id: this.id ?? '', argv: this.argv, flags: this.given, knownFlags: this.ctor.flags });
+  }
+
+  /** Without a selection, runs `work` for the other lanes too, and adds them to the default lane's result. */
+  protected async coverOtherLanes(
+    cluster: Cluster,
+    own: ResultOf<K>,
+    routineReason: string,
+    work: (lane: Cluster) => Promise<LaneResult>,
+  ): Promise<ResultOf<K>> {
+    const fleet = await this.otherLanes(cluster);
+    if (fleet === null) return own;
+    const lanes = await this.eachLaneOf(fleet, ['table', 'plain']);
+    const others = await lanes.read('with doubt', work);
+    for (const lane of others) lane.isRoutine ??= lane.verdict === 'OK';
+    const answers = [await lanes.answer(DEFAULT_LANE, async () => own), ...others];
+    return lanes.withOthers(own, lanes.result(answers, routineReason));
   }
 
   /** What the command adds to every reading of a lane. */
@@ -251,9 +284,13 @@ export abstract class SeqCommand<K extends Kind> extends Command {
 
   /** `mergingFormats`: those in which routine lanes share a row. By default, `plain` has a row for each lane. */
   protected async openLanes(pattern: string, mergingFormats: readonly OutputFormat[] = ['table']): Promise<EachLane> {
-    const fleet = await this.fleet(pattern, { withUnlisted: true });
-    const mergesRoutine = mergingFormats.includes(await this.format()) && !this.given['quiet'] && !this.given['fields'];
-    const style = { brief: await this.isBrief(), mergesRoutine };
+    return this.eachLaneOf(await this.fleet(pattern, { withUnlisted: true }), mergingFormats);
+  }
+
+  protected async eachLaneOf(fleet: Fleet<Cluster>, mergingFormats: readonly OutputFormat[]): Promise<EachLane> {
+    const format = await this.format();
+    const mergesRoutine = mergingFormats.includes(format) && !this.given['quiet'] && !this.given['fields'];
+    const style = { brief: await this.isBrief(), mergesRoutine, hasOnlyRows: format === 'csv' || format === 'ndjson' };
     const { EachLane } = await import('./each-lane.js');
     return new EachLane(fleet, style, (what) => this.longReading(what, 'lanes'));
   }
@@ -380,19 +417,10 @@ export abstract class SeqCommand<K extends Kind> extends Command {
       if (timeoutMs !== null || this.own.ownTimeoutMs !== undefined) resolveInChildProcesses();
       if (this.given['follow'] || this.watches) this.deadline.endWithReader();
       if (this.watches) await this.watch();
-      else await this.answer(await this.withAdvice(this.performAndSync()));
+      else await this.answer(await this.deadline.bound(this.performAndSync()));
     } finally {
       this.deadline.stop();
       await this.close();
-    }
-  }
-
-  /** The advice is sought after the work, so that it can neither delay a change nor use up its --timeout. */
-  private async withAdvice(work: Promise<CommandResult<K> | null>): Promise<CommandResult<K> | null> {
-    try {
-      return await this.deadline.bound(work);
-    } finally {
-      if (!this.given['follow']) this.advice = await this.nodes.defaultLaneAdvice(this.typedArgv);
     }
   }
 
@@ -463,7 +491,6 @@ export abstract class SeqCommand<K extends Kind> extends Command {
       meta: this.meta(),
       aim,
       warnings: [...this.warnings],
-      advice: this.advice,
       fields: (this.given['fields'] as string[] | undefined) ?? [],
       mayChange: 'dry-run' in (this.ctor.flags ?? {}),
       watched: this.watches,
@@ -497,7 +524,6 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   private async answer(result: CommandResult<K> | null): Promise<void> {
     if (result) return this.present(result);
     for (const warning of this.warnings) this.note(`warning: ${printable(warning)}`);
-    if (this.advice.length > 0) writeAdvice(this.showing(this.kind, false, await this.aim()));
     process.exitCode ??= EXIT.ok;
   }
 
@@ -513,7 +539,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
       intervalMs: (await this.setting('interval')).value,
       count: (this.given['count'] as number | undefined) ?? Infinity,
       signal: this.signal,
-      ask: () => this.withAdvice(this.perform()),
+      ask: () => this.deadline.bound(this.perform()),
       close: () => this.close(),
       clear: async () => (screen ? writeOut('\u001b[H\u001b[2J') : undefined),
       show: (result) => this.answer(result),

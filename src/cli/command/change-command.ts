@@ -10,10 +10,17 @@ import { confirmChange, givenCommand, type Asking, type Change } from '../suppor
 import { expectationOf } from '../support/flags/expectation.js';
 import { operatorOf } from '../support/process/operator.js';
 import { SeqCommand } from './base-command.js';
-import type { ChangeRequest } from './change-each-lane.js';
-import { unconfirmed } from '../../core/errors/given-step.js';
+import type { ChangeRequest, PlannedChange } from './confirmed-plans.js';
+import type { Fleet } from '../../core/inspect/survey/fleet.js';
+import { EXIT, SeqError } from '../../core/errors/errors.js';
+import type { LaneDetails } from '../present/cluster/each-lane.js';
+import type { AnyResult, KindedResult } from '../present/result.js';
+import { asDryRun, unconfirmed, withoutFlags } from '../../core/errors/given-step.js';
+import { laneAccess } from '../../core/fleet/lane-access.js';
+import { lanesHeld } from '../../core/fleet/lanes-held.js';
+import { namesText } from '../../core/text/names-text.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
-import type { GivenStep } from '../../core/errors/steps.js';
+import { advice, type GivenStep } from '../../core/errors/steps.js';
 import type { Kind } from '../output/outputs.js';
 
 /** The values of ACT_FLAGS. */
@@ -70,6 +77,20 @@ export abstract class ChangeCommand<K extends Kind> extends SeqCommand<K> {
     return this.cluster(lanes === undefined ? {} : { lane: DEFAULT_LANE });
   }
 
+  /** For a change that reaches the default lane last. Throws LANES_LEFT instead of widening `--lane _default`. */
+  protected async refuseDefaultLaneAlone(cluster: Cluster): Promise<void> {
+    if (!(await this.selectsDefaultLane(cluster))) return;
+    const others = await lanesHeld(await laneAccess(cluster));
+    if (others.length === 0) return;
+    throw new SeqError({
+      code: 'LANES_LEFT',
+      message: `only the default lane is selected, but the cluster also has ${namesText(others)}`,
+      why: 'the other lanes are found through the default lane, so this change must reach them first',
+      changed: 'nothing',
+      next: [advice('for all lanes', asDryRun(withoutFlags(unconfirmed(this.asGiven), ['lane'])))],
+    });
+  }
+
   /** What a change of a set of lanes takes. The timeout is for each lane. */
   protected async lanesOptions(flags: ChangeFlags & LanesFlags, cluster: Cluster) {
     return {
@@ -82,9 +103,10 @@ export abstract class ChangeCommand<K extends Kind> extends SeqCommand<K> {
     };
   }
 
-  /** What a change takes that runs for each lane of `--lanes`. */
-  protected eachLaneRequest(flags: ChangeFlags): ChangeRequest {
+  /** What a change by confirmed plans takes from the command line. */
+  protected eachLaneRequest(flags: ChangeFlags & LanesFlags): ChangeRequest {
     return {
+      includesDefaultLane: flags.lanes === undefined,
       dryRun: Boolean(flags['dry-run']),
       hasDigest: flags.confirm !== undefined,
       command: unconfirmed(this.asGiven),
@@ -92,6 +114,37 @@ export abstract class ChangeCommand<K extends Kind> extends SeqCommand<K> {
       changing: (state) => this.changing(state),
       step: (doing) => this.step(doing),
     };
+  }
+
+  /** Plans, confirms and changes the default lane and all `others`. */
+  protected async changeAllLanes<Own extends AnyResult>(
+    others: Fleet<Cluster>,
+    change: PlannedChange<Own & LaneDetails>,
+    request: ChangeRequest,
+  ): Promise<Own | KindedResult> {
+    const lanes = await this.eachLaneOf(others, ['table', 'plain']);
+    const { applyConfirmedPlans } = await import('./confirmed-plans.js');
+    // The newest outcome of the default lane, whose complete result is shown.
+    const own: { result?: Own; error?: unknown } = {};
+    const keep = async <Result extends Own>(lane: Cluster, work: Promise<Result>): Promise<Result> => {
+      if (lane.identity.lane !== DEFAULT_LANE) return work;
+      return (own.result = await work.catch((error: unknown) => {
+        throw (own.error = error);
+      }));
+    };
+    const all = await applyConfirmedPlans(
+      lanes,
+      {
+        ...change,
+        plan: (lane) => keep(lane, change.plan(lane)),
+        apply: (lane, hooks) => keep(lane, change.apply(lane, hooks)),
+      },
+      request,
+    );
+    if (own.result !== undefined && own.error === undefined) return lanes.withOthers(own.result, all);
+    const concerned = all.data.lanes.filter(({ exit, changed }) => exit !== EXIT.ok || changed !== undefined);
+    if (own.error instanceof SeqError && concerned.length === 1) throw own.error;
+    return this.switchKind('lanes')(all);
   }
 
   /** What every change takes, whichever it is. */

@@ -15,7 +15,7 @@ import { Interrupted } from '../support/process/interrupt.js';
 import { writeOut } from '../support/terminal/output.js';
 import { checkResult, nagiosFailure, type CheckDisplay } from '../present/cluster/check.js';
 import type { ResultOf } from '../present/result.js';
-import { uncheckedLaneWarnings, type Scope } from '../../core/inspect/survey/scope.js';
+import type { Scope } from '../../core/inspect/survey/scope.js';
 
 export const CHECK_DESCRIPTION = [
   'Exits with 0 for OK, 1 for WARNING, 2 for CRITICAL and 3 for UNKNOWN. -o nagios prints a plugin line with ' +
@@ -85,7 +85,8 @@ export abstract class CheckCommand extends SeqCommand<'check'> {
     const scope = await this.scope(given.lanes);
     this.step(`checking ${this.what}`);
     try {
-      return await this.check(scope, scope.lanes('open', { twice: true }), asked, shown);
+      const others = (await this.otherLanes(scope.cluster))?.lanes('with doubt');
+      return await this.check(scope, scope.lanes('open', { twice: true }), asked, shown, others);
     } catch (error) {
       // Nodes that cannot even show their lanes are CRITICAL, as they are without --lanes.
       if (scope.listed === null || !(error instanceof SeqError) || error.code === 'LANE_NOT_FOUND') throw error;
@@ -101,18 +102,17 @@ export abstract class CheckCommand extends SeqCommand<'check'> {
     lanes: LaneSet,
     asked: CheckRequest,
     shown: CheckDisplay,
+    others?: LaneSet,
   ): Promise<ResultOf<'check'>> {
-    const { only, silent, answers, report, whole, troubled, outside, unreported } = await runChecks(lanes, asked);
+    const { only, silent, answers, report, whole, troubled, unreported } = await runChecks(lanes, asked, others);
     const { reasonCode, next } = report.headline;
     const ranked = this.what === 'all' && { reasonCode, report, lane: cluster.identity.lane };
-    if (only !== null) {
-      const warnings = [...unreported, ...uncheckedLaneWarnings(outside, report)];
-      return { ...checkResult(this.what, { ...only.view, next, ...ranked }, answers, shown), warnings };
-    }
     const { nodes, quorum, identity } = cluster;
     const counts = { configured: nodes.length, answered: nodes.length - silent.length, quorum };
-    const of = { ...counts, cluster: identity.cluster, reasonCode: whole.reasonCode, ...ranked };
-    const { data, tables = [], ...result } = checkResult(this.what, of, answers, shown);
+    const ofPattern = { ...counts, cluster: identity.cluster, reasonCode: whole.reasonCode };
+    const of = { ...(only === null ? ofPattern : { ...only.view, next }), ...ranked };
+    const { data, tables = [], ...result } = { ...checkResult(this.what, of, answers, shown), warnings: unreported };
+    if (only !== null && others === undefined) return { ...result, tables, data };
     if (troubled.length > 0) tables.push(verdictTable(troubled, shown.brief === true));
     return { ...result, tables, data: { ...data, counts: whole.counts, lanes: troubled } };
   }

@@ -1,7 +1,7 @@
 // Which nodes does a command talk to? Those of the settings, those recorded in a bundle, or those of the other dialect.
 // Nothing is loaded or opened before the command asks for it.
 import type { Interfaces } from '@oclif/core';
-import { advice, type NextStep } from '../../core/errors/steps.js';
+import { advice } from '../../core/errors/steps.js';
 import type { Aim } from '../../core/errors/step-lines.js';
 import { aimAsGiven, aimAt } from '../cluster/aim.js';
 import type { FuelCluster } from '../compose/fuel-nodes.js';
@@ -46,7 +46,7 @@ function strangerText(command: string): string {
   return ASK_STRANGERS.test(command) ? 'that server does not count toward the quorum' : 'it is ignored';
 }
 
-const DEFAULT_IS_A_NAME = "--lane default means a lane with that name; the default lane is --lane ''";
+const DEFAULT_IS_A_NAME = '--lane default means a lane with that name; the default lane is --lane _default';
 
 function mistakesDefaultLane({ identity, views }: Cluster): boolean {
   const isKnown = [...views.values()].some((reply) => reply.outcome === 'accepted' && reply.value.cluster !== '');
@@ -111,6 +111,8 @@ export class CommandNodes {
     const cluster = bundle === undefined ? await this.live(request) : await this.remembered(bundle);
     this.cluster = cluster;
     this.opened = aimAt(cluster);
+    if (bundle === undefined && request.lane === undefined && (await this.selectsLane()))
+      this.opened.defaultLane = 'selected';
     if (mistakesDefaultLane(cluster)) this.command.warning(DEFAULT_IS_A_NAME);
     if (cluster.replaced !== undefined) this.command.warning(cluster.replaced);
     for (const { id, from, to } of cluster.readdressed)
@@ -141,12 +143,11 @@ export class CommandNodes {
       command.warning(text);
   }
 
-  /** What the command must say if it has covered only the default lane of a fleet. */
-  async defaultLaneAdvice(argv: readonly string[]): Promise<NextStep[]> {
-    const { id, knownFlags, signal } = this.command;
-    if (this.cluster === undefined || signal.aborted) return [];
-    const { defaultLaneAdvice } = await import('./default-lane-advice.js');
-    return defaultLaneAdvice({ id, argv, flags: this.command.given(), knownFlags }, this.cluster, signal);
+  /** Whether a flag, a variable, the context or a bundle selects one lane, which may be the default lane. */
+  async selectsLane(): Promise<boolean> {
+    if (this.command.given()['from-bundle'] !== undefined) return true;
+    const { sources } = await this.surroundings();
+    return setting(sources, 'lane').origin !== 'default' || Boolean(sources.context?.entry.lane);
   }
 
   private async live({ lane, ...options }: OpenRequest): Promise<Cluster> {

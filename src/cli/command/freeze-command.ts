@@ -32,6 +32,8 @@ export abstract class FreezeCommand extends ChangeCommand<'lane.freeze'> {
       throw usageError('LANE cannot be combined with --lane or --lanes', [advice('give only one of them')]);
     const lane = pattern === undefined ? named : DEFAULT_LANE;
     const cluster = await this.cluster(lane === undefined ? {} : { lane: asLane(lane, 'LANE') });
+    const endsFreeze = forMs === null && cluster.configuration?.settings.freeze !== undefined;
+    if (named === undefined && !endsFreeze) await this.requireLaneSelection(cluster);
     const { home, names, wanted } = await scopeOf(cluster, { pattern, leavesLanes: true });
     const done = await freezeLanes({
       ...this.changeOptions(flags, cluster),

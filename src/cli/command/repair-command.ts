@@ -9,6 +9,7 @@ import { advice, type GivenStep } from '../../core/errors/steps.js';
 import type { EvidenceOptions } from '../../core/change/repair/evidence.js';
 import type { RepairWish } from '../../core/change/repair/plan.js';
 import { applyRepair, type Repaired, type RepairOptions } from '../../core/change/repair/repair.js';
+import type { Fleet } from '../../core/inspect/survey/fleet.js';
 import { vouchForLocks } from '../../core/nodes/records/keep-locks.js';
 import { systemClock, systemRandom } from '../../core/base/system-clock.js';
 import { openArchives } from '../compose/archives.js';
@@ -91,14 +92,29 @@ export interface RepairFlags {
 
 export type ApplyFlags = RepairFlags & ChangeFlags;
 
+export const FLAGS_OF_ONE_LANE = ['choose-block', 'expect-leader', 'expect-epoch'] as const;
+
+/** The flags for each of many lanes. Progress then counts lanes, and a source may lack some of them. */
+export function inManyLanes<Given extends RepairFlags>(flags: Given): Given {
+  return { ...flags, lanes: flags.lanes ?? '*' };
+}
+
 type Against = NonNullable<Change['against']>;
 
 export abstract class RepairCommand<K extends Kind> extends ChangeCommand<K> {
-  /** The cluster of a repair of one lane. With --lanes, each lane checks the sources that it opens. */
-  protected async clusterToRepair(flags: RepairFlags): Promise<Cluster> {
+  /** For a command without --lanes. `others` is null if the repair concerns only the lane of `cluster`. */
+  protected async lanesToRepair(flags: ApplyFlags): Promise<{ cluster: Cluster; others: Fleet<Cluster> | null }> {
     const cluster = await this.cluster();
-    await refuseForeignSources(flags, { ...cluster.identity, signal: this.signal, machine: this.machine });
-    return cluster;
+    const isForOneLane = FLAGS_OF_ONE_LANE.some((name) => flags[name] !== undefined);
+    const others = isForOneLane ? null : await this.otherLanes(cluster);
+    if (isForOneLane) await this.requireLaneSelection(cluster);
+    // Of many lanes, each checks the sources that it opens.
+    if (others === null) await this.refuseForeignSources(cluster, flags);
+    return { cluster, others };
+  }
+
+  protected async refuseForeignSources({ identity }: Cluster, flags: RepairFlags): Promise<void> {
+    await refuseForeignSources(flags, { ...identity, signal: this.signal, machine: this.machine });
   }
 
   protected evidenceOptions(
@@ -155,11 +171,11 @@ export abstract class RepairCommand<K extends Kind> extends ChangeCommand<K> {
 
   /** The options for carrying out a repair or undoing it. */
   protected async applyOptions(
+    cluster: Cluster,
     flags: ApplyFlags,
     against: Against | null,
-  ): Promise<{ options: RepairOptions; command: GivenStep; endProgress: () => void; cluster: Cluster }> {
+  ): Promise<{ options: RepairOptions; command: GivenStep; endProgress: () => void }> {
     const writing = await this.writeOptions(flags);
-    const cluster = await this.clusterToRepair(flags);
     const command = this.asGiven;
     const { endProgress, ...evidence } = this.evidenceOptions(cluster, flags);
     const options: RepairOptions = {
@@ -198,16 +214,21 @@ export abstract class RepairCommand<K extends Kind> extends ChangeCommand<K> {
         );
       },
     };
-    return { options, command, endProgress, cluster };
+    return { options, command, endProgress };
+  }
+
+  /** Without a sequencer, nobody else tells a node that was admitted again of the locks and their highest fence. */
+  protected async shareLocks(cluster: Cluster, flags: ApplyFlags): Promise<void> {
+    if (flags['dry-run'] || cluster.identity.lane !== DEFAULT_LANE) return;
+    await vouchForLocks(cluster.nodes, this.changeOptions(flags, cluster));
   }
 
   /** Plan, show, confirm, apply, verify. */
-  protected async repair(flags: ApplyFlags): Promise<ResultOf<'repair'>> {
-    const { options, command, endProgress, cluster } = await this.applyOptions(flags, null);
+  protected async repair(cluster: Cluster, flags: ApplyFlags): Promise<ResultOf<'repair'>> {
+    const { options, command, endProgress } = await this.applyOptions(cluster, flags, null);
     const repaired: Repaired = await applyRepair(options);
     endProgress();
-    // Without a sequencer, nobody else tells a node that was admitted again of the locks and their highest fence.
-    if (!options.dryRun && cluster.identity.lane === DEFAULT_LANE) await vouchForLocks(cluster.nodes, options);
+    await this.shareLocks(cluster, flags);
     return {
       ...repairedResult(repaired, options.dryRun, command),
       meta: { nodesAnswered: cluster.nodes.length },

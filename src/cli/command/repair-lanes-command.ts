@@ -1,57 +1,75 @@
-// `--lanes` of `seq repair`, `repair plan` and `repair apply`. Each lane is planned and repaired as `--lane` would.
+// `seq repair`, `repair plan` and `repair apply` in many lanes. Each lane is planned and repaired as `--lane` would.
 import type { RepairEvidence } from '../../core/change/repair/evidence.js';
 import type { RepairPlan } from '../../core/change/repair/plan.js';
 import { applyRepair, isDamageLeft, plannedRepair } from '../../core/change/repair/repair.js';
 import { steadyDigest } from '../../core/change/repair/steady-digest.js';
 import { EXIT } from '../../core/errors/errors.js';
 import { seq, type GivenStep } from '../../core/errors/steps.js';
+import type { Fleet } from '../../core/inspect/survey/fleet.js';
 import type { Cluster } from '../compose/open-cluster.js';
-import type { Kind } from '../output/outputs.js';
-import type { LanePlanSummary } from '../present/cluster/each-lane.js';
-import type { KindedResult } from '../present/result.js';
-import { planResult, repairedResult, stepLegend, withDamageCode } from '../present/stream/repair.js';
+import type { LaneDetails, LanePlanSummary } from '../present/cluster/each-lane.js';
+import type { KindedResult, ResultOf } from '../present/result.js';
+import { repairedResult, stepLegend, withDamageCode } from '../present/stream/repair.js';
 import { lanesFlagExcluding, type OutputFormat } from '../support/flags/flags.js';
-import { givenCommand } from '../support/terminal/confirm.js';
-import { changeEachLane, type ChangeRequest, type LaneChange, type LaneHooks } from './change-each-lane.js';
-import { forOneLane, type LaneResult } from './each-lane.js';
-import { RepairCommand, WHY_DIGEST, type ApplyFlags, type RepairFlags } from './repair-command.js';
+import { applyConfirmedPlans, type ChangeRequest, type LaneHooks, type PlannedChange } from './confirmed-plans.js';
+import { forOneLane } from './each-lane.js';
+import { FLAGS_OF_ONE_LANE, inManyLanes, RepairCommand, WHY_DIGEST, type ApplyFlags } from './repair-command.js';
 
-export const REPAIR_EACH_LANE_FLAG = lanesFlagExcluding('choose-block', 'expect-leader', 'expect-epoch');
+export const REPAIR_EACH_LANE_FLAG = lanesFlagExcluding(...FLAGS_OF_ONE_LANE);
 
-export abstract class RepairLanesCommand<K extends Kind> extends RepairCommand<K> {
-  protected planLanes(pattern: string, flags: RepairFlags): Promise<KindedResult> {
-    const command = givenCommand('repair:apply', this.argv);
-    // Scripts read a row for each lane from `plain`.
-    return this.runInLanes(pattern, flags, { ...this.eachLaneRequest({ 'dry-run': true }), command }, ['table']);
+/** It has the fields of a plan too. */
+type RepairedLane = ResultOf<'repair'> & LaneDetails;
+
+export abstract class RepairLanesCommand<K extends 'repair' | 'repair.apply' | 'repair.plan'> extends RepairCommand<K> {
+  /** Repairs the lanes of `--lanes`, the selected lane, or all lanes. */
+  protected async repairLanes(flags: ApplyFlags): Promise<ResultOf<'repair'> | KindedResult> {
+    const request = this.eachLaneRequest(flags);
+    if (flags.lanes !== undefined) return this.inPattern(flags.lanes, flags, request, ['table', 'plain']);
+    const { cluster, others } = await this.lanesToRepair(flags);
+    if (others === null) return this.repair(cluster, flags);
+    const result = await this.inAllLanes(others, flags, request);
+    await this.shareLocks(cluster, flags);
+    return result;
   }
 
-  protected repairLanes(pattern: string, flags: ApplyFlags): Promise<KindedResult> {
-    return this.runInLanes(pattern, flags, this.eachLaneRequest(flags), ['table', 'plain']);
-  }
-
-  private async runInLanes(
+  protected async inPattern(
     pattern: string,
     flags: ApplyFlags,
     request: ChangeRequest,
     mergingFormats: readonly OutputFormat[],
   ): Promise<KindedResult> {
     const asLanes = this.switchKind('lanes');
-    const change: LaneChange = {
+    const lanes = await this.openLanes(pattern, mergingFormats);
+    return asLanes(await applyConfirmedPlans(lanes, this.change(flags, request.command), request));
+  }
+
+  protected inAllLanes(
+    others: Fleet<Cluster>,
+    flags: ApplyFlags,
+    request: ChangeRequest,
+  ): Promise<ResultOf<'repair'> | KindedResult> {
+    return this.changeAllLanes(others, this.change(inManyLanes(flags), request.command), request);
+  }
+
+  private change(flags: ApplyFlags, command: GivenStep): PlannedChange<RepairedLane> {
+    return {
       verb: 'repair',
       whyDigest: WHY_DIGEST,
       routineReason: 'nothing to repair',
       partialExit: EXIT.no,
       afterwards: [seq('repair verify')],
-      plan: (lane) => this.planLane(lane, flags, request.command),
-      apply: (lane, hooks) => this.repairLane(lane, flags, request.command, hooks),
+      plan: (lane) => this.planLane(lane, flags, command),
+      apply: (lane, hooks) => this.repairLane(lane, flags, command, hooks),
     };
-    return asLanes(await changeEachLane(await this.openLanes(pattern, mergingFormats), change, request));
   }
 
-  private async planLane(lane: Cluster, flags: RepairFlags, command: GivenStep): Promise<LaneResult> {
+  private async planLane(lane: Cluster, flags: ApplyFlags, command: GivenStep): Promise<RepairedLane> {
     const { plan, evidence } = await plannedRepair(this.evidenceOptions(lane, flags));
+    const planned = { plan, done: null, after: null, warnings: [] };
+    const result = repairedResult(planned, true, forOneLane(command, lane.identity.lane));
     return {
-      ...planResult(plan, forOneLane(command, lane.identity.lane)),
+      ...result,
+      data: { ...result.data, dryRun: flags['dry-run'] === true },
       plan: summarizeRepair(plan, evidence),
       isRoutine: plan.steps.length === 0 && !isDamageLeft(plan),
     };
@@ -62,7 +80,7 @@ export abstract class RepairLanesCommand<K extends Kind> extends RepairCommand<K
     flags: ApplyFlags,
     command: GivenStep,
     hooks: LaneHooks,
-  ): Promise<LaneResult> {
+  ): Promise<RepairedLane> {
     const options = { ...(await this.writeOptions(flags)), ...this.evidenceOptions(lane, flags), ...hooks };
     const repaired = await applyRepair({
       ...options,
@@ -85,6 +103,7 @@ function summarizeRepair(plan: RepairPlan, evidence: RepairEvidence): LanePlanSu
     reasons: steps.map(({ node, why }) => `${node}: ${why}`),
     legend: stepLegend(plan),
     digest: steadyDigest(plan, evidence),
+    ownDigest: plan.digest,
     needsDigest: !copiesOnly,
   };
 }

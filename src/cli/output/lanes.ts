@@ -71,6 +71,13 @@ const laneAnswer = fields(
   { changed: oneOf('some', 'unknown').describe('What the command changed in this lane. Absent: nothing.') },
 ).describe("The command's verdict for one lane.");
 
+/** For the output of one lane, whose command covers the others too. */
+export const otherLanesField = {
+  lanes: derived(
+    list(laneAnswer).describe('The other lanes, if none was selected. The verdict and the steps cover them too.'),
+  ),
+};
+
 export const LANES_OUTPUTS = {
   'lane.add': {
     draft: 7,

@@ -16,6 +16,7 @@ import {
   words,
   type Outputs,
 } from './declare.js';
+import { otherLanesField } from './lanes.js';
 import { leaderTerm } from './parts.js';
 import { verdictFields } from './verdicts.js';
 
@@ -84,6 +85,7 @@ const planDetails = {
   obstacles: list(obstacle),
   copiesOnly: boolean.describe('The plan only copies committed blocks.'),
   next: derived(steps),
+  ...otherLanesField,
 };
 
 const repairDone = fields({

@@ -20,6 +20,7 @@ import {
   uint64,
   type Outputs,
 } from './declare.js';
+import { otherLanesField } from './lanes.js';
 import {
   clusterReport,
   fleetFinding,
@@ -256,7 +257,10 @@ export const STATUS_OUTPUTS = {
   'node.list': {
     draft: 7,
     title: 'data of `seq node list`',
-    data: fields({ cluster: text, quorum: integer, margin: integer, nodes: list(nodeRow) }, adviceField),
+    data: fields(
+      { cluster: text, quorum: integer, margin: integer, nodes: list(nodeRow) },
+      { ...adviceField, ...otherLanesField },
+    ),
     line: nodeRow,
   },
 } satisfies Outputs;

@@ -21,6 +21,7 @@ import {
   words,
   type Outputs,
 } from './declare.js';
+import { otherLanesField } from './lanes.js';
 import { committedHead, heightRange, verifiedNode } from './parts.js';
 import { codedResultVerdict, verdict } from './verdicts.js';
 
@@ -189,6 +190,7 @@ export const STREAMS_OUTPUTS = {
               'below it.',
           ),
         }).nullable(),
+        ...otherLanesField,
       },
     ),
     line: matrixRow,
@@ -196,32 +198,38 @@ export const STREAMS_OUTPUTS = {
   'stream.diff': {
     draft: 7,
     title: 'data of `seq stream diff`; a line of -o ndjson is one of its differences',
-    data: fields({
-      ...codedResultVerdict,
-      cluster: text,
-      on: texts,
-      against: text,
-      range: heightRange.nullable(),
-      compared: integer,
-      total: integer,
-      next: steps,
-      differences: list(streamDifference),
-      strays: list(strayEntry),
-    }),
+    data: fields(
+      {
+        ...codedResultVerdict,
+        cluster: text,
+        on: texts,
+        against: text,
+        range: heightRange.nullable(),
+        compared: integer,
+        total: integer,
+        next: steps,
+        differences: list(streamDifference),
+        strays: list(strayEntry),
+      },
+      otherLanesField,
+    ),
     line: streamDifference,
   },
   'stream.verify': {
     draft: 7,
     title: 'data of `seq stream verify`; a line of -o ndjson is one of its violations',
-    data: fields({
-      ...codedResultVerdict,
-      cluster: text,
-      range: heightRange.nullable(),
-      total: integer,
-      next: steps,
-      violations: list(streamViolation),
-      nodes: list(verifiedNode),
-    }),
+    data: fields(
+      {
+        ...codedResultVerdict,
+        cluster: text,
+        range: heightRange.nullable(),
+        total: integer,
+        next: steps,
+        violations: list(streamViolation),
+        nodes: list(verifiedNode),
+      },
+      otherLanesField,
+    ),
     line: streamViolation,
   },
   'stream.orphans': {
@@ -246,7 +254,7 @@ export const STREAMS_OUTPUTS = {
         ),
         orphans: list(orphan),
       },
-      adviceField,
+      { ...adviceField, ...otherLanesField },
     ),
     line: orphan,
   },

@@ -124,7 +124,7 @@ export default class ClusterRecover extends ChangeCommand<'cluster.recover'> {
     const typed = unconfirmed(this.asGiven);
     const command = { ...typed, words: typed.words.filter((word) => word !== '--accept-possible-loss') };
     const stores = (flags.store ?? []).map((dir) => ({ id: dir, dir }));
-    const leavesLanes = Boolean(flags['leave-lanes']);
+    const leavesLanes = Boolean(flags['leave-lanes']) || (await this.selectsDefaultLane(found));
     const options = this.changeOptions(flags, found);
     const request: RecoveryRequest = {
       ...options,

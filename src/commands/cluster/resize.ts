@@ -43,6 +43,7 @@ export default class ClusterResize extends ChangeCommand<'cluster.resize'> {
   protected async perform(): Promise<ResultOf<'cluster.resize'> | KindedResult> {
     const { flags } = await this.parse(ClusterResize);
     const cluster = await this.lanesCluster(flags);
+    if (!flags['leave-lanes']) await this.refuseDefaultLaneAlone(cluster);
     const { id, url } = flags.remove === undefined ? parseAdded(flags.add) : { id: flags.remove, url: null };
     const former = cluster.strangers.find(({ port }) => port.id === id)?.port ?? null;
     const change = {

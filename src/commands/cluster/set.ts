@@ -69,6 +69,7 @@ export default class ClusterSet extends ChangeCommand<'cluster.set'> {
     if (Object.keys(settings).length === 0)
       throw usageError('no setting is given', [seq('cluster set', { 'dedup-window': '48h', 'dry-run': true })]);
     const cluster = await (on === undefined ? this.lanesCluster(flags) : this.cluster({ lane: DEFAULT_LANE }));
+    if (on === undefined) await this.requireLaneSelection(cluster);
     const change = {
       what: changeText({ kind: 'set', settings }),
       useCase: changingSettings(settings),

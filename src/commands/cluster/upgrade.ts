@@ -51,6 +51,7 @@ export default class ClusterUpgrade extends ChangeCommand<'cluster.upgrade'> {
       : undefined;
     const timeoutMs = (await this.ownTimeout()).value;
     const cluster = await this.cluster();
+    await this.refuseDefaultLaneAlone(cluster);
     const home = cluster.identity.lane;
     const access = await laneAccess(cluster);
     const otherLanes = async (): Promise<string[]> => (home === DEFAULT_LANE ? lanesHeld(access) : []);

@@ -1,7 +1,8 @@
 import { Flags } from '@oclif/core';
 import { ChangeCommand, type ChangeFlags } from '../../cli/command/change-command.js';
-import { changeEachLane, type LaneChange, type LaneHooks } from '../../cli/command/change-each-lane.js';
-import { forOneLane, type LaneResult } from '../../cli/command/each-lane.js';
+import { applyConfirmedPlans, type LaneHooks, type PlannedChange } from '../../cli/command/confirmed-plans.js';
+import { forOneLane } from '../../cli/command/each-lane.js';
+import type { LaneDetails } from '../../cli/present/cluster/each-lane.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { seq } from '../../core/errors/steps.js';
 import { EXIT } from '../../core/errors/errors.js';
@@ -10,12 +11,16 @@ import { healEffect, healResult, summarizeHeal } from '../../cli/present/cluster
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { healEpochs } from '../../core/change/leadership/epoch.js';
 
+const FLAGS_OF_ONE_LANE = ['to', 'depose-leader', 'expect-leader', 'expect-epoch'] as const;
+
+type HealedLane = ResultOf<'epoch.heal'> & LaneDetails;
+
 export default class EpochHeal extends ChangeCommand<'epoch.heal'> {
   static override summary = 'Raise the epoch on nodes where it is behind';
   static override description =
     "Raises each node's epoch (its fencing token) to the leader's epoch, or to the highest epoch if there is no " +
     "leader. An epoch is never lowered. --to sets another target. A target above the leader's epoch fences the " +
-    'leader, and therefore also needs --depose-leader. With --lanes, one digest confirms all matching lanes.';
+    'leader, and therefore also needs --depose-leader. One digest confirms all lanes, or those of --lanes.';
   static override examples = [
     '<%= config.bin %> epoch heal --dry-run',
     '<%= config.bin %> epoch heal --confirm 1a2b3c4d',
@@ -25,7 +30,7 @@ export default class EpochHeal extends ChangeCommand<'epoch.heal'> {
   static override deadline = false;
   static override flags = {
     ...ACT_FLAGS,
-    ...lanesFlagExcluding('to', 'depose-leader', 'expect-leader', 'expect-epoch'),
+    ...lanesFlagExcluding(...FLAGS_OF_ONE_LANE),
     to: epochFlag({ description: "target epoch (default: the leader's epoch, or else the highest)" }),
     'depose-leader': Flags.boolean({ description: "allow a target above the leader's epoch, which ends its term" }),
   };
@@ -33,8 +38,17 @@ export default class EpochHeal extends ChangeCommand<'epoch.heal'> {
 
   protected async perform(): Promise<ResultOf<'epoch.heal'> | KindedResult> {
     const { flags } = await this.parse(EpochHeal);
-    if (flags.lanes !== undefined) return this.healLanes(flags.lanes, flags);
+    const request = this.eachLaneRequest(flags);
+    if (flags.lanes !== undefined) {
+      const asLanes = this.switchKind('lanes');
+      const lanes = await this.openLanes(flags.lanes, ['table', 'plain']);
+      return asLanes(await applyConfirmedPlans(lanes, this.healing(flags), request));
+    }
     const cluster = await this.cluster();
+    const isForOneLane = FLAGS_OF_ONE_LANE.some((name) => (flags[name] ?? false) !== false);
+    if (isForOneLane) await this.requireLaneSelection(cluster);
+    const others = isForOneLane ? null : await this.otherLanes(cluster);
+    if (others !== null) return this.changeAllLanes(others, this.healing(flags), request);
     const command = this.asGiven;
     const done = await healEpochs({
       ...this.changeOptions(flags, cluster),
@@ -63,9 +77,8 @@ export default class EpochHeal extends ChangeCommand<'epoch.heal'> {
     return healResult(done, { dryRun: Boolean(flags['dry-run']), command, lane: cluster.identity.lane });
   }
 
-  private async healLanes(pattern: string, flags: ChangeFlags): Promise<KindedResult> {
-    const asLanes = this.switchKind('lanes');
-    const heal = async (cluster: Cluster, hooks?: LaneHooks): Promise<LaneResult> => {
+  private healing(flags: ChangeFlags): PlannedChange<HealedLane> {
+    const heal = async (cluster: Cluster, hooks?: LaneHooks): Promise<HealedLane> => {
       const { lane } = cluster.identity;
       const dryRun = hooks === undefined;
       const done = await healEpochs({
@@ -77,10 +90,11 @@ export default class EpochHeal extends ChangeCommand<'epoch.heal'> {
       });
       const plan = summarizeHeal(done.plan);
       const result = healResult(done, { dryRun, command: forOneLane(this.asGiven, lane), lane });
-      if (plan === undefined) return { ...result, isRoutine: true };
+      if (plan === undefined)
+        return { ...result, data: { ...result.data, dryRun: flags['dry-run'] === true }, isRoutine: true };
       return dryRun ? { ...result, plan } : { ...result, changed: 'some' };
     };
-    const change: LaneChange = {
+    return {
       verb: 'raise the epochs of',
       routineReason: 'no epoch is behind',
       partialExit: EXIT.partial,
@@ -88,7 +102,5 @@ export default class EpochHeal extends ChangeCommand<'epoch.heal'> {
       plan: heal,
       apply: heal,
     };
-    const lanes = await this.openLanes(pattern, ['table', 'plain']);
-    return asLanes(await changeEachLane(lanes, change, this.eachLaneRequest(flags)));
   }
 }

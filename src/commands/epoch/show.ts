@@ -2,6 +2,7 @@ import { SeqCommand } from '../../cli/command/base-command.js';
 import { READ_FLAGS } from '../../cli/support/flags/flags.js';
 import { epochResult } from '../../cli/present/cluster/epoch.js';
 import type { ResultOf } from '../../cli/present/result.js';
+import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { askOptions } from '../../cli/compose/target.js';
 import { readEpochs } from '../../core/change/leadership/epoch.js';
 
@@ -22,6 +23,10 @@ export default class EpochShow extends SeqCommand<'epoch.show'> {
     await this.parse(EpochShow);
     const cluster = await this.cluster();
     this.step('reading the epoch of every node');
-    return epochResult(await readEpochs(askOptions(cluster)), cluster.settings.lane);
+    return this.coverOtherLanes(cluster, await showEpochs(cluster), 'the epochs agree', showEpochs);
   }
+}
+
+async function showEpochs(cluster: Cluster): Promise<ResultOf<'epoch.show'>> {
+  return epochResult(await readEpochs(askOptions(cluster)), cluster.settings.lane);
 }

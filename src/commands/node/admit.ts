@@ -52,6 +52,7 @@ export default class NodeAdmit extends ChangeCommand<'node.admit'> {
           seq('stream verify'),
           seq('node admit', { damaged: true, on: blank('ID') }),
         ]);
+      await this.requireLaneSelection(cluster);
       const plan = await askReplacement({
         ...this.changeOptions(flags, cluster),
         lane: cluster.identity.lane,
@@ -95,7 +96,7 @@ export default class NodeAdmit extends ChangeCommand<'node.admit'> {
     // Damage is a matter of one lane.
     const scope = await scopeOf(cluster, {
       pattern: flags.lanes,
-      leavesLanes: Boolean(flags['leave-lanes'] || flags.damaged),
+      leavesLanes: Boolean(flags['leave-lanes'] || flags.damaged) || (await this.selectsDefaultLane(cluster)),
     });
     const lanes = await admittedInLanes({ ...waiting, endAt }, scope, await laneAccess(cluster));
     const answer: HomeResult<'node.admit'> = {

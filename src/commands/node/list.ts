@@ -1,4 +1,9 @@
 import { SeqCommand } from '../../cli/command/base-command.js';
+import type { LaneResult } from '../../cli/command/each-lane.js';
+import type { Cluster } from '../../cli/compose/open-cluster.js';
+import { askOptions } from '../../cli/compose/target.js';
+import { seq } from '../../core/errors/steps.js';
+import { ok } from '../../core/errors/verdicts.js';
 import { READ_FLAGS } from '../../cli/support/flags/flags.js';
 import { nodeListResult } from '../../cli/present/cluster/cluster-view.js';
 import { membersAndListedNodes } from '../../core/nodes/discovery/found-cluster.js';
@@ -25,6 +30,16 @@ export default class NodeList extends SeqCommand<'node.list'> {
       expectedCluster: cluster.settings.cluster,
     });
     refuseNoAnswer(view);
-    return nodeListResult(view, new Set(cluster.settings.on ?? view.nodes.map(({ id }) => id)));
+    const own = nodeListResult(view, new Set(cluster.settings.on ?? view.nodes.map(({ id }) => id)));
+    return this.coverOtherLanes(cluster, own, 'every node is OK', judgeNodes);
   }
+}
+
+/** A node has a state of its own in each lane. */
+async function judgeNodes(lane: Cluster): Promise<LaneResult> {
+  const { nodes } = await inspectCluster(askOptions(lane));
+  const unhealthy = nodes.filter(({ id, state }) => state !== 'OK' && lane.asked.some((node) => node.id === id));
+  if (unhealthy.length === 0) return { verdict: ok('every node is OK') };
+  const reason = unhealthy.map(({ id, state }) => `${id} is ${state}`).join(', ');
+  return { verdict: { verdict: 'WARN', reasonCode: 'FINDINGS', reason }, next: [seq('node list')] };
 }

@@ -43,6 +43,7 @@ export default class NodeReplace extends ChangeCommand<'node.replace'> {
   protected async perform(): Promise<ResultOf<'node.replace'> | KindedResult> {
     const { flags } = await this.parse(NodeReplace);
     const cluster = await this.lanesCluster(flags);
+    if (!flags['leave-lanes']) await this.refuseDefaultLaneAlone(cluster);
     const [asked, more] = cluster.asked;
     if (flags.on === undefined || !asked || more)
       throw usageError('--on must name exactly one node to replace', [

@@ -11,7 +11,7 @@ export default class RepairApply extends RepairLanesCommand<'repair.apply'> {
     'After an interruption, `seq repair plan` shows the remaining steps, and the next run finishes ' +
       'them. If two blocks of one epoch conflict, --choose-block selects the one to keep; the other ' +
       'one stays on its node as an orphan block.',
-    'With --lanes, --confirm takes the digest that `seq repair plan --lanes` shows for all matching lanes.',
+    '--confirm takes the digest that `seq repair plan` shows for the same lanes.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> repair apply --confirm 1a2b3c4d',
@@ -23,6 +23,6 @@ export default class RepairApply extends RepairLanesCommand<'repair.apply'> {
 
   protected async perform(): Promise<ResultOf<'repair.apply'> | KindedResult> {
     const { flags } = await this.parse(RepairApply);
-    return flags.lanes === undefined ? this.repair(flags) : this.repairLanes(flags.lanes, flags);
+    return this.repairLanes(flags);
   }
 }

@@ -11,7 +11,7 @@ export default class Repair extends RepairLanesCommand<'repair'> {
       'digits of the plan digest, typed on a terminal or given with --confirm.',
     'If there is a leader, the leader does the repair. Otherwise this command takes the lease, writes the blocks and ' +
       'releases the lease.',
-    'With --lanes, one confirmation covers every matching lane, and --timeout applies to each. A lane that cannot ' +
+    'It covers every lane unless --lane or --lanes selects some. One confirmation covers them all, and --timeout applies to each. A lane that cannot ' +
       'be repaired does not stop the others.',
   ].join('\n');
   static override examples = [
@@ -27,6 +27,6 @@ export default class Repair extends RepairLanesCommand<'repair'> {
 
   protected async perform(): Promise<ResultOf<'repair'> | KindedResult> {
     const { flags } = await this.parse(Repair);
-    return flags.lanes === undefined ? this.repair(flags) : this.repairLanes(flags.lanes, flags);
+    return this.repairLanes(flags);
   }
 }

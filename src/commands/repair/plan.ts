@@ -13,7 +13,7 @@ export default class RepairPlan extends RepairLanesCommand<'repair.plan'> {
   static override description =
     'Reads and verifies the stream of every node, and changes nothing. The plan digest is a hash of ' +
     'the steps and the state of the nodes, so `repair apply --confirm DIGEST` refuses if either has ' +
-    'changed. --lanes finds the lanes that need a repair; its digest confirms the repair of all of them, ' +
+    'changed. It covers every lane, or those of --lanes. The digest confirms the repair of all of them, ' +
     'and each lane also has a digest of its own.';
   static override examples = [
     '<%= config.bin %> repair plan -c lab',
@@ -27,13 +27,17 @@ export default class RepairPlan extends RepairLanesCommand<'repair.plan'> {
 
   protected async perform(): Promise<ResultOf<'repair.plan'> | KindedResult> {
     const { flags } = await this.parse(RepairPlan);
-    if (flags.lanes !== undefined) return this.planLanes(flags.lanes, flags);
-    const cluster = await this.clusterToRepair(flags);
+    const command = givenCommand('repair:apply', this.argv);
+    const request = { ...this.eachLaneRequest({ ...flags, 'dry-run': true }), command };
+    // Scripts read a row for each lane from `plain`.
+    if (flags.lanes !== undefined) return this.inPattern(flags.lanes, flags, request, ['table']);
+    const { cluster, others } = await this.lanesToRepair(flags);
+    if (others !== null) return this.inAllLanes(others, flags, request);
     this.step('reading the blocks of every node');
     const options = this.evidenceOptions(cluster, flags);
     const { plan, evidence } = await plannedRepair(options);
     options.endProgress();
-    const result = planResult(plan, givenCommand('repair:apply', this.argv));
+    const result = planResult(plan, command);
     return { ...result, meta: { nodesAnswered: evidence.view.answered } };
   }
 }

@@ -39,7 +39,10 @@ export default class RepairUndo extends RepairCommand<'repair.undo'> {
 
   protected async perform(): Promise<ResultOf<'repair.undo'>> {
     const { flags } = await this.parse(RepairUndo);
-    const { options, command } = await this.applyOptions(flags, {
+    const cluster = await this.cluster();
+    await this.requireLaneSelection(cluster);
+    await this.refuseForeignSources(cluster, flags);
+    const { options, command } = await this.applyOptions(cluster, flags, {
       rule: 'a block that is committed must not be replaced',
       flag: 'replace-committed',
       given: Boolean(flags['replace-committed']),

@@ -1,9 +1,16 @@
 import { READ_FLAGS } from '../../cli/support/flags/flags.js';
 import { provenResult } from '../../cli/present/stream/repair.js';
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
-import { REPAIR_FLAGS, REPAIR_LANES_FLAG, RepairCommand, type RepairFlags } from '../../cli/command/repair-command.js';
+import {
+  inManyLanes,
+  REPAIR_FLAGS,
+  REPAIR_LANES_FLAG,
+  RepairCommand,
+  type RepairFlags,
+} from '../../cli/command/repair-command.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { plannedRepair } from '../../core/change/repair/repair.js';
+import { EXIT } from '../../core/errors/errors.js';
 import { verifyStreams } from '../../core/inspect/stream/verify.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 
@@ -30,9 +37,12 @@ export default class RepairVerify extends RepairCommand<'repair.verify'> {
 
   protected async perform(): Promise<ResultOf<'repair.verify'> | KindedResult> {
     const { flags } = await this.parse(RepairVerify);
-    if (flags.lanes === undefined) return this.verify(await this.clusterToRepair(flags), flags);
-    const asLanes = this.switchKind('lanes');
-    return asLanes(await this.eachLane(flags.lanes, (lane) => this.verify(lane, flags)));
+    const verifyLane = (lane: Cluster): Promise<ResultOf<'repair.verify'>> => this.verify(lane, inManyLanes(flags));
+    if (flags.lanes !== undefined) return this.switchKind('lanes')(await this.eachLane(flags.lanes, verifyLane));
+    const { cluster, others } = await this.lanesToRepair(flags);
+    if (others === null) return this.verify(cluster, flags);
+    const all = await this.coverOtherLanes(cluster, await verifyLane(cluster), 'nothing to repair', verifyLane);
+    return (all.exit ?? EXIT.ok) === EXIT.ok ? all : { ...all, data: { ...all.data, result: 'not-repaired' } };
   }
 
   private async verify(cluster: Cluster, flags: RepairFlags): Promise<ResultOf<'repair.verify'>> {

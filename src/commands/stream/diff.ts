@@ -7,6 +7,8 @@ import { FUEL_FLAGS, READ_FLAGS, positiveFlag, RANGE_FLAGS } from '../../cli/sup
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
 import { diffStreams } from '../../core/inspect/stream/matrix-diff.js';
+import type { Cluster } from '../../cli/compose/open-cluster.js';
+import type { ReportProgress } from '../../core/text/progress.js';
 import { EXIT } from '../../core/errors/errors.js';
 
 export default class StreamDiff extends SeqCommand<'stream.diff'> {
@@ -59,22 +61,15 @@ export default class StreamDiff extends SeqCommand<'stream.diff'> {
       return asFuel(flags['exit-code'] && found.total > 0 ? { ...told, exit: EXIT.no } : told);
     }
     const cluster = await this.cluster();
-    const options = askOptions(cluster);
+    const compare = async (lane: Cluster, progress: ReportProgress): Promise<ResultOf<'stream.diff'>> => {
+      const { limit, from, to } = flags;
+      const diff = await diffStreams({ ...askOptions(lane), signal: this.signal, progress, on, limit, from, to });
+      const differs = diff.total > 0 || diff.strays.found.length > 0;
+      return { ...diffResult(diff, on), ...(flags['exit-code'] && differs && { exit: EXIT.no }) };
+    };
     this.step(`comparing ${on.join(' and ')}`);
     const progress = this.longReading('compared');
-    const diff = await diffStreams({
-      ...options,
-      signal: this.signal,
-      progress: progress.at,
-      on,
-      limit: flags.limit,
-      from: flags.from,
-      to: flags.to,
-    });
-    progress.end();
-    const result = diffResult(diff, on);
-    return flags['exit-code'] && (diff.total > 0 || diff.strays.found.length > 0)
-      ? { ...result, exit: EXIT.no }
-      : result;
+    const own = await compare(cluster, progress.at).finally(() => progress.end());
+    return this.coverOtherLanes(cluster, own, 'no difference', (lane) => compare(lane, () => undefined));
   }
 }

@@ -49,6 +49,7 @@ export default class StreamExport extends SeqCommand<'stream.export'> {
     const stamp = new Date().toISOString().replace(/[:.]/g, '-');
     if (flags.lanes !== undefined) return this.exportLanes(flags.lanes, flags.file ?? `seq-lanes-${stamp}`, flags);
     const cluster = await this.cluster();
+    await this.requireLaneSelection(cluster);
     const path = flags.file ?? `seq-${cluster.identity.cluster || 'nodes'}-${stamp}.bundle`;
     const progress = this.longReading('read');
     return this.export(cluster, path, flags, progress.at).finally(() => progress.end());

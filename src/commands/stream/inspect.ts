@@ -1,6 +1,8 @@
 import { Flags } from '@oclif/core';
 import { advice } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
+import type { LaneResult } from '../../cli/command/each-lane.js';
+import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { usageError } from '../../cli/support/terminal/failure.js';
 import {
   FUEL_FLAGS,
@@ -26,6 +28,8 @@ import { askOptions } from '../../cli/compose/target.js';
 import { strayText } from '../../core/inspect/stream/strays.js';
 import { MatrixSummary, openMatrix, type MatrixRange, type MatrixRow } from '../../core/inspect/stream/matrix.js';
 
+const ROUTINE = 'the nodes agree at every height inspected';
+
 export default class StreamInspect extends SeqCommand<'stream.inspect'> {
   static override summary = 'Show which block each node holds at each height, and where the nodes diverge';
   static override description = [
@@ -36,7 +40,7 @@ export default class StreamInspect extends SeqCommand<'stream.inspect'> {
       'Of a long run of heights that no node holds, only the ends are shown.',
     '--on shows only some nodes, but each height is still classified over all nodes. A table or a JSON document ' +
       'holds up to 100,000 heights; plain, csv and ndjson are streamed and have no limit.',
-    'With --lanes, each lane whose nodes differ has a row with its verdict, and the lanes that agree share one row.',
+    'Of many lanes, each lane whose nodes differ has a row with its verdict, and the lanes that agree share one row.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> stream inspect -c lab',
@@ -80,6 +84,8 @@ export default class StreamInspect extends SeqCommand<'stream.inspect'> {
       return this.performFuel(fuel, { from, to, limit }, Boolean(flags.differing));
     }
     const cluster = await this.cluster();
+    const isForOneLane = flags.height !== undefined || Boolean(flags.data || flags.differing);
+    if (isForOneLane) await this.requireLaneSelection(cluster);
     const options = askOptions(cluster);
     const only = new Set(cluster.asked.map((node) => node.id));
     this.step('reading the streams of every node');
@@ -128,30 +134,34 @@ export default class StreamInspect extends SeqCommand<'stream.inspect'> {
     // Where every line is a height there is no place for other entries.
     if (writer.streams || format === 'ndjson' || format === 'csv')
       for (const text of [...strays.found.map(strayText), ...strays.untold]) this.note(`warning: ${text}`);
-    return writer.streams
-      ? null
-      : matrixResult(matrix, rows, summary, now, {
-          withData: Boolean(flags.data),
-          only,
-          asText: !['json', 'ndjson', 'yaml'].includes(format),
-          runs: format === 'table',
-          // Programs that read rows expect only the heights of the range.
-          listsDivergence: format !== 'csv' && !flags.quiet && flags.fields === undefined && flags.limit === undefined,
-        });
+    const own = matrixResult(matrix, rows, summary, now, {
+      withData: Boolean(flags.data),
+      only,
+      asText: !['json', 'ndjson', 'yaml'].includes(format),
+      runs: format === 'table',
+      // Programs that read rows expect only the heights of the range.
+      listsDivergence: format !== 'csv' && !flags.quiet && flags.fields === undefined && flags.limit === undefined,
+    });
+    const inspectLane = (lane: Cluster): Promise<LaneResult> => this.inspectLane(lane, range);
+    const all = isForOneLane ? own : await this.coverOtherLanes(cluster, own, ROUTINE, inspectLane);
+    if (!writer.streams) return all;
+    if (all.verdict?.verdict !== 'OK' && all.verdict !== own.verdict) this.warning(all.verdict!.reason);
+    return null;
   }
 
   private async performLanes(pattern: string, range: MatrixRange): Promise<KindedResult> {
     const asLanes = this.switchKind('lanes');
     const lanes = await this.openLanes(pattern, ['table', 'plain']);
-    const answers = await lanes.read('open', async (lane) => {
-      const matrix = await openMatrix({ ...askOptions(lane), signal: this.signal }, range);
-      const summary = new MatrixSummary();
-      for await (const piece of matrix.pieces) for (const row of piece) summary.add(row);
-      for (const row of matrix.divergentRows) summary.addFault(row);
-      this.signal.throwIfAborted();
-      return laneMatrixResult(matrix, summary);
-    });
-    return asLanes(lanes.result(answers, 'the nodes agree at every height inspected'));
+    return asLanes(lanes.result(await lanes.read('open', (lane) => this.inspectLane(lane, range)), ROUTINE));
+  }
+
+  private async inspectLane(lane: Cluster, range: MatrixRange): Promise<LaneResult> {
+    const matrix = await openMatrix({ ...askOptions(lane), signal: this.signal }, range);
+    const summary = new MatrixSummary();
+    for await (const piece of matrix.pieces) for (const row of piece) summary.add(row);
+    for (const row of matrix.divergentRows) summary.addFault(row);
+    this.signal.throwIfAborted();
+    return laneMatrixResult(matrix, summary);
   }
 
   private async performFuel(

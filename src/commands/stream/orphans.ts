@@ -2,6 +2,8 @@ import { SeqCommand } from '../../cli/command/base-command.js';
 import { READ_FLAGS, positiveFlag } from '../../cli/support/flags/flags.js';
 import { orphansResult } from '../../cli/present/stream/orphans.js';
 import type { ResultOf } from '../../cli/present/result.js';
+import type { Cluster } from '../../cli/compose/open-cluster.js';
+import { ok } from '../../core/errors/verdicts.js';
 import { readOrphans } from '../../core/read/orphans.js';
 
 export default class StreamOrphans extends SeqCommand<'stream.orphans'> {
@@ -25,12 +27,17 @@ export default class StreamOrphans extends SeqCommand<'stream.orphans'> {
     const { flags } = await this.parse(StreamOrphans);
     const cluster = await this.cluster();
     this.step('reading the orphan blocks of every node');
-    const read = await readOrphans({
-      nodes: cluster.asked,
-      limitMs: cluster.nodeTimeoutMs,
-      clock: cluster.clock,
-      limit: flags.limit,
+    const own = await listOrphans(cluster, flags.limit);
+    return this.coverOtherLanes(cluster, own, 'no orphan block and no old stream', async (lane) => {
+      const { nodes } = (await listOrphans(lane, 1)).data;
+      const holders = nodes.filter(({ superseded, setAside }) => superseded || setAside).map(({ id }) => id);
+      if (holders.length === 0) return { verdict: ok('no orphan block and no old stream') };
+      return { verdict: ok(`orphan blocks or an old stream on ${holders.join(', ')}`), isRoutine: false };
     });
-    return orphansResult(read, cluster.clock.wall());
   }
+}
+
+async function listOrphans(cluster: Cluster, limit: number): Promise<ResultOf<'stream.orphans'>> {
+  const { asked: nodes, nodeTimeoutMs: limitMs, clock } = cluster;
+  return orphansResult(await readOrphans({ nodes, limitMs, clock, limit }), clock.wall());
 }

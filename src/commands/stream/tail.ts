@@ -176,6 +176,7 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
           if (error.code === 'NO_CLUSTER' && isLocal && !flags.follow) return null;
           throw error;
         });
+    if (cluster !== null) await this.requireLaneSelection(cluster);
     const nowMs = cluster?.clock.wall() ?? Date.now();
     const { since, until = Infinity } = windowAt?.(nowMs) ?? {};
     const sinceMs = start === 'since' ? since : undefined;

@@ -1,5 +1,6 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
+import type { LaneResult } from '../../cli/command/each-lane.js';
 import { verifyResult } from '../../cli/present/stream/stream-verify.js';
 import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS, RANGE_FLAGS } from '../../cli/support/flags/flags.js';
 import type { FuelCluster } from '../../cli/compose/fuel-nodes.js';
@@ -39,21 +40,22 @@ export default class StreamVerify extends SeqCommand<'stream.verify'> {
 
   protected async perform(): Promise<ResultOf<'stream.verify'> | KindedResult> {
     const { flags } = await this.parse(StreamVerify);
+    const verifyLane = async (lane: Cluster): Promise<LaneResult> => {
+      const result = await this.verify(lane, flags, () => undefined);
+      return { ...result, isRoutine: result.data.total === 0 };
+    };
     if (flags.lanes !== undefined) {
       const asLanes = this.switchKind('lanes');
       const lanes = await this.openLanes(flags.lanes);
-      const answers = await lanes.read('open', async (lane) => {
-        const result = await this.verify(lane, flags, () => undefined);
-        return { ...result, isRoutine: result.data.total === 0 };
-      });
-      return asLanes(lanes.result(answers, 'no violation'));
+      return asLanes(lanes.result(await lanes.read('open', verifyLane), 'no violation'));
     }
     const fuel = await this.fuel();
     if (fuel !== null) return this.performFuel(fuel);
     const cluster = await this.cluster();
     this.step('verifying the streams of every node');
     const progress = this.longReading('verified');
-    return this.verify(cluster, flags, progress.at).finally(() => progress.end());
+    const own = await this.verify(cluster, flags, progress.at).finally(() => progress.end());
+    return this.coverOtherLanes(cluster, own, 'no violation', verifyLane);
   }
 
   private async verify(

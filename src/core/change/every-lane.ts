@@ -143,10 +143,15 @@ function countLanes(
   return counter;
 }
 
+/** What the runner needs once the plans exist. */
+type ApplyOptions<Result> = Omit<EveryLaneOptions<Result>, 'names' | 'wanted' | 'again' | 'change'> & {
+  change: Omit<LaneChange<Result>, 'plan'>;
+};
+
 /** Carries out what is `planned`, as a rule the home lane last. A lane that fails is `refused`, with its error. */
 export async function applyLanes<Result>(
   plan: readonly LaneOutcome<Result>[],
-  options: EveryLaneOptions<Result>,
+  options: ApplyOptions<Result>,
 ): Promise<EveryLaneDone<Result>> {
   const { access, change, home, signal, step } = options;
   // Every lane that waits listens to the signal.
@@ -202,7 +207,7 @@ async function planLane<Result>(
 function heldBack<Result>(
   home: LaneOutcome<Result>,
   others: readonly LaneOutcome<Result>[],
-  { leavesLanes, change }: EveryLaneOptions<Result>,
+  { leavesLanes, change }: ApplyOptions<Result>,
 ): LaneOutcome<Result> {
   const awaited = others.filter(
     (one) => (one.state === 'left' || one.state === 'refused') && change.holdsHome?.(one) !== false,

@@ -3,7 +3,7 @@
 import { printable } from '../text/printable.js';
 import { withoutPasswords } from '../text/url-password.js';
 import { isBlank, isSeq, type NextStep, type RedisStep, type SeqStep, type StepFlags, type Word } from './steps.js';
-import { DEFAULT_LANE } from '../text/default-lane.js';
+import { DEFAULT_LANE, DEFAULT_LANE_NAME } from '../text/default-lane.js';
 
 export interface StepLine {
   label: 'next' | 'advice';
@@ -15,6 +15,8 @@ export interface Aim {
   /** The flags that name the cluster, e.g. `{ c: 'lab' }`. */
   cluster?: StepFlags;
   lane?: string;
+  /** `selected`: the operator chose the default lane. `held`: a fleet only holds it, so some commands refuse it. */
+  defaultLane?: 'selected' | 'held' | undefined;
   /** The `--lanes` that was typed, and the command that it was typed for. */
   lanes?: { pattern: string; command: string };
   /** Writes the command for a server with its TLS files, user and password. */
@@ -41,6 +43,15 @@ const READS_LANES = [
   'repair plan',
   'repair verify',
 ];
+
+/** Commands that cover every lane unless one is selected. */
+const COVERS_LANES = [...READS_LANES, 'stream', 'repair', 'epoch', 'node list'];
+
+/** Commands that work on one lane, and refuse to assume that it is a fleet's default lane. */
+const NEEDS_LANE = ['hold', 'stepdown', 'repair undo', 'stream tail', 'stream export'];
+
+/** Flags that have the same effect on any command. */
+const FLAGS_OF_ONE_LANE = ['damaged', 'choose-block', 'depose-leader', 'height', 'data', 'differing'];
 
 /** An unknown value in a command or flag that a sentence quotes. */
 const QUOTED_BLANK = /(?<=(?:--[a-z-]+|seq backup [a-z]+) )(?:DIR|FILE|ID|NAME|NEW|PATTERN|TARGET|URL)(?![\w=/-])/g;
@@ -132,7 +143,17 @@ function aimedFlags(step: SeqStep, aim: Aim): StepFlags {
   const cluster = has(step, 'c', 'context', 'node') ? {} : aim.cluster;
   if (aim.lanes !== undefined && coversTypedLanes(step, aim.lanes.command))
     return { lanes: aim.lanes.pattern, ...cluster };
-  return { ...cluster, ...(lane === DEFAULT_LANE ? {} : { lane }) };
+  if (lane !== DEFAULT_LANE) return { ...cluster, lane };
+  return { ...cluster, ...(mustNameDefaultLane(step, aim) && { lane: DEFAULT_LANE_NAME }) };
+}
+
+function mustNameDefaultLane(step: SeqStep, { defaultLane }: Aim): boolean {
+  if (defaultLane === undefined || namesLanes(step)) return false;
+  const topics = defaultLane === 'selected' ? [...NEEDS_LANE, ...COVERS_LANES] : NEEDS_LANE;
+  const setsLane = step.command === 'cluster set' && !has(step, 'auto-recover');
+  const condition = step.flags['for'];
+  const awaitsNumber = step.command === 'wait' && typeof condition === 'string' && /^(height|epoch)/.test(condition);
+  return setsLane || awaitsNumber || has(step, ...FLAGS_OF_ONE_LANE) || topics.some((topic) => isUnder(step, topic));
 }
 
 /** A command that suggests itself without `--lanes` means the default lane, which holds the list of lanes. */

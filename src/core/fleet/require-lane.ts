@@ -4,11 +4,10 @@ import { DEFAULT_LANE } from '../text/default-lane.js';
 import { SeqError } from '../errors/errors.js';
 import { seq } from '../errors/steps.js';
 import { formatNewer } from '../format/versions/newer.js';
-import { runsManyLanes } from '../format/heartbeat/presence.js';
 import type { FoundCluster } from '../nodes/discovery/found-cluster.js';
-import { newest } from '../protocol/configuration.js';
 import { whyNewerEntry } from './entries.js';
 import type { Registry } from './registry.js';
+import { defaultLaneUse } from './unused-default-lane.js';
 
 /** Throws LANE_NOT_FOUND (66) or LANE_REMOVED (76). */
 export async function requireServedLane(
@@ -19,9 +18,7 @@ export async function requireServedLane(
   if (seen.length < quorum) return;
   const running = seen.flatMap(({ sequencers }) => sequencers).filter(({ role }) => role !== 'stopping');
   if (lane === DEFAULT_LANE) {
-    // A sequencer that ran the default lane for its own sake has noted its producer, and may come back.
-    const wasServed = (newest(...seen.map(({ config }) => config))?.settings.producer ?? '') !== '';
-    if (wasServed || running.length === 0 || !running.every(runsManyLanes)) return;
+    if (defaultLaneUse({ views, quorum }) !== 'held') return;
     throw refusal('LANE_NOT_FOUND', "no lane was given, and this cluster's sequencers serve only named lanes");
   }
   if (running.length > 0) return;

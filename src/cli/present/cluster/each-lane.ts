@@ -22,6 +22,8 @@ export interface LanePlanSummary {
   legend?: readonly string[];
   /** Absent: the leader takes these steps by itself, so they come and go under load. */
   digest: string | undefined;
+  /** The digest that `--lane` shows, if it is another one. */
+  ownDigest?: string;
   /** --yes does not confirm it. */
   needsDigest: boolean;
 }
@@ -38,6 +40,8 @@ export interface LaneListStyle {
   brief: boolean;
   /** Routine lanes with the same verdict share one row. */
   mergesRoutine: boolean;
+  /** The format has no place for a verdict or a second table. */
+  hasOnlyRows?: boolean;
 }
 
 export interface LaneAnswer extends LaneVerdict, LaneDetails {

@@ -31,7 +31,8 @@ export function settingFlag<Name extends SettingName>(name: Name, overrides: Ove
   };
   if (type.flag === 'switch') return Flags.boolean(common) as FlagOf<Name>;
   const option = { ...common, helpValue: type.placeholder };
-  if (type.flag === 'text') return Flags.string(option) as FlagOf<Name>;
+  if (type.flag === 'text')
+    return Flags.string({ ...option, parse: async (typed) => type.normalize?.(typed) ?? typed }) as FlagOf<Name>;
   if (type.flag === 'repeated')
     return Flags.string({ ...option, multiple: true, multipleNonGreedy: true }) as FlagOf<Name>;
   const parse = async (typed: string): Promise<unknown> =>

@@ -1,4 +1,5 @@
 // The value types of settings: how each is parsed from text, and how its flag and its value are displayed.
+import { DEFAULT_LANE, DEFAULT_LANE_NAME } from '../../../core/text/default-lane.js';
 import { LANE_NAME_OR_DEFAULT, LANE_NAME_RULE } from '../../../core/text/lane-name.js';
 import { isRestartHint, MAX_HINT_LENGTH } from '../../../core/errors/launch.js';
 import type { SnapshotEvery } from '../../../core/ports/snapshots.js';
@@ -19,6 +20,8 @@ import {
 export type Parser<T> = (text: string, what: string) => T;
 
 export interface SettingType<T> {
+  /** Replaces an alias in a text flag, for the commands that read the flag without its setting. */
+  normalize?: (typed: string) => string;
   parse: Parser<T>;
   /**
    * How the flag is read. `text`: as typed. `parsed`: by `parse`. `repeated`: as typed, once for each value.
@@ -73,6 +76,7 @@ export function asChoice<T extends string>(choices: readonly T[]): Parser<T> {
 
 /** The name of a lane becomes part of every key. '' is the default lane. */
 export const asLane: Parser<string> = (text, what) => {
+  if (text === DEFAULT_LANE_NAME) return DEFAULT_LANE;
   if (!LANE_NAME_OR_DEFAULT.test(text)) throw badValue(what, text, `a lane name: ${LANE_NAME_RULE}`);
   return text;
 };
@@ -113,7 +117,11 @@ export const NODE_IDS = parsed('ID[,ID]', asList);
 export const SNAPSHOT_INTERVAL = parsed('DURATION|N|never', asSnapshotEvery);
 export const DIRECTORY: SettingType<string> = { ...text('DIR'), parse: checkDirectory };
 export const BACKUP_TARGET: SettingType<string> = { ...text('TARGET'), parse: checkPath };
-export const LANE: SettingType<string> = { ...text('LANE'), parse: asLane };
+export const LANE: SettingType<string> = {
+  ...text('LANE'),
+  parse: asLane,
+  normalize: (typed) => (typed === DEFAULT_LANE_NAME ? DEFAULT_LANE : typed),
+};
 export const BOUND: SettingType<string> = {
   ...text('AGE|SIZE|BLOCKS'),
   parse: (typed, what) => parseBound(typed, what).text,

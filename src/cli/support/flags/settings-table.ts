@@ -57,7 +57,7 @@ export const SHARED_GROUPS = {
     context: declare(text('NAME'), '', 'context to use from the config file', { char: 'c', completes: ['contexts'] }),
     node: declare(types.repeated('[ID=]URL'), [], 'Redis node of the cluster (repeatable)'),
     on: declare(optional(types.NODE_IDS), undefined, 'use only these nodes', { completes: ['nodes'] }),
-    lane: declare(types.LANE, DEFAULT_LANE, 'lane to use (an independent chain on the same nodes)', { common: true }),
+    lane: declare(types.LANE, DEFAULT_LANE, 'lane to use; _default is the default lane alone', { common: true }),
     timeout: declare(DURATION, 10_000, 'timeout of the whole command', COMMON),
     'node-timeout': declare(DURATION, DEFAULT_TIMING.nodeTimeoutMs, 'timeout of one request to a node', EVERYWHERE),
   },

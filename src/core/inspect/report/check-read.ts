@@ -3,7 +3,7 @@
 import { readChunks, settledRange } from '../stream/chunks.js';
 import { rowsOf, type MatrixRow } from '../stream/matrix.js';
 import { readStrays } from '../stream/strays.js';
-import type { Coverage, LaneSet, OutsideFindings, InspectedLane, Survey } from '../survey/survey.js';
+import type { Coverage, LaneSet, InspectedLane, Survey } from '../survey/survey.js';
 import { countsText, judgeWhole, laneVerdict, worstFirst, type LaneVerdict, type Whole } from '../survey/whole.js';
 import { metric, type CheckAnswer, type CheckName, type Thresholds } from '../view/check-answer.js';
 import { saidByAll } from '../view/standstill.js';
@@ -12,7 +12,7 @@ import { withServiceFindings } from '../view/service.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { isWorse, assessmentOf } from '../../errors/verdicts.js';
 import { reportForLane, reportForPattern, type ScopedReport } from '../survey/scoped-report.js';
-import { laneFindings } from '../view/planner/cluster-report.js';
+import { laneFindings, type LaneFindings } from '../view/planner/cluster-report.js';
 import { findingText } from '../view/text/report-text.js';
 import { formatCount } from '../view/text/words.js';
 
@@ -27,9 +27,8 @@ export interface Checked extends Pick<Survey<unknown>, 'only' | 'silent'> {
   answers: CheckAnswer[];
   report: ScopedReport;
   whole: Whole;
-  /** The lanes that are not OK, worst first. */
+  /** The lanes that are not OK, worst first. Like `whole`, it covers only the other lanes if there are any. */
   troubled: LaneVerdict[];
-  outside: OutsideFindings | null;
   /** Why the named lane cannot commit, if none of the checks that were run reports it. */
   unreported: string[];
 }
@@ -37,37 +36,29 @@ export interface Checked extends Pick<Survey<unknown>, 'only' | 'silent'> {
 /** The check of a stream reads blocks with their content, so fewer lanes are in memory at once. */
 const AT_ONCE = 16;
 
-export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Checked> {
+/** `others`: the lanes that count besides the single lane of `set`. Its metrics remain those of that lane. */
+export async function runChecks(set: LaneSet, request: CheckRequest, others?: LaneSet): Promise<Checked> {
   const { checks } = request;
-  if (checks.length > 1) await set.readHosts?.();
-  const { lanes, only, silent, doubt } = await set.survey(async (lane) => {
-    const answers = await checkLane(set, lane, request);
-    return {
-      answers,
-      source: laneFindings(lane.name, lane.view),
-      isLeaderless: isLeaderless(lane.view),
-      worst: laneVerdict(lane.name, worstOf(answers, withServiceFindings(lane.view).reasonCode)),
-    };
-  }, AT_ONCE);
+  const [own, rest] = await Promise.all([checkLanes(set, request), others && checkLanes(others, request)]);
+  const { only, silent } = own;
+  const { lanes, doubt } = rest ?? own;
   const verdicts = lanes.map(({ worst }) => worst).sort(worstFirst);
   const troubled = verdicts.filter(({ verdict }) => verdict !== 'OK');
-  // Of one lane, only all checks together look at the other lanes. Processes are cheap to ask.
-  const looksOutside = only === null ? checks.includes('leader') : checks.length > 1;
   const coverage = checks.length > 1 ? 'all' : 'availability';
-  const outside = looksOutside
-    ? await set.outside(troubled[0]?.verdict ?? 'OK', coverage, only?.view.sequencers)
-    : null;
+  const isMany = only === null || rest !== undefined;
+  const outside = isMany && checks.includes('leader') ? await (others ?? set).outside('OK', coverage) : null;
   const whole = judgeWhole(verdicts, doubt);
-  const report = only
-    ? reportForLane(only.name, only.view, outside?.sources)
-    : reportForPattern([...lanes.map(({ source }) => source), ...(outside?.sources ?? [])], whole.counts);
+  const sources = isMany ? [...lanes.map(({ source }) => source), ...(outside?.sources ?? [])] : [];
+  const report = only ? reportForLane(only.name, only.view, sources) : reportForPattern(sources, whole.counts);
   const answers = checks.map((check, at): CheckAnswer => {
-    if (only !== null) return withOtherLanes(lanes[0]!.answers[at]!, report, only.name);
-    const each = lanes.map(({ worst, answers: own }) => laneVerdict(worst.name, own[at]!));
-    return answerForLanes(check, judgeWhole(each, doubt), report, coverage);
+    if (!isMany) return own.lanes[0]!.answers[at]!;
+    const each = lanes.map(({ worst, answers: ofLane }) => laneVerdict(worst.name, ofLane[at]!));
+    const ofLanes = answerForLanes(check, judgeWhole(each, doubt), report, coverage);
+    return only === null ? ofLanes : withOtherLanes(own.lanes[0]!.answers[at]!, ofLanes);
   });
-  const leaderless = checks.includes('leader') ? 0 : lanes.filter((lane) => lane.isLeaderless).length;
-  const where = only === null ? ` in ${formatCount(leaderless, 'lane')}` : '';
+  const checked = [...own.lanes, ...(rest?.lanes ?? [])];
+  const leaderless = checks.includes('leader') ? 0 : checked.filter((lane) => lane.isLeaderless).length;
+  const where = isMany ? ` in ${formatCount(leaderless, 'lane')}` : '';
   // The verdict of a single check covers only its subject, but a bare OK would hide an outage from a person.
   if (leaderless > 0)
     for (const answer of answers) answer.reason += `; there is no leader${where}, which this check does not cover`;
@@ -75,18 +66,33 @@ export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Ch
   const isReported = answers.some(({ reasonCode }) => reasonCode === standing?.code);
   const unreported = standing === null || isReported ? [] : [standing.reason];
   const reported = only && checks.length > 1 ? { ...only, view: withServiceFindings(only.view) } : only;
-  return { only: reported, silent, answers, report, whole, troubled, outside, unreported };
+  return { only: reported, silent, answers, report, whole, troubled, unreported };
 }
 
-/** Whatever is wrong in other lanes, the check `leader` reports it. */
-function withOtherLanes(answer: CheckAnswer, { counted, headline }: ScopedReport, own: string): CheckAnswer {
-  const found = counted.find(({ lane }) => lane !== own);
-  if (answer.check !== 'leader' || found === undefined) return answer;
-  return withFinding(answer, {
-    ...found,
-    reason: findingText(found),
-    next: found === counted[0] ? headline.next : found.next,
-  });
+interface CheckedLane {
+  answers: CheckAnswer[];
+  source: LaneFindings;
+  isLeaderless: boolean;
+  worst: LaneVerdict;
+}
+
+async function checkLanes(set: LaneSet, request: CheckRequest): Promise<Survey<CheckedLane>> {
+  if (request.checks.length > 1) await set.readHosts?.();
+  return set.survey(async (lane) => {
+    const answers = await checkLane(set, lane, request);
+    const view = withServiceFindings(lane.view);
+    return {
+      answers,
+      source: laneFindings(lane.name, lane.view),
+      isLeaderless: isLeaderless(lane.view),
+      worst: laneVerdict(lane.name, worstOf(answers, view.reasonCode)),
+    };
+  }, AT_ONCE);
+}
+
+function withOtherLanes(own: CheckAnswer, others: CheckAnswer): CheckAnswer {
+  const { verdict, reason, reasonCode, next } = others;
+  return isWorse(others, own) ? { ...own, verdict, reason, reasonCode, next } : own;
 }
 
 function answerForLanes(check: CheckName, whole: Whole, { counted }: ScopedReport, coverage: Coverage): CheckAnswer {

@@ -1,5 +1,5 @@
-// The lanes that a command surveys: those of `--lanes`, or the lane of its settings. Another lane that cannot commit
-// decides the verdict on the default lane. `status`, `check all`, `doctor` and `wait --for healthy` learn that here.
+// The lanes that a command surveys: those of `--lanes`, the one that is selected, or else the default lane and all
+// others.
 import { anySignal } from '../../base/any-signal.js';
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { seq } from '../../errors/steps.js';
@@ -14,11 +14,10 @@ import { aborted } from '../../base/pause.js';
 import { tellAll } from '../../nodes/ask-all.js';
 import type { Fleet, Listing } from './fleet.js';
 import { showsLaterGeneration, showsLosslessRecovery } from '../../nodes/discovery/recovered.js';
-import { type OpenCluster, askingOf } from '../../nodes/discovery/found-cluster.js';
+import { type OpenCluster, acceptedViews, askingOf } from '../../nodes/discovery/found-cluster.js';
 import type { ClusterView, StartCommands } from '../view/cluster-view.js';
 import { declarationOf } from '../view/findings/registry.js';
 import type { SequencerRow } from '../view/sequencers/presence.js';
-import { findingText } from '../view/text/report-text.js';
 import { withServiceFindings } from '../view/service.js';
 import { reportForLane, reportForPattern, type ScopedReport } from './scoped-report.js';
 
@@ -57,6 +56,8 @@ interface ScopeHooks {
   starts: StartCommands;
   /** Called when the servers hold too many keys to find every lane. */
   onPartialScan: (warning: string) => void;
+  /** The operator has selected the command's own lane, so no report covers other lanes. */
+  isLaneSelected?: boolean;
   /** How many of the other lanes are evaluated without a pause. */
   lanesAtOnce?: number;
   /** Called for each lane besides the command's own, as soon as it has been read. */
@@ -154,7 +155,7 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
   }
 
   /** All lanes, where the scope is the default lane of a cluster that has open lanes, or may have. Null otherwise. */
-  async others(signal = this.signal, { skipsSilent = false } = {}): Promise<Fleet | null> {
+  async others(signal = this.signal, { skipsSilent = false } = {}): Promise<Fleet<Cluster> | null> {
     const { identity, nodes, nodeTimeoutMs, quorum, views } = this.cluster;
     // A bundle holds one lane.
     if (identity.lane !== DEFAULT_LANE || nodes.some(({ recordedRttMs }) => recordedRttMs !== undefined)) return null;
@@ -182,12 +183,18 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     return mayHaveLanes || entries.some(({ state }) => state !== 'closed') ? fleet : null;
   }
 
+  /** The same, for a command that has its own answer to silent nodes, and must not wait for them again. */
+  async othersIfReachable(): Promise<Fleet<Cluster> | null> {
+    return acceptedViews(this.cluster).length === 0 ? null : this.others(this.signal, { skipsSilent: true });
+  }
+
   /** `own`: the verdict on the default lane. Null where there are no other lanes. */
   private async readOthersInTime(
     own: Verdict,
     coverage: Coverage = 'all',
     hosts: readonly SequencerRow[] = [],
   ): Promise<OtherLanes | null> {
+    if (this.hooks.isLaneSelected) return null;
     // A warning may be about a node that hangs. It must still be shown within the time of the command.
     const late = AbortSignal.timeout(own === 'OK' ? SURVEY_MS : Math.ceil(Math.min(SURVEY_MS, this.timeoutMs / 4)));
     const notRead = { survey: null, sources: own === 'OK' ? [{ lane: null, findings: [NOT_READ] }] : [] };
@@ -215,12 +222,8 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
   }
 }
 
-/** For `check all` and `doctor`, which look deeper into the default lane than into the others. */
-export function uncheckedLaneWarnings(outside: OutsideFindings | null, { findings, counted }: ScopedReport): string[] {
-  if (outside === null || counted.some(({ lane }) => lane !== DEFAULT_LANE)) return [];
-  if ('survey' in outside && outside.survey === null)
-    return ["the other lanes of this cluster were not read in time; --lanes '*' checks them"];
-  const uncounted = findings.filter((one) => !counted.includes(one));
-  if (uncounted.length > 0) return uncounted.map((one) => findingText(one));
-  return ["only the default lane was checked in full; --lanes '*' checks the other lanes of this cluster"];
+/** For a report that has a finding already, and so does not become UNKNOWN if the other lanes are too slow. */
+export function unreadLaneWarnings(others: OtherLanes | null): string[] {
+  const isUnread = others?.survey === null && others.sources.length === 0;
+  return isUnread ? ["the other lanes of this cluster were not read in time; --lanes '*' checks them"] : [];
 }

@@ -7,7 +7,6 @@ import type { StartFacts } from '../../format/node-records/start-report.js';
 import { buildReport, laneFindings } from '../view/planner/cluster-report.js';
 import type { ClusterFinding, ClusterReport, LaneFindings } from '../view/planner/cluster-report.js';
 import type { ClusterView } from '../view/cluster-view.js';
-import { declarationOf } from '../view/findings/registry.js';
 import { observeReports } from '../view/findings/start-reports.js';
 import { findingClauses } from '../view/text/report-text.js';
 import { laneList, mergeWork, type UnfinishedWork } from '../view/unfinished.js';
@@ -57,10 +56,7 @@ export function scopeReport(report: Omit<ClusterReport, 'verdict'>, scope: Repor
 export function reportForLane(ownLane: string, view: ClusterView, others: readonly LaneFindings[] = []): ScopedReport {
   const own = laneFindings(ownLane, view);
   const report = buildReport([own, ...others.map((one) => withoutRepeats(one, own))]);
-  const healthy =
-    report.verdict === 'OK' ? healthyClauses(view) : 'the default lane is healthy, but other lanes have warnings';
-  const counts = (one: ClusterFinding): boolean => one.lanes.includes(ownLane) || countsBeyondItsLane(one);
-  return scopeReport(report, { ownLane, healthy, counts });
+  return scopeReport(report, { ownLane, healthy: healthyClauses(view), counts: () => true });
 }
 
 /** For `--lanes`. The processes report on their hosts and callers only in the default lane, so that is shown too. */
@@ -91,7 +87,7 @@ export function describeFrozen(unfinished: readonly UnfinishedWork[]): string[] 
   return [`${laneList(frozen)} ${verb(frozen, 'is', 'are')} frozen, so new items are refused`];
 }
 
-/** Also covers the findings that released verdicts and exit codes leave out, such as another lane's lost margin. */
+/** Also covers the findings that the verdict of `--lanes` leaves out, such as the warnings of a sequencer. */
 export function overallVerdict({ headline, findings }: ScopedReport): Verdict {
   return headline.verdict === 'OK' ? (findings[0]?.verdict ?? 'OK') : headline.verdict;
 }
@@ -105,12 +101,6 @@ export function processFindings(processes: readonly FleetMember[], start: StartF
     findings: [...findingsOf(judgeDrains(processes)), ...foreign.map((one) => ({ ...one, verdict: 'WARN' as const }))],
     notices: reports.filter((one) => !foreign.includes(one)),
   };
-}
-
-/** Scripts rely on `check all` passing while another lane has only lost margin. No such script knows groups. */
-function countsBeyondItsLane({ verdict, impact, code, lane, subject }: ClusterFinding): boolean {
-  if (subject.kind === 'group') return true;
-  return verdict !== 'WARN' || impact === 'callers' || lane === null || declarationOf(code)?.kind === 'service';
 }
 
 function isAboutProcess({ subject }: ClusterFinding): boolean {

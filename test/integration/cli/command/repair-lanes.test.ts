@@ -1,5 +1,5 @@
 // @module-tag slow
-// `--lanes` of `repair`, `stream inspect` and `epoch heal` on a real fleet, and the advice of commands without it.
+// `--lanes` of `repair`, `stream inspect` and `epoch heal` on a real fleet.
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -10,7 +10,6 @@ import { newHome, runSeq } from '../../../support/spawn-seq.js';
 import { corruptBlock } from '../../../support/states/corrupt-block.js';
 
 const LANES = ['t-1', 't-2', 't-3', 't-4', 't-5', 't-6'];
-const ADVICE = 'this command covers only the default lane; for the other lanes: ';
 
 describe.each([
   { name: 'a fleet', groups: [[], []] },
@@ -47,7 +46,6 @@ describe.each([
       SEQ_TTL: '6s',
     };
     await seq('cluster init');
-    expect((await json('stream verify')).advice ?? []).not.toContainEqual(expect.stringContaining(ADVICE));
     sequencers = groups.map((group, at) => {
       const own = ['--id', `s${at}`, '--store', join(home, `s${at}`), '--http', '127.0.0.1:0'];
       return startSequencer(home, [...own, '--eager', '--lanes', 't-*', ...group], { env });
@@ -79,29 +77,6 @@ describe.each([
       expect(await json(`${command} --lanes t-*`)).toMatchObject({ code: 0, counts: { WARN: 2, OK: 4 } });
     }
     expect((await seq('repair plan --lanes t-*')).stdout.match(/^t-\d\t/gm)).toHaveLength(6);
-  });
-
-  test.each([
-    ['stream verify', "stream verify --json --lanes '*'"],
-    ['stream inspect', "stream inspect --json --lanes '*'"],
-    ['repair --yes', "repair --json --lanes '*'"],
-    ['epoch show', "check epoch --lanes '*'"],
-    ['stream orphans', 'stream orphans --json --lane NAME'],
-    ['resume', 'resume --json --lane NAME'],
-    ['node list', "check nodes --lanes '*'"],
-    ['events', "events --json --lanes '*'"],
-  ])('%s → it exits with 0, and advises %s', async (command, advised) => {
-    const { code, next = [], advice } = await json(command);
-    expect([code, advice?.at(-1)]).toEqual([0, `${ADVICE}seq ${advised}`]);
-    expect(next.join()).not.toContain(advised);
-    expect((await json(`${command} --lane t-3`)).advice ?? []).not.toContainEqual(expect.stringContaining(ADVICE));
-  });
-
-  test('where stdout has only rows, the advice goes to stderr', async () => {
-    for (const command of ['stream inspect -o csv', 'stream inspect -o ndjson', 'stream tail']) {
-      const { stdout, stderr } = await seq(command);
-      expect([stdout.includes(ADVICE), stderr.includes(ADVICE)], command).toEqual([false, true]);
-    }
   });
 
   test('--yes is not enough, and a digest is stale once another lane is damaged', async () => {
@@ -178,14 +153,14 @@ test.each([
   expect((await runSeq(newHome(), [...command.split(' '), '--lanes', '*'])).code).toBe(64);
 });
 
-test('a lane of `cluster init --lane` → the default lane advises --lanes, which covers it', async () => {
+test('a lane of `cluster init --lane` → a repair covers it, with and without --lanes', async () => {
   const home = newHome();
   const server = await startRedis();
   const seq = (line: string) => runSeq(home, [...line.split(' '), '--node', server.url, '--node-timeout', '2s']);
   try {
     await seq('cluster init');
     await seq('cluster init --lane orders');
-    expect((await seq('repair')).stdout).toContain(`advice\t${ADVICE}`);
+    expect(JSON.parse((await seq('repair --json')).stdout).data.lanes).toMatchObject([{ name: 'orders' }]);
     expect(JSON.parse((await seq('repair --lanes * --json')).stdout).data.lanes).toMatchObject([{ name: 'orders' }]);
   } finally {
     await server.stop();

@@ -32,10 +32,10 @@ test('check without a subcommand runs all checks, and --problems lists only thos
   });
 });
 
-test('a registry with the mark of a manual recovery and a removed lane → no advice about other lanes', async () => {
+test('a registry with the mark of a manual recovery and a removed lane → no other lane is verified', async () => {
   const mark = lostListEntry({ writer: 'ab', by: 'root@host', atMs: 1 });
   const redis = new Redis(server.url);
-  const mentionsLanes = async () => /other lanes/.test((await json('stream verify')).data.advice?.join() ?? '');
+  const mentionsLanes = async () => 'lanes' in (await json('stream verify')).data;
   try {
     await redis.hset('seq:lanes', mark.name, entryText(mark), 'gone', entryText(mark));
     expect(await mentionsLanes()).toBe(false);

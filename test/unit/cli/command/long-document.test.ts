@@ -13,7 +13,7 @@ test.each(['json', 'ndjson'] as const)(
       return true;
     }) as typeof process.stdout.write);
     const data = { answer: Array.from({ length: 5000 }, (_, at) => `${'😀'.repeat(at % 199)}\u009b`) };
-    const showing = { kind: 'query', meta: {}, aim: {}, warnings: [], advice: [], fields: [] } as unknown as Showing;
+    const showing = { kind: 'query', meta: {}, aim: {}, warnings: [], fields: [] } as unknown as Showing;
     await showResult({ data }, format, showing);
     const written = Buffer.concat(parts).toString();
     expect(parts.length).toBeGreaterThan(3);
