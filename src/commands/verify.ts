@@ -1,6 +1,7 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { CALLER_FLAGS } from '../cli/compose/caller.js';
+import { requireLane } from '../cli/compose/require-lane.js';
 import { warnOfAcceptedLoss } from '../cli/compose/stores.js';
 import { verifyCluster } from '../cli/compose/verify.js';
 import type { ResultOf } from '../cli/present/result.js';
@@ -8,6 +9,7 @@ import { presentVerification } from '../cli/present/verify.js';
 import { checkTarget } from '../cli/support/flags/backup-target.js';
 import { completes } from '../cli/support/flags/completes.js';
 import { LANES_FLAG } from '../cli/support/flags/flags.js';
+import { DEFAULT_LANE } from '../core/text/default-lane.js';
 
 const REPEATED = { multiple: true, multipleNonGreedy: true } as const;
 
@@ -49,13 +51,15 @@ export default class Verify extends SeqCommand<'verify'> {
     const { cluster, listed } = scope;
     const fleet = listed ?? (flags.lane === undefined ? await scope.others() : null);
     await listed?.refuseMistakes();
+    // The nodes hold nothing of a mistyped or removed lane, which is no damage.
+    if (cluster.identity.lane !== DEFAULT_LANE) await requireLane(cluster, () => this.surroundings(DEFAULT_LANE));
     this.step('verifying the nodes, the stores and the backup');
     const report = await verifyCluster({
       cluster,
       fleet,
       // Servers that only have lanes of `cluster init --lane` have no default lane.
       includesOwnLane: fleet === null || (listed === null && cluster.identity.cluster !== ''),
-      coversAll: listed === null && flags.lane === undefined && cluster.identity.lane === '',
+      coversAll: listed === null && flags.lane === undefined && cluster.identity.lane === DEFAULT_LANE,
       stores,
       backups: [...new Set(backups)].map(checkTarget),
       access: { token, tls },

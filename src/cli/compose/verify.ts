@@ -1,4 +1,5 @@
 // Joins `seq verify` to the nodes, the sequencers, the store directories and the backups.
+import { setMaxListeners } from 'node:events';
 import { resolve } from 'node:path';
 import type { Watcher } from '../../core/backup/target.js';
 import type { Waiter } from '../../core/base/pause.js';
@@ -35,6 +36,8 @@ export interface VerifyRequest {
 
 export async function verifyCluster(request: VerifyRequest): Promise<VerifyReport> {
   const { cluster, signal } = request;
+  // Every request to a sequencer listens to it.
+  setMaxListeners(0, signal);
   const waiter = { clock: cluster.clock, signal };
   const bar = request.beginProgress('verified', 'blocks');
   const progress = new BlockProgress(bar.at);
@@ -48,6 +51,7 @@ export async function verifyCluster(request: VerifyRequest): Promise<VerifyRepor
     );
   await readLanes(verification, progress, request).finally(() => bar.end());
   for (const name of request.backups) await readBackup(verification, name, request);
+  await forgetRemovedLanes(verification, request);
   return verification.finish();
 }
 
@@ -62,6 +66,15 @@ async function readLanes(verification: Verification, progress: BlockProgress, re
     return verification.readLane({ ...options, ...own, limitMs: fleet.reader.options.limitMs });
   }, LANES_AT_ONCE);
   if (doubt !== null) verification.addFailure(NODES, doubt);
+}
+
+/** A lane that was removed during the check looks like one that the nodes and the stores have lost. */
+async function forgetRemovedLanes(verification: Verification, { fleet }: VerifyRequest): Promise<void> {
+  const suspects = verification.listedLanesWithProblems();
+  if (fleet === null || suspects.length === 0) return;
+  const { entries, doubt } = await fleet.reader.list();
+  const open = new Set(entries.filter(({ state }) => state !== 'closed').map(({ name }) => name));
+  for (const lane of suspects) if (doubt === null && !open.has(lane)) verification.forget(lane);
 }
 
 async function readBackup(verification: Verification, name: string, request: VerifyRequest): Promise<void> {

@@ -13,7 +13,7 @@ import { verifyBackupCopies, type ExpectedLane } from './backup-copies.js';
 import { emptyCopy, isDamaged, isUnchecked, problemOf, type LaneCopy, type Location } from './lane-copy.js';
 import { NODES, verifyNodes, type NodeCopy } from './node-copy.js';
 import { checkOneChain } from './one-chain.js';
-import type { RunningStores } from './running-stores.js';
+import { hasStopped, type RunningStores } from './running-stores.js';
 import type { StoppedStore } from './stopped-stores.js';
 import { notChecked, verifyStore, type BlockCounter } from './store-copy.js';
 
@@ -27,6 +27,8 @@ export interface LaneToVerify extends Omit<VerifyOptions, 'progress'> {
 
 interface ReadLane {
   lane: string;
+  /** It was in the registry. */
+  isListed: boolean;
   cluster: string;
   nodes?: NodeCopy;
   copies: LaneCopy[];
@@ -61,7 +63,14 @@ export class Verification {
   }
 
   async readLane({ lane, assignment, ...options }: LaneToVerify): Promise<void> {
-    const read: ReadLane = { lane, cluster: options.expectedCluster ?? '', copies: [], backups: [], stopped: [] };
+    const read: ReadLane = {
+      lane,
+      isListed: assignment !== undefined,
+      cluster: options.expectedCluster ?? '',
+      copies: [],
+      backups: [],
+      stopped: [],
+    };
     this.lanes.set(lane, read);
     let view: ClusterView | undefined;
     try {
@@ -69,7 +78,9 @@ export class Verification {
       read.copies.push(read.nodes);
       read.cluster = view.cluster;
       read.backups = announcedBackups(view);
-      read.stopped = view.absent.map(({ id }) => id).filter((id) => !this.stopped.some((one) => one.belongsTo(id)));
+      read.stopped = [...view.absent, ...view.sequencers.filter(hasStopped)]
+        .map(({ id }) => id)
+        .filter((id) => !this.stopped.some((one) => one.belongsTo(id)));
     } catch (error) {
       options.signal?.throwIfAborted();
       if (!(error instanceof SeqError)) throw error;
@@ -103,6 +114,16 @@ export class Verification {
     });
     for (const copy of await verifyBackupCopies(target, { ...options, lanes }))
       ((copy.lane !== null && this.lanes.get(copy.lane)?.copies) || this.others).push(copy);
+  }
+
+  listedLanesWithProblems(): string[] {
+    const hasProblems = ({ isListed, copies }: ReadLane): boolean =>
+      isListed && copies.some(({ problems }) => problems.length > 0);
+    return [...this.lanes.values()].filter(hasProblems).map(({ lane }) => lane);
+  }
+
+  forget(lane: string): void {
+    this.lanes.delete(lane);
   }
 
   async finish(): Promise<VerifyReport> {

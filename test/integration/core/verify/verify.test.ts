@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { builtRelease, PREVIOUS } from '../../../../scripts/releases.mjs';
 import { editOnRedis } from '../../../rehearsal/damage/editors.js';
 import { BACKUP_DAMAGES, STORE_DAMAGES } from '../../../rehearsal/damage/file-kinds.js';
-import { DAMAGES } from '../../../rehearsal/damage/kinds.js';
+import { DAMAGES, DIVERGENCES } from '../../../rehearsal/damage/kinds.js';
 import { keysOf } from '../../../../src/adapters/redis/keys.js';
 import { RedisNode } from '../../../../src/adapters/redis/node.js';
 import { Prng } from '../../../sim/random.js';
@@ -71,8 +71,10 @@ class Site {
     await sequencer.url();
   }
 
-  async stop(id: string): Promise<void> {
-    await this.running.get(id)!.stop();
+  async stop(id: string, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
+    const { child, ended } = this.running.get(id)!;
+    child.kill(signal);
+    await ended;
     this.running.delete(id);
   }
 
@@ -162,7 +164,11 @@ describe.each(LAYOUTS)('%s', { timeout: TIMEOUT_MS }, (_, lane, setUp, runFlags)
     expect([verified.exit, damagedIn(verified)]).toEqual([3, []]);
   });
 
-  test('load, trimming, pruning and a change of leader → no damage is reported', async () => {
+  test.runIf(lane === 't-1')('--lane names no lane → LANE_NOT_FOUND, and no damage', async () => {
+    expect((await runSeq(site.home, ['verify', '--lane', 'absent', ...site.flags])).code).toBe(66);
+  });
+
+  test('load, trimming, pruning and a failover → no damage is reported', async () => {
     await site.start('b');
     await site.commit('b', 1);
     let isLoaded = true;
@@ -172,7 +178,8 @@ describe.each(LAYOUTS)('%s', { timeout: TIMEOUT_MS }, (_, lane, setUp, runFlags)
     const changes = (async () => {
       await saveRound();
       await site.succeed('backup', 'prune', site.backup, '--keep', '1s', '--yes');
-      await site.stop('a');
+      await site.stop('a', 'SIGKILL');
+      await site.commit('b', 3);
       await site.start('a');
       await site.commit('a', 1);
     })().finally(() => (isLoaded = false));
@@ -205,28 +212,23 @@ describe.each(LAYOUTS)('%s', { timeout: TIMEOUT_MS }, (_, lane, setUp, runFlags)
     expect((await site.verify('--store', site.dirOf('a'))).problems).toEqual([]);
   });
 
-  // The other kinds change no block, or show only at the next write.
-  const NODE_DAMAGES = [
-    'corrupt payload',
-    'corrupt hash',
-    'corrupt parent',
-    'hole',
-    'deleted head',
-    'trim',
-    'stray entry',
-  ];
-  test.each(NODE_DAMAGES)('a node has a %s → exit 1, and only the nodes are named', async (kind) => {
+  // The other kinds leave every block and record as the protocol could have written it.
+  const NODE_DAMAGES = Object.entries({ ...DAMAGES, conflict: DIVERGENCES['conflict']! }).filter(
+    ([kind]) => !['raised epoch', 'deleted stray entry', 'restart'].includes(kind),
+  );
+  test.each(NODE_DAMAGES)('a node has a %s → exit 1, and only the nodes are named', async (kind, damage) => {
     const { url } = site.node;
-    const { stream } = keysOf(lane);
+    const { stream, admission, epoch } = keysOf(lane);
+    const keys = [stream, admission, epoch];
     const server = client(site.node);
-    const intact = await server.dumpBuffer(stream);
+    const intact = await Promise.all(keys.map((key) => server.dumpBuffer(key)));
     const node = new RedisNode({ id: 'r2', guessed: true, url, identity: { cluster: '', lane } });
     const read = await node.read({ from: 0, to: Infinity, limit: 10_000, data: true }, 10_000);
     await node.close();
-    for (const edit of DAMAGES[kind]!(read.outcome === 'accepted' ? read.value.entries : [], new Prng(1, kind)))
+    for (const edit of damage(read.outcome === 'accepted' ? read.value.entries : [], new Prng(1, kind)))
       if (edit.is !== 'restart') await editOnRedis(url, lane, edit);
     const verified = await site.verify('--store', site.dirOf('a'));
-    await server.restore(stream, 0, intact, 'REPLACE');
+    for (const [at, key] of keys.entries()) await server.restore(key, 0, intact[at]!, 'REPLACE');
     expect([verified.exit, damagedIn(verified)], JSON.stringify(verified.problems)).toEqual([1, ['nodes']]);
   });
 });
@@ -259,5 +261,30 @@ describe('a store that cannot be checked', { timeout: TIMEOUT_MS }, () => {
     await site.commit('a', 1, token);
     expect(unchecked(await site.verify())).toEqual([3, ['a unchecked']]);
     expect(unchecked(await site.verify('--http-token-file', file))).toEqual([0, []]);
+  });
+});
+
+describe('the backup that a sequencer writes', { timeout: TIMEOUT_MS }, () => {
+  const site = new Site('', []);
+  afterAll(() => site.close());
+
+  test('it is not named → exit 3; its newest files are gone → exit 1', async () => {
+    const older = join(site.home, 'older');
+    await site.open(['cluster', 'init']);
+    await site.start('a');
+    await site.commit('a', 3);
+    await site.succeed('backup', 'create', older, '--store', site.dirOf('a'));
+    await site.commit('a', 3);
+    await site.stop('a');
+    await site.start('a', ['--backup', site.backup, '--backup-every', '1h']);
+    await eventually(async () => {
+      const { exit, problems } = await site.verify();
+      expect([exit, problems.map(({ name }) => name)]).toEqual([3, [site.backup]]);
+    });
+    expect((await site.verify('--backup', site.backup)).problems).toEqual([]);
+    rmSync(site.backup, { recursive: true });
+    cpSync(older, site.backup, { recursive: true });
+    const verified = await site.verify('--backup', site.backup);
+    expect([verified.exit, damagedIn(verified)]).toEqual([1, [`backup ${site.backup}`]]);
   });
 });
