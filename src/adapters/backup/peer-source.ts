@@ -11,6 +11,7 @@ import { HELD_LANE } from '../../core/format/heartbeat/process-lane.js';
 import { peerArchive } from '../../core/read/tail-peer.js';
 import { peerSnapshots } from '../snapshot/peer.js';
 import type { BackupSource, SourceChain } from '../../core/backup/source.js';
+import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 
 const LIMIT_MS = 10_000;
 
@@ -27,9 +28,13 @@ export async function peerSource(address: string, access: SequencerAccess, signa
     });
   const url = address.replace(/\/+$/, '');
   const own = await chainAt(url, access, signal);
-  if (typeof own !== 'string') return { chains: [own], registry: undefined };
+  if (typeof own !== 'string' && own.note.lane !== DEFAULT_LANE) return { chains: [own], registry: undefined };
   const reply = await callRoute('listLanes', { url, ...access, timeoutMs: LIMIT_MS, sliding: true, signal });
-  if (reply.outcome !== 'accepted') throw unanswered(url, own);
+  // A process that serves the default lane may have named lanes too, which a backup must not silently omit.
+  const hasNoOthers = reply.outcome === 'accepted' ? reply.value.wanted === 0 : reply.outcome !== 'unknown';
+  if (typeof own !== 'string' && hasNoOthers) return { chains: [own], registry: undefined };
+  if (reply.outcome !== 'accepted')
+    throw unanswered(url, typeof own === 'string' ? own : 'the sequencer did not list its lanes');
   const { running, wanted } = reply.value;
   if (wanted > running.length)
     throw unanswered(url, `the sequencer runs only ${running.length} of its ${wanted} lanes`);
@@ -38,7 +43,7 @@ export async function peerSource(address: string, access: SequencerAccess, signa
     const chain = await chainAt(`${url}/lanes/${encodeURIComponent(name)}`, access, signal);
     if (typeof chain !== 'string') chains.push(chain);
     // Only some processes of a fleet hold the default lane.
-    else if (name !== HELD_LANE) throw unanswered(url, `lane ${name}: ${chain}`);
+    else if (name !== HELD_LANE || typeof own !== 'string') throw unanswered(url, `lane ${name}: ${chain}`);
   }
   // A separate call, because it fails while the process cannot read the registry.
   const all = await callRoute('listLanes', {

@@ -38,7 +38,8 @@ export function laneOf(directory: LaneDirectory) {
     const name = laneInPath(request)!;
     // First, because `seq lane rm` does not wait for a sequencer that is stopping, and its STOPPING invites a retry.
     if (directory.isClosed(lane)) throw laneRemoved(lane);
-    // A fleet only holds the default lane: it can be read, and takes no items.
+    if (name === DEFAULT_LANE && directory.servesDefaultLane) return unnamedLane(directory);
+    // A default lane that is only held can be read, and takes no items.
     const isHeld = name === DEFAULT_LANE && request.method === 'POST' && !directory.only;
     // A relay tries its next target, instead of waiting for a copy that is arriving or leaving.
     const isInTransit = RELAY_HEADER in request.headers && directory.groups?.servesLocally(name) === false;
@@ -98,8 +99,32 @@ export function heldAddress(directory: LaneDirectory, id: string, lane: string):
   return url ? laneAddress(url, HELD_LANE) : undefined;
 }
 
-/** For the routes without a lane. */
-export function laneNeeded(): never {
+/** The name of the lane that paths without a lane answer for. Undefined if the process has none. */
+export function unnamedLaneName(directory: LaneDirectory): string | undefined {
+  return directory.only || directory.servesDefaultLane ? directory.status().lane : undefined;
+}
+
+/** That lane, while it runs. */
+export function findUnnamedLane(directory: LaneDirectory): SequencerApi | undefined {
+  return directory.servesDefaultLane ? directory.get(DEFAULT_LANE) : directory.only;
+}
+
+/** The running lanes of a process with `--lanes`, including a default lane that it serves. */
+export function servedLanes(directory: LaneDirectory): { name: string; api: SequencerApi }[] {
+  const api = directory.servesDefaultLane ? directory.get(DEFAULT_LANE) : undefined;
+  return api ? [{ name: HELD_LANE, api }, ...directory.list()] : directory.list();
+}
+
+/** For the routes without a lane. Throws 404 if the process has no such lane, and 503 while it is not running. */
+export function unnamedLane(directory: LaneDirectory): SequencerApi {
+  const api = findUnnamedLane(directory);
+  if (api !== undefined) return api;
+  if (directory.servesDefaultLane)
+    throw unavailable(
+      'NO_LEADER',
+      'this process cannot serve the default lane yet',
+      'the process is starting, or is restarting the lane after a failure, whose cause is in its log',
+    );
   throw new HttpError({
     status: 404,
     code: 'LANE_NOT_FOUND',
@@ -139,11 +164,12 @@ export interface LaneCounts {
 }
 
 export function countLanes(directory: LaneDirectory): LaneCounts {
-  const counts = { wanted: directory.wanted(), running: 0, leader: 0, follower: 0, promoting: 0, ready: 0 };
+  const wanted = directory.wanted() + (directory.servesDefaultLane ? 1 : 0);
+  const counts = { wanted, running: 0, leader: 0, follower: 0, promoting: 0, ready: 0 };
   let why = '';
   let inboxItems = 0;
   let inboxBytes = 0;
-  for (const { name, api } of directory.list()) {
+  for (const { name, api } of servedLanes(directory)) {
     const status = api.status();
     counts.running += 1;
     if (status.role !== 'stopping') counts[status.role] += 1;

@@ -26,7 +26,7 @@ export function movedFailure(
       ? { status: 421, next: [`ask another process: ${leader.id} runs without --http`] }
       : { status: 307, location, next: [`send the same request to ${location}`] }),
     code: 'LANE_MOVED',
-    message: `lane ${lane} has moved to ${leader.id}`,
+    message: `${lane ? `lane ${lane}` : 'the default lane'} has moved to ${leader.id}`,
     why: `${id} is being drained`,
     retryable: true,
     facts: { leader: leader.id, url: leader.url },

@@ -32,7 +32,7 @@ import { TokenAccess } from './auth/token-access.js';
 import { laneAdminRoutes } from './routes/lane-admin-routes.js';
 import { laneListRoute } from './routes/lane-list-route.js';
 import { laneFeedRoute } from './lane-feed/route.js';
-import { heldAddress, laneNeeded, laneOf } from './lanes.js';
+import { findUnnamedLane, heldAddress, laneOf, unnamedLane, unnamedLaneName } from './lanes.js';
 import { FleetMetrics } from './metrics/fleet-metrics.js';
 import { Metrics } from './metrics/metrics.js';
 import type { MetricsOptions, ProcessMetrics } from './metrics/process-metrics.js';
@@ -113,7 +113,7 @@ export interface HttpServer {
 /** Listens, or throws SeqError 78 (HTTP_NOT_LOOPBACK, PORT_IN_USE, HTTP_ADDRESS). */
 export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
   const tokens = tokensOf(options);
-  const access = new TokenAccess(tokens, () => options.lanes.only && options.lanes.status().lane);
+  const access = new TokenAccess(tokens, () => unnamedLaneName(options.lanes));
   const { pendingTokens, tls, allowsAnonymous = false, peerToken = () => tokens?.()[0]?.token } = options;
   const appOptions = { id: options.lanes.status().id, tokens, pendingTokens, tls, allowsAnonymous };
   const { authorize, readable } = access;
@@ -124,7 +124,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const bounds: ServerBounds = { ...DEFAULT_SERVER_BOUNDS, ...options.bounds };
   const { lanes: directory } = options;
   const callers = new CallerMeter(options.facts, options.log, (lane) =>
-    lane === '' ? directory.only : directory.get(lane),
+    lane === '' ? findUnnamedLane(directory) : directory.get(lane),
   );
   const shown = { ...options.metrics, callers: callers.facts };
   const only = directory.only && {
@@ -194,7 +194,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     closing: closing.signal,
   });
   for (const one of [
-    { prefix: '/v1', apiOf: () => directory.only ?? laneNeeded() },
+    { prefix: '/v1', apiOf: () => unnamedLane(directory) },
     { prefix: LANE_PREFIX, apiOf: laneOf(directory) },
   ]) {
     const shared = { ...one, limitsOf, metrics, callers, authorize, closing: closing.signal };

@@ -48,9 +48,19 @@ export const LANES = {
     ],
   },
   LANE_NOT_SERVED: {
-    meaning: 'A sequencer refused to create or remove a lane, because it would not run a lane with that name.',
-    causes: ["the name does not match the sequencer's `--lanes`", 'the sequencer runs without `--lanes`'],
-    todo: ['send the request to a sequencer whose `--lanes` matches the name, or choose a name that matches'],
+    meaning:
+      'A sequencer refused to create or remove a lane, because it would not run a lane with that name. Or it ' +
+      'refused to start (exit code 78), because it would stop serving the default lane.',
+    causes: [
+      "the name does not match the sequencer's `--lanes`",
+      'the sequencer runs without `--lanes`',
+      "the store's last start served a default lane with items, and this start's `--lanes` lacks `_default`",
+      '`--lanes` has `_default`, and the child process uses protocol 1',
+    ],
+    todo: [
+      'send the request to a sequencer whose `--lanes` matches the name, or choose a name that matches',
+      'for a refused start, add `_default` to `--lanes`, or add `--intended lanes` (docs/LANES.md)',
+    ],
   },
   LANE_NOT_FOUND: {
     meaning: 'The cluster has no registered lane with this name, or the sequencer that was asked does not run it.',

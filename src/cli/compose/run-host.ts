@@ -26,6 +26,7 @@ import { ownSummary } from '../run/own-summary.js';
 import { retryStart } from '../run/retry-start.js';
 import { describeFleet, describeLane } from '../run/service-status.js';
 import type { RunMachine } from './run-machine.js';
+import { refuseDroppedDefaultLane } from './run-default-lane.js';
 import { finishBackup } from './run-last-backup.js';
 import { isLateRefusal, rememberStart } from './run-last-start.js';
 import { producersOf } from './run-producers.js';
@@ -40,6 +41,7 @@ import { InitGuard } from '../../core/host/start/init-guard.js';
 import type { StartObstacle } from '../../core/host/start/ports.js';
 import type { StartReporter } from '../../core/host/start/start-reporter.js';
 import { createReporter, WaitingListener } from './run-report.js';
+import { namesDefaultLane, onlyHolds } from '../../core/fleet/run-pattern.js';
 
 /**
  * Runs until the signal aborts (then it resolves) or it cannot continue (then it throws SeqError). Closes everything
@@ -101,8 +103,8 @@ async function runOnce(
   try {
     const machine = await scopedMachine(unscoped, around, settings, log);
     const { scope, clock } = machine;
-    // A fleet only holds the default lane, so that lane's producer does not matter here. Each lane has its own.
-    const adoptProducer = settings.adoptProducer || settings.lanes !== '';
+    // The producer of a lane that is only held does not matter here. Each other lane has its own.
+    const adoptProducer = settings.adoptProducer || onlyHolds(settings.lanes, DEFAULT_LANE);
     const found = await waitForCluster(
       { ...settings, adoptProducer },
       await startPorts(machine, around, settings, { log, onWait }, signal),
@@ -122,6 +124,7 @@ async function runOnce(
     const { cluster, agreed } = found;
     closers.push(() => cluster.close());
     for (const text of outdatedWarnings(settings.agreed, agreed)) log.line('warn', text, { event: 'settings' });
+    await refuseDroppedDefaultLane(machine, settings, cluster);
     const guard = new InitGuard(cluster, reporter);
     manager?.status('opening the store');
     const store = await openRunStore(machine, settings, cluster.identity, log, signal);
@@ -174,7 +177,10 @@ async function runOnce(
       roster: store.roster,
       cordon: store.cordon,
       summary: ownSummary(remembered.history, remembered.launch),
-      makeProducer: await producersOf(machine, settings, agreed, log, store.dir),
+      makeProducer: await producersOf(machine, settings, agreed, log, {
+        storeDir: store.dir,
+        failHost: (error) => host.fail(error),
+      }),
       ...(snapshots && { snapshots }),
       utilization: machine.utilization,
       peerPort: machine.optionalParts?.timedPeers(peerPort) ?? peerPort,
@@ -248,6 +254,8 @@ function describeHost(host: Host, lanes: LaneDirectory): string {
 /** The lane that the cluster was opened for has connections of its own. All other lanes share theirs. */
 async function hostCluster(cluster: Cluster, agreed: AgreedSettings, settings: RunSettings): Promise<HostCluster> {
   const { openLaneNode, limitMs } = await laneAccess(cluster);
+  const adopts = (lane: string): boolean =>
+    settings.adoptProducer || (lane === DEFAULT_LANE && !namesDefaultLane(settings.lanes));
   return {
     identity: cluster.identity,
     nodes: cluster.nodes,
@@ -256,8 +264,7 @@ async function hostCluster(cluster: Cluster, agreed: AgreedSettings, settings: R
     limitMs,
     openNode: (member) => cluster.openMember(member),
     openOwnNode: cluster.openOwnNode,
-    agreedIn: (lane, views, chosen) =>
-      agreedBy(settings.agreed, views, settings.adoptProducer || lane === DEFAULT_LANE, chosen),
+    agreedIn: (lane, views, chosen) => agreedBy(settings.agreed, views, adopts(lane), chosen),
   };
 }
 

@@ -58,7 +58,8 @@ const LATE_REFUSAL_MS = 60_000;
 /** Whether the error refuses the settings of a start, by a check that ends only after the sequencer serves. */
 export function isLateRefusal(error: unknown, uptimeMs: number): boolean {
   const code = error instanceof SeqError ? error.code : undefined;
-  return (code === 'DUPLICATE_ID' || code === 'SETTINGS_DIFFER') && uptimeMs < LATE_REFUSAL_MS;
+  const isRefusal = code === 'DUPLICATE_ID' || code === 'SETTINGS_DIFFER' || code === 'LANE_NOT_SERVED';
+  return isRefusal && uptimeMs < LATE_REFUSAL_MS;
 }
 
 /** The settings whose loss stops backups, fails callers or removes a guard. */

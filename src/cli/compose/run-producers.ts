@@ -10,14 +10,17 @@ import type { RunSettings } from '../run/settings.js';
 import type { RunMachine } from './run-machine.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { formatProgress, type Progress } from '../../core/text/progress.js';
+import { EXIT, SeqError } from '../../core/errors/errors.js';
+import { advice } from '../../core/errors/steps.js';
+import { namesDefaultLane, onlyHolds } from '../../core/fleet/run-pattern.js';
 
 /** The child ends when the last of its producers is closed. `own`: of the lane that the cluster was opened for. */
 export async function producersOf(
   { clock, loadChildSpawner }: RunMachine,
-  { id, exec, lanes, rests, trustsState, maxAckMs }: RunSettings,
+  { id, exec, lanes, rests, restsInDefaultLane = rests, trustsState, maxAckMs }: RunSettings,
   own: AgreedSettings,
   log: SeqLog,
-  storeDir: string,
+  { storeDir, failHost }: { storeDir: string; failHost: (error: SeqError) => void },
 ): Promise<HostPorts['makeProducer']> {
   if (!exec) return ({ maxBlockBytes }) => batchProducer({ maxBlockBytes });
   const [{ ChildHost }, { execProducer }, { applyProducer }, childSpawner] = await Promise.all([
@@ -32,6 +35,8 @@ export async function producersOf(
     applies: exec.applies,
     id,
     manyLanes,
+    // Otherwise the process would stay up, and its default lane would never be ready.
+    ...(namesDefaultLane(lanes) && { onSingleLaneChild: () => failHost(singleLaneChild()) }),
     clock,
     // Each lane agrees on its own size, also one that is added later.
     maxBlockBytes: manyLanes ? LARGEST_BLOCK_BYTES : own.maxBlockBytes,
@@ -43,8 +48,7 @@ export async function producersOf(
   });
   const replay = { store: resolve(storeDir) };
   return ({ identity, store, backup, maxBlockBytes, emit }) => {
-    // A fleet only holds the default lane. It is nothing of the child's.
-    if (manyLanes && identity.lane === DEFAULT_LANE) return batchProducer({ maxBlockBytes });
+    if (onlyHolds(lanes, identity.lane)) return batchProducer({ maxBlockBytes });
     const why = manyLanes ? 'the child process has reloaded this lane' : 'the child process was restarted';
     const onRestarted = (): void => emit({ type: 'producer', state: 'restarted', why });
     const { lane } = identity;
@@ -64,11 +68,25 @@ export async function producersOf(
       onRestarted,
       onReplaying,
       warn,
-      rests,
+      rests: lane === DEFAULT_LANE ? restsInDefaultLane : rests,
       replay,
       clock,
       chain: new ChildChain({ store, backup }, comparing),
     };
     return exec.applies ? applyProducer(options) : execProducer(options);
   };
+}
+
+function singleLaneChild(): SeqError {
+  return new SeqError({
+    code: 'LANE_NOT_SERVED',
+    exit: EXIT.config,
+    message: '--lanes cannot name _default, because the child process uses protocol 1',
+    why: 'that protocol supports only one lane, and a process with --lanes has one child for all its lanes',
+    changed: 'nothing',
+    next: [
+      advice('start the sequencer without --lanes, as before'),
+      advice('port the child to protocol 2 (docs/EXEC.md#version-2), or run the other lanes in separate processes'),
+    ],
+  });
 }

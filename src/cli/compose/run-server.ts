@@ -16,6 +16,7 @@ import type { Cluster } from './open-cluster.js';
 import type { RunSettings } from '../run/settings.js';
 import { watchLeaders } from '../../adapters/http-server/watch-leaders.js';
 import { watchTokens } from '../../adapters/http-server/auth/watch-tokens.js';
+import { servedLanes } from '../../adapters/http-server/lanes.js';
 
 /** While there is no leader, a request is kept as long as a dead leader's lease and a takeover last. */
 const HOLD_BEYOND_LEASE_MS = 1000;
@@ -36,7 +37,7 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
   const { settings, listen, cluster, facts, log, lanes, members, certificates } = options;
   const { timing, files, admin, allowsAnonymous, version } = settings;
   const expected = (): string => lanes.only?.status().cluster ?? '';
-  const apis = () => (lanes.only ? [lanes.only] : lanes.list().map(({ api }) => api));
+  const apis = () => (lanes.only ? [lanes.only] : servedLanes(lanes).map(({ api }) => api));
   const fleet = lanes.only ? undefined : new FleetReader(await laneAccess(cluster), lanes);
   const http = await startHttpServer({
     lanes,

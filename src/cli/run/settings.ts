@@ -1,5 +1,4 @@
 // All settings of `seq run`, checked before anything is opened: flags, SEQ_*, context and config file, in that order.
-import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { isValidNewName, NEW_NAME_RULE } from '../../core/text/lane-name.js';
 import { mayExist, readIfExists } from '../../core/base/missing-file.js';
 import { advice, blank, seq } from '../../core/errors/steps.js';
@@ -16,7 +15,7 @@ import { chosenSettings } from '../../core/host/start/agreed-settings.js';
 import type { DefaultStore, StartSettings } from '../../core/host/start/ports.js';
 import { baseUrlProblem } from '../../core/net/base-url.js';
 import type { LogLevel } from '../../adapters/log/log.js';
-import { lanePattern } from '../../core/fleet/pattern.js';
+import { runPattern } from '../../core/fleet/run-pattern.js';
 import type { SecretFiles } from '../../core/ports/secret-files.js';
 import { HttpFiles } from '../../adapters/http-server/auth/http-files.js';
 import { checkListen, parseListen, type Admission, type Listen } from '../../adapters/http-server/listener/listen.js';
@@ -32,6 +31,7 @@ import { checkSettings } from '../config/rules.js';
 import { setting, withoutEmptyProtection, type Sources } from '../config/settings.js';
 import { LOG_LEVELS, RUN_SETTINGS, type SettingName, type SettingValue } from '../support/flags/settings-table.js';
 import type { ClusterSettings } from '../cluster/settings.js';
+import { defaultStoreDir } from './default-store.js';
 
 export interface BackupSettings {
   target: string;
@@ -136,7 +136,7 @@ export async function runSettings(
   if (listen) checkListen(listen, admission);
   if (admin) checkListen(admin, admission, '--admin');
   const lanes = get('lanes');
-  if (lanes !== '') lanePattern(lanes);
+  if (lanes !== '') runPattern(lanes);
   const identity = runIdentity(sources);
   const keepText = get('keep');
   const keep = keepText === undefined ? undefined : parseBound(keepText, '--keep');
@@ -174,6 +174,7 @@ export async function runSettings(
     maxQueueMs: get('max-queue-time'),
     maxAckMs: get('max-apply-time'),
     rests: get('rest') || lanes !== '',
+    restsInDefaultLane: get('rest'),
     producer: agreed.producer.value,
     chosen: chosenSettings(agreed),
     repeatsNodes: sources.lastStart !== undefined && !sources.flags['node'] && !sources.flags['context'],
@@ -215,14 +216,15 @@ export type RunIdentity = Pick<
 export function runIdentity(sources: Sources): RunIdentity {
   const id = idOf(setting(sources, 'id').value ?? hostname());
   const store = setting(sources, 'store').value;
+  const lanes = setting(sources, 'lanes').value ?? '';
   const root = (): string => join(stateHome(sources.env), 'seq', 'run');
   const defaultStores = (): DefaultStore[] => (store !== '' ? [] : storesBelow(root(), id));
   return {
     id,
     hostname: hostname(),
-    lanes: setting(sources, 'lanes').value ?? '',
+    lanes,
     storeDir: (clusterId, lane) =>
-      store !== '' ? store : join(root(), lane === DEFAULT_LANE ? clusterId : `${clusterId}-${lane}`, id),
+      store !== '' ? store : defaultStoreDir({ root: root(), id, pattern: lanes }, clusterId, lane),
     formerStores: () => defaultStores().flatMap(({ dir }) => (basename(dir) === id ? dir : [])),
     defaultStores,
   };

@@ -58,7 +58,7 @@ export default class ServicePrint extends SeqCommand<'service.print'> {
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
       exclusive: ['lane'],
-      description: 'run every matching lane in each process',
+      description: 'run every matching lane in each process; _default adds the default lane',
     }),
     group: completes(
       ['groups'],

@@ -6,6 +6,7 @@ import { digestOfSnapshot, heightOfSnapshot } from '../format/chain/snapshot.js'
 import { laneAddress } from '../format/heartbeat/process-lane.js';
 import { askStoreStatus, type SequencerAccess } from '../sequencer-api/sequencer-client.js';
 import type { Height } from '../protocol/types.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
 
 const ASK_MS = 3000;
 /** The child has ten minutes, and the digests and syncs follow. */
@@ -47,11 +48,15 @@ export async function takeSnapshots(order: SnapshotOrder): Promise<SnapshotOutco
 
 async function laneAddressesAt(url: string, { access, wanted, signal }: SnapshotOrder): Promise<string[]> {
   const answer = await askStoreStatus(url, access, ASK_MS, signal);
-  if (answer.answered || answer.code !== 'LANE_NOT_FOUND' || access.lane) return [answer.url];
+  const isOneLane = answer.answered
+    ? answer.status.lane !== DEFAULT_LANE || access.lane !== undefined
+    : answer.code !== 'LANE_NOT_FOUND' || Boolean(access.lane);
+  if (isOneLane) return [answer.url];
   const reply = await callRoute('listLanes', { url, ...access, timeoutMs: ASK_MS, signal });
   if (reply.outcome !== 'accepted') return [url];
-  const names = reply.value.running.filter(wanted);
-  return names.map((lane) => laneAddress(url, encodeURIComponent(lane)));
+  const { running } = reply.value;
+  const named = running.filter(wanted).map((lane) => laneAddress(url, encodeURIComponent(lane)));
+  return answer.answered && (running.length === 0 || wanted(DEFAULT_LANE)) ? [url, ...named] : named;
 }
 
 async function takeAt(url: string, { access, signal }: SnapshotOrder): Promise<SnapshotOutcome> {

@@ -35,6 +35,8 @@ export interface HostOptions {
   id: string;
   /** The process runs many lanes, so its child has to speak version 2. */
   manyLanes: boolean;
+  /** Called when a child of version 1 is rejected for that reason. */
+  onSingleLaneChild?: () => void;
   /** The child only applies items (`--apply`), so it has to speak version 2. */
   applies?: boolean;
   /** The largest block size among the lanes. */
@@ -388,11 +390,13 @@ export class ChildHost {
   private hello(run: Run, hello: Hello): void {
     const { protocol, height, features } = hello;
     if (run.protocol !== null) return this.fail(run, 'the child process sent its hello message twice');
-    if (protocol === 1 && this.options.manyLanes)
+    if (protocol === 1 && this.options.manyLanes) {
+      this.options.onSingleLaneChild?.();
       return this.fail(
         run,
         'the child process uses protocol 1, which supports only one lane; --lanes needs protocol 2',
       );
+    }
     if (protocol === 1 && this.options.applies)
       return this.fail(
         run,

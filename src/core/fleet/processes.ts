@@ -3,7 +3,7 @@
 import { factOf, isOrder, presenceRecord, type OrderFacts } from '../format/heartbeat/presence.js';
 import { expiresAsRecordsDo, recordTtl } from '../nodes/records/announced.js';
 import type { NodeCall, NodeView, Presence } from '../protocol/types.js';
-import { lanePattern } from './pattern.js';
+import { runPattern } from './run-pattern.js';
 import type { GroupMember } from './groups.js';
 import { DEFAULT_LANE } from '../text/default-lane.js';
 import { HOST_TIMES } from '../timings/times.js';
@@ -62,7 +62,7 @@ export function memberOf(record: Presence): FleetMember | null {
   const count = (name: 'capacity' | 'priority' | 'led' | 'submissions' | 'readers'): number =>
     Math.max(0, factOf(record, name) ?? 0);
   try {
-    const fits = lanePattern(pattern);
+    const fits = runPattern(pattern);
     return {
       id: record.id,
       record,

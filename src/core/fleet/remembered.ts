@@ -9,7 +9,7 @@ import {
 } from '../format/node-records/settings-summary.js';
 import type { AbsentMember } from './move-needs.js';
 import type { KnownSettings } from './move-retention.js';
-import { lanePattern } from './pattern.js';
+import { runPattern } from './run-pattern.js';
 import type { FleetMember } from './processes.js';
 
 export function servicesOf(summary: OwnSummary): Service[] {
@@ -25,7 +25,7 @@ export function absentMembers(summaries: readonly SettingsSummary[], live: reado
         id,
         group: settings['group'],
         provides: servicesOf(summary),
-        runs: lanePattern(settings['lanes'] ?? '*'),
+        runs: runPattern(settings['lanes'] ?? '*'),
       };
     } catch {
       // The pattern comes from the nodes, and may be invalid.

@@ -18,7 +18,7 @@ export async function announceRefusal(
 ): Promise<void> {
   const { clock, cluster } = ports;
   const facts = { ...ofSeat, host: settings.hostname, format: FORMAT_LEVEL, lastWord: lastWordOf(code, message) };
-  const id = settings.lanes === '' ? settings.id : settings.id + BY_PROCESS;
+  const id = ofSeat?.lanes === 'many' ? settings.id + BY_PROCESS : settings.id;
   const { pid } = settings;
   const presence = presenceRecord({
     id,

@@ -28,9 +28,16 @@ export class DefaultLaneHold {
     else if (views.length > 0) this.unattended++;
     if (this.unattended >= UNATTENDED_READINGS) this.held = hasNoOtherProducer(views);
     // It is left only to a sequencer that could lead.
-    if (others.some((record) => record.role === 'leader' || factOf(record, 'ready'))) this.held = false;
+    if (hasReadyServer(views)) this.held = false;
     return this.held;
   }
+}
+
+/** Whether a sequencer that accepts items for the default lane leads it, or could. */
+export function hasReadyServer(views: readonly NodeView[]): boolean {
+  return views
+    .flatMap(({ sequencers }) => sequencers)
+    .some((one) => !runsManyLanes(one) && one.role !== 'stopping' && (one.role === 'leader' || factOf(one, 'ready')));
 }
 
 function hasNoOtherProducer(views: readonly NodeView[]): boolean {

@@ -118,6 +118,8 @@ export interface LaneDirectory {
   status(): HostStatus;
   /** The lane of a process without --lanes. Paths without a lane, health and metrics answer for it. */
   readonly only?: SequencerApi | undefined;
+  /** Its `--lanes` names the default lane, so paths without a lane answer for that one. */
+  readonly servesDefaultLane?: boolean | undefined;
   get(lane: string): SequencerApi | undefined;
   /** The named lanes that run. */
   list(): { name: string; api: SequencerApi }[];

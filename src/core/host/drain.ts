@@ -83,9 +83,8 @@ export class Drain {
       log.line('info', text, { event: 'drain', remaining });
       this.told = { text, stuckAt: clock.now() + HOST_TIMES.drainStuckMs };
     } else if (remaining.lanes > 0 && clock.now() >= this.told.stuckAt) {
-      log.line('warn', `the drain is waiting for another process to take over ${namesText(this.process.unplaced())}`, {
-        event: 'drain',
-      });
+      const lanes = namesText(this.process.unplaced().map((lane) => lane || 'the default lane'));
+      log.line('warn', `the drain is waiting for another process to take over ${lanes}`, { event: 'drain' });
       this.told.stuckAt = Infinity;
     }
   }

@@ -372,6 +372,7 @@ export class Host {
       failedLanes: () => lanes.failedLanes,
       admin: source.admin,
       groups: source.groups,
+      servesDefaultLane: source.servesDefaultLane,
       awaitLane: async (name) => source.awaitLane?.(name),
       awaitFirstLeader: (name) => source.awaitFirstLeader?.(name),
       entries: () => source.entries?.(),

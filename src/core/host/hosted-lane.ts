@@ -43,6 +43,10 @@ export interface LaneSeat {
    * about its producer.
    */
   path: string | null;
+  /** Overrides the host's setting. */
+  rests?: boolean;
+  /** Former ids are also deleted from the fleet's index of processes. */
+  clearsProcessIndex?: boolean;
   /** For its presence record. */
   facts?: SequencerFacts;
 }
@@ -122,13 +126,12 @@ export class HostedLane implements RunningLane {
     void this.forgetFormerIds();
   }
 
-  /** A fleet also has an index of its processes, which is cleared together with the default lane that it holds. */
   private async forgetFormerIds(): Promise<void> {
     const { seat, settings, ports } = this.options;
     const formerIds = ports.summary?.formerIds ?? [];
     if (formerIds.length === 0) return;
     const options = { clock: ports.clock, limitMs: settings.timing.nodeTimeoutMs };
-    await withLanePorts({ nodes: seat.path === null ? seat.nodes : [] }, PROCESS_LANE, (ofProcesses) =>
+    await withLanePorts({ nodes: seat.clearsProcessIndex ? seat.nodes : [] }, PROCESS_LANE, (ofProcesses) =>
       forgetFormerIds(formerIds, [...seat.nodes, ...ofProcesses], options, this.stopping.signal),
     );
   }
@@ -165,9 +168,9 @@ export class HostedLane implements RunningLane {
 
 function partsOf(options: HostedLaneOptions): SequencerOptions {
   const { settings, ports, seat, store, emit, instance, chosenConfirmed } = options;
-  const { id, version, pid, timing, eager, rests, priority, readmit, seeksNodes, chosen } = settings;
+  const { id, version, pid, timing, eager, priority, readmit, seeksNodes, chosen } = settings;
   const { clock, random, peerPort = NO_PEERS, catchUp } = ports;
-  const { identity, nodes, openNode, schedule, path } = seat;
+  const { identity, nodes, openNode, schedule, path, rests = settings.rests } = seat;
   const { maxBlockBytes } = seat.agreed;
   const { retainBlocks, retainBytes } = settings.retention;
   const limits = { maxBlockBytes, retainBlocks, retainBytes };

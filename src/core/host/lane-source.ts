@@ -20,6 +20,7 @@ export interface LaneSource extends Pick<
   | 'draining'
   | 'admin'
   | 'groups'
+  | 'servesDefaultLane'
   | 'awaitLane'
   | 'awaitFirstLeader'
 > {

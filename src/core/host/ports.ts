@@ -53,6 +53,8 @@ export interface HostSettings extends LaneSettings {
   hostname: string;
   /** The pattern of --lanes. '': the host runs the one lane that its cluster was opened for. */
   lanes: string;
+  /** `--rest` itself, which `--lanes` does not imply for a default lane that it names. */
+  restsInDefaultLane?: boolean;
   /** `--retain-uncopied`, which is undefined at its default. Absent: copies are not tracked. */
   uncopied?: { capBytes: number | undefined } | undefined;
   /** `--group`. */

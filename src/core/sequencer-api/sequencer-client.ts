@@ -7,6 +7,7 @@ import { laneAddress } from '../format/heartbeat/process-lane.js';
 import { callRoute } from './call-route.js';
 import { REPLICATION_HEADER } from './peer-feed.js';
 import type { RemoteStatus } from './sequencer-routes.js';
+import { DEFAULT_LANE } from '../text/default-lane.js';
 
 export type { RemoteStatus };
 
@@ -55,7 +56,15 @@ export async function askStatus(
 ): Promise<StatusAnswer> {
   const query = access.checksRegistry ? { registry: true } : undefined;
   const reply = await callRoute('getStatus', { url, query, ...access, timeoutMs: limitMs, signal });
-  if (reply.outcome === 'accepted') return { url, answered: true, status: reply.value };
+  if (reply.outcome === 'accepted') {
+    const own = { url, answered: true, status: reply.value } as const;
+    if (!access.lane || reply.value.lane !== DEFAULT_LANE || LANE_ADDRESS.test(url)) return own;
+    // A process that serves the default lane may serve named lanes too. If it does not, the caller sees the mismatch.
+    const named = await askStatus(laneAddress(url, access.lane), access, limitMs, signal);
+    if (!named.answered && named.code === 'LANE_NOT_FOUND' && !named.unregistered) return own;
+    access.onLaneAddress?.(named.url);
+    return named;
+  }
   if (reply.outcome === 'foreign' && reply.response.status === TOO_MANY_REQUESTS)
     return { url, answered: false, why: reply.why, throttled: true };
   if (reply.outcome === 'foreign') return { url, answered: false, why: reply.why };

@@ -19,7 +19,7 @@ export class TokenAccess {
   /** `tokens`: those that are taken now. Undefined: this server asks for none. */
   constructor(
     private readonly tokens: (() => readonly HttpToken[]) | undefined,
-    /** The lane of a process without `--lanes`. */
+    /** The lane that paths without a lane answer for. */
     private readonly onlyLane: () => string | undefined,
   ) {}
 

@@ -4,7 +4,7 @@ import type { FastifyInstance } from 'fastify';
 import type { LaneDirectory } from '../../../core/host/directory.js';
 import { failureFrom, type HttpFailure } from '../../../core/routing/envelope.js';
 import { HOP_HEADER, RELAY_HEADER } from '../../../core/routing/leader-port.js';
-import { laneInPath } from '../lanes.js';
+import { findUnnamedLane, laneInPath } from '../lanes.js';
 import { routeOf } from '../route-lookup.js';
 
 export function isDenial({ status }: HttpFailure): boolean {
@@ -18,7 +18,7 @@ export function countDeniedSubmissions(app: FastifyInstance, directory: LaneDire
     const isFromSequencer = HOP_HEADER in request.headers || RELAY_HEADER in request.headers;
     if (isDenial(failure) && !isFromSequencer && routeOf(request)?.id.startsWith('submit')) {
       const lane = laneInPath(request);
-      (lane === undefined ? directory.only : directory.get(lane))?.load?.recordFailure(failure.code, 1);
+      (lane === undefined ? findUnnamedLane(directory) : directory.get(lane))?.load?.recordFailure(failure.code, 1);
     }
     done();
   });

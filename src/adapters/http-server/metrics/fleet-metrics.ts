@@ -7,7 +7,9 @@ import { summarizeGroups } from '../../../core/fleet/groups.js';
 import { lastingFailure } from '../../../core/format/heartbeat/child-report.js';
 import type { LaneDirectory } from '../../../core/host/directory.js';
 import { worstWaitMs } from '../../../core/inspect/view/sequencers/lane-load.js';
-import { countLanes } from '../lanes.js';
+import { HELD_LANE } from '../../../core/format/heartbeat/process-lane.js';
+import { countLanes, findUnnamedLane, servedLanes } from '../lanes.js';
+import { laneGauges } from './metrics.js';
 import { ProcessMetrics, type MetricsOptions } from './process-metrics.js';
 
 const BUSIEST = 10;
@@ -46,6 +48,7 @@ export class FleetMetrics extends ProcessMetrics {
     lanes: this.gauge('group_lanes', 'Open lanes that are assigned to each group', ['group']),
     moving: this.gauge('group_moving_lanes', 'Lanes that are moving into each group', ['group']),
   };
+  readonly #showDefaultLane: ReturnType<typeof laneGauges> | undefined;
   /** Items by lane since `#countedSince`. */
   readonly #items = new Map<string, number>();
   #countedSince = performance.now();
@@ -57,21 +60,23 @@ export class FleetMetrics extends ProcessMetrics {
     options: MetricsOptions,
   ) {
     super(options);
+    if (directory.servesDefaultLane) this.#showDefaultLane = laneGauges((...declaration) => this.gauge(...declaration));
   }
 
   override observe(event: SeqEvent, lane = DEFAULT_LANE): void {
-    // The default lane is only held here. Its terms and blocks are nobody's work.
-    if (lane === DEFAULT_LANE && event.type !== 'alarm') return;
+    // The terms and blocks of a lane that is only held are nobody's work.
+    if (lane === DEFAULT_LANE && !this.directory.servesDefaultLane && event.type !== 'alarm') return;
     super.observe(event, lane);
     if (event.type === 'fatal-error') this.#failures.inc();
     if (event.type !== 'committed' || event.items === 0) return;
     if (event.by === 'leader') this.#uncountedLedItems += event.items;
-    this.#items.set(lane, (this.#items.get(lane) ?? 0) + event.items);
+    const label = lane || HELD_LANE;
+    this.#items.set(label, (this.#items.get(label) ?? 0) + event.items);
   }
 
   /** One child serves all lanes. */
   protected childVersion(): string | undefined {
-    return this.directory.list().find(({ api }) => api.machine)?.api.machine?.replica?.version;
+    return servedLanes(this.directory).find(({ api }) => api.machine)?.api.machine?.replica?.version;
   }
 
   protected show(): { items: number; bytes: number } {
@@ -81,17 +86,19 @@ export class FleetMetrics extends ProcessMetrics {
     this.#ready.set(counts.ready);
     this.#ledItems.inc(this.#uncountedLedItems);
     this.#uncountedLedItems = 0;
+    const defaultLane = findUnnamedLane(this.directory);
+    if (defaultLane) this.#showDefaultLane?.(defaultLane.status());
     this.#showChains();
     this.#showUnhealthy();
     this.#showLoads();
     this.#showGroups();
-    this.showDedupWindow(this.directory.list().map(({ api }) => api));
+    this.showDedupWindow(servedLanes(this.directory).map(({ api }) => api));
     this.#showBusiest(performance.now());
     return { items: counts.inboxItems, bytes: counts.inboxBytes };
   }
 
   #showChains(): void {
-    const lanes = this.directory.list().map(({ api }) => api.status());
+    const lanes = servedLanes(this.directory).map(({ api }) => api.status());
     const leasesMs = lanes.flatMap(({ role, leaseMs }) => (role === 'leader' ? Math.max(0, leaseMs) : []));
     this.#leaderless.set(lanes.filter(({ leader }) => leader === null).length);
     this.#height.set(lanes.reduce((sum, { height, seenHeight }) => sum + Math.max(height, seenHeight), 0));
@@ -113,9 +120,9 @@ export class FleetMetrics extends ProcessMetrics {
   }
 
   #showLoads(): void {
-    const lanes = this.directory
-      .list()
-      .flatMap(({ name, api }) => (api.load ? { name, load: api.load.summary() } : []));
+    const lanes = servedLanes(this.directory).flatMap(({ name, api }) =>
+      api.load ? { name, load: api.load.summary() } : [],
+    );
     this.showLoad(lanes.map(({ load }) => load));
     const waits = lanes.map(({ name, load }) => ({ lane: name, ms: worstWaitMs(load) })).filter(({ ms }) => ms > 0);
     this.#waits.reset();
@@ -127,7 +134,7 @@ export class FleetMetrics extends ProcessMetrics {
     const { directory } = this;
     const lanes = [
       ...(directory.failedLanes?.() ?? []).map((lane) => ({ lane, reason: 'lane_failed' })),
-      ...directory.list().map(({ name, api }) => ({ lane: name, reason: unhealthyReason(api) })),
+      ...servedLanes(directory).map(({ name, api }) => ({ lane: name, reason: unhealthyReason(api) })),
     ];
     let room = MAX_UNHEALTHY_NAMED;
     this.#named.reset();

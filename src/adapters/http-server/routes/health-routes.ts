@@ -8,7 +8,7 @@ import type { LaneDirectory } from '../../../core/host/directory.js';
 import type { SequencerApi, SequencerStatus } from '../../../core/ports/ports.js';
 import { lastingFailure, replayLine, withLastWords } from '../../../core/format/heartbeat/child-report.js';
 import { retryAfter } from '../../../core/routing/envelope.js';
-import { countLanes, type ReadableLanes } from '../lanes.js';
+import { countLanes, findUnnamedLane, servedLanes, type ReadableLanes } from '../lanes.js';
 import type { ProcessMetrics } from '../metrics/process-metrics.js';
 import { presentLeader } from './status-body.js';
 
@@ -48,9 +48,11 @@ export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions):
     );
   });
   app.get('/leader', async (_request, reply) => {
-    const { only } = lanes;
-    if (only === undefined) return lanesLed(reply, lanes);
-    const { role, leaseMs, epoch, fence, id, leader } = only.status();
+    const api = findUnnamedLane(lanes);
+    // A load balancer that routes the default lane's callers by this check must not get the leader of another lane.
+    if (api === undefined)
+      return lanes.servesDefaultLane ? sendNotLeader(reply, lanes.status().id, null) : lanesLed(reply, lanes);
+    const { role, leaseMs, epoch, fence, id, leader } = api.status();
     // A leader whose lease has run out is not a leader, even before it knows.
     if (role !== 'leader' || leaseMs <= 0) return sendNotLeader(reply, id, leader);
     const body = presentBody('Leader', { leader: true, id, epoch, fence, leaseMs, seen: undefined, lanes: undefined });
@@ -74,15 +76,17 @@ function lanesReadyOf(
   return (request, reply) => {
     const { wanted, running, ready, why } = countLanes(lanes);
     const started = running + lanes.failed() >= wanted;
-    caughtUp ||=
-      ready > 0 && started && lanes.list().every(({ api }) => hasDoneItsPart(api.status()) || isPoisoned(api));
+    const apis = servedLanes(lanes).map(({ api }) => api);
+    caughtUp ||= ready > 0 && started && apis.every((api) => hasDoneItsPart(api.status()) || isPoisoned(api));
     // A new group relays its first lanes while it copies them, so it stays in the load balancer.
     const onlyRelays = lanes.isListed() && relaysEveryLane(lanes);
     caughtUp ||= onlyRelays;
     const draining = lanes.draining?.aborted === true;
-    const could = !draining && (wanted === 0 ? lanes.isListed() : onlyRelays || (caughtUp && ready > 0));
+    // No other process relays the default lane for this one.
+    const lacksDefaultLane = lanes.servesDefaultLane === true && findUnnamedLane(lanes) === undefined;
+    const could =
+      !draining && !lacksDefaultLane && (wanted === 0 ? lanes.isListed() : onlyRelays || (caughtUp && ready > 0));
     const counts = { wanted, running, ready };
-    const apis = lanes.list().map(({ api }) => api);
     const told = explained(
       draining ? 'the process is handing over its lanes before it exits (it is being drained)' : why,
       apis,
@@ -92,8 +96,8 @@ function lanesReadyOf(
   };
 }
 
-function relaysEveryLane({ groups }: LaneDirectory): boolean {
-  if (groups === undefined) return false;
+function relaysEveryLane({ groups, servesDefaultLane }: LaneDirectory): boolean {
+  if (groups === undefined || servesDefaultLane) return false;
   return ![...groups.entries().values()].some(({ name, state }) => state === 'open' && groups.servesLocally(name));
 }
 

@@ -26,6 +26,7 @@ import {
   lanesOf,
   lastOfGroupWarnings,
   requireSuccessors,
+  servedNames,
   stuckLanes,
   successorsAmong,
   type StuckLane,
@@ -63,14 +64,7 @@ export async function drainProcess(options: DrainOptions): Promise<Drained> {
   if (!isAsked) await requireSuccessors(process, staying, lanes, options);
   plan.successors = successorsAmong(staying, process, lanes).map((one) => one.id);
   const store = { name: `the store of ${id}`, sequencer: id, leaving };
-  if (!isAsked)
-    plan.warnings = onlyCopyWarnings(
-      store,
-      await readLaneCopies(
-        options,
-        lanes.map(({ name }) => name),
-      ),
-    );
+  if (!isAsked) plan.warnings = onlyCopyWarnings(store, await readLaneCopies(options, servedNames(process, lanes)));
   plan.warnings.push(...cordonWarnings(staying, lanes), ...lastOfGroupWarnings(process, staying));
   if (options.dryRun || plan.state === 'ended') return plan;
   if (!isAsked) {
@@ -204,7 +198,8 @@ async function watch(process: FleetMember, options: DrainOptions): Promise<Pick<
 /** Lanes with the same reason are named together. */
 function stuckText(stuck: readonly StuckLane[]): string {
   const reasons = [...new Set(stuck.map(({ why }) => why))].slice(0, 3);
-  const lanesWith = (reason: string): string[] => stuck.flatMap(({ lane, why }) => (why === reason ? lane : []));
+  const lanesWith = (reason: string): string[] =>
+    stuck.flatMap(({ lane, why }) => (why === reason ? lane || 'the default lane' : []));
   return reasons.map((reason) => `${namesText(lanesWith(reason))} (${reason})`).join('; ');
 }
 

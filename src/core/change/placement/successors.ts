@@ -1,7 +1,7 @@
 // Decides whether a process may leave the fleet: each of its lanes needs another process that stays. Invariant: of
 // drains that are asked at the same time, at least one sees the others. Each first notes its intent on a quorum, and
 // then reads a quorum.
-import { advice, seq } from '../../errors/steps.js';
+import { advice, seq, type NextStep } from '../../errors/steps.js';
 import { quorumOf } from '../../timings/config.js';
 import { SeqError } from '../../errors/errors.js';
 import { factOf } from '../../format/heartbeat/presence.js';
@@ -13,6 +13,8 @@ import { runsLane } from '../../fleet/groups.js';
 import { drainOrder, liveProcesses, orderCall, orderIn, type FleetMember } from '../../fleet/processes.js';
 import { readRegistry } from '../../fleet/registry.js';
 import { askProcessLane, readLeads, requireProcessViews, type LaneLead, type SteerOptions } from './fleet-state.js';
+import { namesDefaultLane } from '../../fleet/run-pattern.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
 
 /** A lane that has no other leader than the process that is to leave. */
 export interface StuckLane {
@@ -37,6 +39,24 @@ export async function lanesOf(process: FleetMember, options: SteerOptions): Prom
   return [...lanes.values()].filter((entry) => entry.state === 'open' && runsLane(process, entry));
 }
 
+/** The names of these lanes, and of the default lane if the process serves it. */
+export function servedNames({ pattern }: FleetMember, entries: readonly LaneEntry[]): string[] {
+  return [...(namesDefaultLane(pattern) ? [DEFAULT_LANE] : []), ...entries.map(({ name }) => name)];
+}
+
+/** The default lane's successor may also be a sequencer without `--lanes`. */
+async function hasOtherDefaultServer(
+  { id }: FleetMember,
+  staying: readonly FleetMember[],
+  options: SteerOptions,
+): Promise<boolean> {
+  const [[lead], views] = await Promise.all([readLeads(options, [DEFAULT_LANE]), requireProcessViews(options)]);
+  const leaving = liveProcesses(views).filter((one) => !staying.some((other) => other.id === one.id));
+  return lead!.sequencers
+    .filter((one) => one.id !== id && !leaving.some((other) => other.id === one.id))
+    .some(({ alive, role, lanes }) => alive && role !== 'stopping' && lanes === undefined);
+}
+
 /** Throws NO_SUCCESSOR when a lane has no process that stays, or when the process is the last one that is ready. */
 export async function requireSuccessors(
   process: FleetMember,
@@ -48,6 +68,13 @@ export async function requireSuccessors(
   const alone = lanesWithout(staying, entries);
   if (alone.length > 0)
     throw noSuccessor(`${process.id} is the only process that runs ${namesText(alone)}`, process, options);
+  if (namesDefaultLane(process.pattern) && !(await hasOtherDefaultServer(process, staying, options)))
+    throw noSuccessor(
+      `${process.id} is the only process that serves the default lane`,
+      process,
+      options,
+      advice('add _default to the --lanes of another process, or start a sequencer without --lanes'),
+    );
   // A process that is starting or copying blocks will be ready, and the drain waits for it.
   if (successorsAmong(staying, process, entries).some(({ starting }) => starting)) return;
   const leads = await readLeads(options, lanes);
@@ -113,14 +140,12 @@ export async function claimDeparture(
 
 /** Reads why each lane that holds up the drain has no other leader. */
 export async function stuckLanes(
-  { id }: FleetMember,
+  process: FleetMember,
   lanes: readonly LaneEntry[],
   options: SteerOptions,
 ): Promise<StuckLane[]> {
-  const leads = await readLeads(
-    options,
-    lanes.map(({ name }) => name),
-  );
+  const { id } = process;
+  const leads = await readLeads(options, servedNames(process, lanes));
   return leads.flatMap((lead) => {
     if ([null, id].includes(lead.leader)) return { lane: lead.lane, why: whyStuck(id, lead) };
     const { catchUp } = lead.sequencers.find((one) => one.id === lead.leader) ?? {};
@@ -154,19 +179,20 @@ function lanesWithout(processes: readonly FleetMember[], lanes: readonly LaneEnt
   return lanes.flatMap((lane) => (processes.some((one) => runsLane(one, lane)) ? [] : lane.name));
 }
 
-function noSuccessor(message: string, { group }: FleetMember, { command }: SteerOptions): SeqError {
+function noSuccessor(message: string, { group }: FleetMember, { command }: SteerOptions, step?: NextStep): SeqError {
   return new SeqError({
     code: 'NO_SUCCESSOR',
     message,
     why: 'a drain needs another process to take over the lanes; to stop the process anyway, send it SIGTERM',
     changed: 'nothing',
     next: [
-      group === undefined
-        ? advice('start another process for these lanes with seq run --lanes')
-        : advice(
-            `start another process with --group ${group}, or empty the group with`,
-            seq('lane balance', { 'across-groups': true, empty: group }),
-          ),
+      step ??
+        (group === undefined
+          ? advice('start another process for these lanes with seq run --lanes')
+          : advice(
+              `start another process with --group ${group}, or empty the group with`,
+              seq('lane balance', { 'across-groups': true, empty: group }),
+            )),
       command,
     ],
   });

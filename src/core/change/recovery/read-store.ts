@@ -104,7 +104,11 @@ export async function storeEvidence(
   // A process of many lanes answers for each of them under a path of its own.
   if (!answer.answered && answer.code === 'LANE_NOT_FOUND' && !url.endsWith(`/lanes/${lane}`))
     return lane === DEFAULT_LANE ? null : storeEvidence(laneAddress(url, lane), lowest, blocks, options);
-  if (answer.answered && answer.status.lane !== lane) return null;
+  if (answer.answered && answer.status.lane !== lane) {
+    // A process that serves the default lane may serve named lanes too.
+    const named = await askStoreStatus(url, { ...access, lane }, HTTP_MS, signal);
+    return named.url === url ? null : storeEvidence(named.url, lowest, blocks, options);
+  }
   if (!answer.answered) return { id: url, url, cluster: '', chain: null, why: answer.why, denial: denialOf(answer) };
   const { id, cluster, height, hash, firstHeight = 1 } = answer.status;
   const config = typeof answer.status.config === 'string' ? answer.status.config : '';

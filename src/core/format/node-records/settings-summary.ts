@@ -56,6 +56,8 @@ export interface PublishedSummary extends OwnSummary {
 export interface SettingsSummary extends PublishedSummary {
   /** The time since its process last renewed it, by the nodes' clocks. */
   ageMs: number;
+  /** Set by the reader of a named lane: this sequencer runs only the default lane. */
+  isOfDefaultLane?: true;
 }
 
 export function hasChild({ settings }: OwnSummary): boolean {

@@ -39,6 +39,8 @@ export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions, 
   capacity: number;
   priority: number;
   pid: number;
+  /** Its release. */
+  version?: string;
   host: string;
   /** The directory of its store. */
   store?: string | undefined;
@@ -287,7 +289,7 @@ export class FleetProcess {
   }
 
   private record(): Omit<Presence, 'pttlMs'> {
-    const { id, instance, pattern, capacity, priority, pid, host, store, clock } = this.options;
+    const { id, instance, pattern, capacity, priority, pid, version = '', host, store, clock } = this.options;
     const { lanes: led, ...callers } = this.remaining();
     const facts: ProcessFacts = {
       instance,
@@ -310,7 +312,7 @@ export class FleetProcess {
       ranksBy: this.known.ranksBy,
     };
     const role = this.ended.signal.aborted ? 'stopping' : 'follower';
-    return presenceRecord({ id, role, pid, facts, height: 0, version: '', url: this.options.url(), configDigest: '' });
+    return presenceRecord({ id, role, pid, facts, height: 0, version, url: this.options.url(), configDigest: '' });
   }
 
   private waitMs(turns: number): number {

@@ -7,6 +7,9 @@ import type { Clock } from '../../ports/ports.js';
 import { HOST_TIMES } from '../../timings/times.js';
 import { mapConcurrently } from '../../base/concurrency.js';
 import { COMES_FIRST, isDue } from '../../fleet/placement.js';
+import { factOf, runsManyLanes } from '../../format/heartbeat/presence.js';
+import type { HandOverOrder } from '../../lane/hand-over.js';
+import type { Presence } from '../../protocol/types.js';
 import type { KnownProcesses } from './known-processes.js';
 
 /** The sequencer of one lane. */
@@ -24,7 +27,7 @@ export interface MovableLane {
    * change.
    */
   handOver(
-    candidates: readonly string[],
+    candidates: HandOverOrder['candidates'],
     reason: string,
     patient: boolean,
     acceptsBackfill?: boolean,
@@ -35,6 +38,8 @@ export interface MoverOptions {
   id: string;
   clock: Clock;
   timing: { ttlMs: number };
+  /** Otherwise the default lane is at most held, and is neither counted nor moved. */
+  servesDefaultLane?: boolean;
   /** The lanes that run here. */
   lanes(): Iterable<{ name: string; sequencer: MovableLane }>;
   /** Told of every attempt. */
@@ -64,15 +69,14 @@ export class Mover {
     private readonly known: KnownProcesses,
   ) {}
 
-  /** The default lane is held, not served. It is neither counted nor moved. */
   held(): { name: string; sequencer: MovableLane }[] {
-    return [...this.options.lanes()].filter(({ name, sequencer }) => name !== DEFAULT_LANE && sequencer.holds);
+    return [...this.options.lanes()].filter(({ name, sequencer }) => this.serves(name) && sequencer.holds);
   }
 
   /** The lanes that still depend on this process. A lane that it has lost is not handed over yet. */
   unplaced(awaitsBackfill = false): string[] {
     return [...this.options.lanes()].flatMap(({ name, sequencer }) =>
-      name === DEFAULT_LANE || (sequencer.ledElsewhere && !(awaitsBackfill && sequencer.suppliesLeader)) ? [] : name,
+      !this.serves(name) || (sequencer.ledElsewhere && !(awaitsBackfill && sequencer.suppliesLeader)) ? [] : name,
     );
   }
 
@@ -91,14 +95,17 @@ export class Mover {
   async drain(over: AbortSignal, awaitsBackfill = false): Promise<boolean> {
     const { known } = this;
     const { clock } = this.options;
-    const lanes = this.held().filter(({ name }) => known.order(name).length > 0);
+    const lanes = this.held().filter(({ name }) => name === DEFAULT_LANE || known.order(name).length > 0);
     const starting = (id: string): number => Number(known.member(id)?.starting);
     const hand = async ({ name, sequencer }: (typeof lanes)[number]): Promise<void> => {
       const seat = this.seatOf(name, sequencer);
       if (over.aborted || clock.now() < seat.notBefore) return;
       await pause(clock, HOST_TIMES.handOverStepMs - (clock.now() % HOST_TIMES.handOverStepMs));
       if (over.aborted) return;
-      const candidates = [...known.order(name)].sort((a, b) => starting(a) - starting(b));
+      const candidates =
+        name === DEFAULT_LANE
+          ? (heartbeats: readonly Presence[]) => this.otherServers(heartbeats)
+          : [...known.order(name)].sort((a, b) => starting(a) - starting(b));
       this.note(
         name,
         seat,
@@ -109,7 +116,21 @@ export class Mover {
     // lanes.
     await mapConcurrently(lanes.slice(0, DRAIN_FIRST), DRAIN_FIRST, hand);
     await mapConcurrently(lanes.slice(DRAIN_FIRST), DRAIN_AT_ONCE, hand);
-    return lanes.length > 0;
+    // The default lane may have no other sequencer, and a signal must not wait for one.
+    return lanes.some(({ name, sequencer }) => name !== DEFAULT_LANE || !sequencer.holds);
+  }
+
+  private serves(lane: string): boolean {
+    return lane !== DEFAULT_LANE || this.options.servesDefaultLane === true;
+  }
+
+  /** The sequencers that could serve the default lane, by priority. They need not belong to the fleet. */
+  private otherServers(heartbeats: readonly Presence[]): string[] {
+    const priorityOf = (one: Presence): number => factOf(one, 'priority') ?? 0;
+    const servers = heartbeats
+      .filter((one) => one.id !== this.options.id && !runsManyLanes(one) && !this.known.member(one.id)?.draining)
+      .sort((a, b) => priorityOf(a) - priorityOf(b) || (a.id < b.id ? -1 : 1));
+    return [...new Set(servers.map(({ id }) => id))];
   }
 
   private async move(name: string, sequencer: MovableLane): Promise<void> {

@@ -15,6 +15,7 @@ import type { StartPorts, StartSettings } from './ports.js';
 import type { FoundCluster } from '../../nodes/discovery/found-cluster.js';
 import { refuseSecondChain } from './second-chain.js';
 import { announceWait } from './wait.js';
+import { onlyHolds } from '../../fleet/run-pattern.js';
 
 const PEER_LIMIT_MS = 1000;
 /** A sequencer that runs has connected to an empty node again, and has announced itself there, within this time. */
@@ -66,7 +67,7 @@ export async function firstBootstrap(
       settings: {
         ...firstSettings(settings.agreed),
         // A fleet only holds the default lane, so its producer is not that lane's.
-        ...(settings.lanes !== '' && { producer: '' }),
+        ...(onlyHolds(settings.lanes, cluster.identity.lane) && { producer: '' }),
         ...(cluster.identity.lane === DEFAULT_LANE && { autoRecover: true }),
       },
     });

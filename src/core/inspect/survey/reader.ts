@@ -26,7 +26,7 @@ import type { LaneSet, InspectedLane, Survey } from './survey.js';
 import { processFindings } from './scoped-report.js';
 import { RosterHeartbeats, type RosterReading } from '../../nodes/records/roster-heartbeats.js';
 import type { SettingsSummary } from '../../format/node-records/settings-summary.js';
-import { readFleetSummaries } from '../../nodes/records/summaries.js';
+import { readDefaultLaneSummaries } from '../../nodes/records/summaries.js';
 import { readStartFacts } from '../view/sequencers/start-facts.js';
 
 export interface LaneReaderOptions extends RegistryNodes, StartCommands {
@@ -267,7 +267,10 @@ export class LaneReader {
 
   private readSummaries(): Promise<SettingsSummary[]> {
     const { options, hanging } = this;
-    this.summaries ??= readFleetSummaries({ ...options, nodes: options.openLane(DEFAULT_LANE, '').map(hanging.guard) });
+    this.summaries ??= readDefaultLaneSummaries({
+      ...options,
+      nodes: options.openLane(DEFAULT_LANE, '').map(hanging.guard),
+    });
     return this.summaries;
   }
 

@@ -6,8 +6,13 @@ import { withLanePorts, type LaneNodes } from '../discovery/mistaken-init.js';
 
 /** The default lane keeps them for all lanes. `at.nodes` may be open in any lane. */
 export async function readFleetSummaries(at: LaneNodes): Promise<SettingsSummary[]> {
+  return (await readDefaultLaneSummaries(at)).filter(({ isFleet }) => isFleet);
+}
+
+/** Those of the fleet, and those of the sequencers that may join it or have left it. */
+export async function readDefaultLaneSummaries(at: LaneNodes): Promise<SettingsSummary[]> {
   const summaries = await withLanePorts(at, DEFAULT_LANE, (nodes) => readSummaries({ ...at, nodes }));
-  return summaries.filter(({ isFleet }) => isFleet);
+  return summaries.map((one) => (one.isFleet ? one : { ...one, isOfDefaultLane: true }));
 }
 
 /** Those that the lane of `at.nodes` keeps. */

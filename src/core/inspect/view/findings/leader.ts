@@ -26,6 +26,7 @@ import { addSequencer, NEW_SEQUENCER, restart, type Intent, type Restart } from 
 import { forgetLostStores, joinRoster } from './roster.js';
 import { fact, mention, mentionedFaults, time } from '../text/statements.js';
 import { verb } from '../text/words.js';
+import { growIntoFleet, restartWithDefaultLane } from './grow-into-fleet.js';
 
 const NONE_READY = 'no sequencer is ready to lead';
 
@@ -129,7 +130,7 @@ const FINDINGS = {
       causes: [
         'the other sequencers crashed or were stopped',
         'the other sequencers are not ready, because their stores are behind',
-        'only sequencers started with --lanes are running, and they accept no items for the default lane',
+        'only sequencers whose --lanes lacks _default are running, and they accept no items for the default lane',
       ],
       todo: [
         'start another sequencer with `seq run`',
@@ -270,7 +271,8 @@ function startUnknown(facts: Facts, options: SummarizeOptions): Intent[] {
   // Where nobody ever ran the default lane, the lanes of the cluster may be what is used.
   const otherLanes = facts.lane === DEFAULT_LANE ? [seq('lane ls')] : [];
   const http = firstHttpAddress(facts.lane);
-  if (!wasRecovered(facts)) return [addSequencer({ id, http }), ...otherLanes];
+  const growth = facts.lane === DEFAULT_LANE ? [] : growIntoFleet(options);
+  if (!wasRecovered(facts)) return growth.length > 0 ? growth : [addSequencer({ id, http }), ...otherLanes];
   // The nodes may have lost every trace of a sequencer. The first block of a new one would end the chain in its store.
   return [
     restart([]),
@@ -307,13 +309,17 @@ function makeAble(facts: Facts, except: string, options: SummarizeOptions, detai
     ...beforeStart(absent),
     ...(stopped.length > 0 ? [restart(stopped, { mayStillRun, ...details })] : []),
     ...(unready.length > 0 ? [waitOrHelp(unready, facts.lane, findMissingBlock(facts))] : []),
-    ...replaceExcluded(excluded, options),
+    ...replaceExcluded(excluded, facts.lane, options),
   ];
 }
 
 /** For processes that run with a flag that keeps them out of the lane. GROUP_MEMBER_LOST corrects a `--group`. */
-function replaceExcluded(excluded: readonly AbsentSequencer[], { group }: SummarizeOptions): Intent[] {
+function replaceExcluded(excluded: readonly AbsentSequencer[], lane: string, { group }: SummarizeOptions): Intent[] {
   if (excluded.length === 0) return [];
+  if (lane === DEFAULT_LANE) {
+    const fleet = excluded.flatMap(({ summary }) => summary ?? []);
+    return [...fleet.map((one) => restartWithDefaultLane(one, one.settings['lanes'] ?? '')), addSequencer()];
+  }
   const corrections = excluded.flatMap(({ summary }) => {
     const before = summary?.lost.find(({ name }) => name === 'lanes');
     return summary && before ? restartWith(summary, 'lanes').slice(0, 1) : [];

@@ -1,11 +1,12 @@
 // A lane had steady submissions, which are now refused. Each process measures that for its own callers. Pure.
 import { seq } from '../../../errors/steps.js';
 import { activeLeader } from '../nodes/leader-view.js';
-import { isRunning } from '../sequencers/presence.js';
+import { isRunning, type SequencerRow } from '../sequencers/presence.js';
 import { fact, time } from '../text/statements.js';
 import { list } from './facts.js';
 import { OUTAGE } from './outage.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { isFresh } from '../sequencers/summaries.js';
 
 const FINDINGS = {
   CALLERS_REFUSED: {
@@ -30,10 +31,14 @@ export const REFUSED_TRAFFIC: Topic<typeof FINDINGS> = {
   rule: (context): Observation[] => {
     const { facts, options } = context;
     // A relay has no record in the lane. A sequencer outside a fleet has only this lane, however callers name it.
-    const reporting = [...facts.sequencers, ...(options.hosts ?? []).filter((one) => one.lanes !== undefined)];
+    const fleetIds = options.summaries?.flatMap((one) => (one.isFleet && isFresh(one) ? one.id : [])) ?? [];
+    const relays = (options.hosts ?? []).filter((one) => one.lanes !== undefined || fleetIds.includes(one.id));
+    const reporting = [...facts.sequencers, ...relays];
+    const hasOneLane = (one: SequencerRow): boolean =>
+      one.lanes === undefined && one.summary?.isFleet !== true && !relays.includes(one);
     const refused = reporting.flatMap((one) =>
       (one.refusedLanes ?? [])
-        .filter(({ lane }) => isRunning(one) && (one.lanes === undefined || lane === facts.lane))
+        .filter(({ lane }) => isRunning(one) && (hasOneLane(one) || lane === facts.lane))
         .map((row) => ({ id: one.id, ...row })),
     );
     if (refused.length === 0) return [];
