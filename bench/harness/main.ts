@@ -62,7 +62,6 @@ const ORDER = [
   'many-lanes',
   'churn',
   'state',
-  'rent',
 ];
 const CHECK_LIMIT_S = 3000;
 /** The other cases of these benches give no ratio, so a check leaves them out, unless it writes its results. */

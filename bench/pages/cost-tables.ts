@@ -148,12 +148,4 @@ export const COST_TABLES: Record<string, TableBuilder> = {
       ]),
     ];
   },
-
-  shortcuts: fromBench('rent', (bench) => [
-    ['shortcut', 'cost', 'without ÷ with'],
-    ['`fast-append`', 'p50 of a commit', bench.ratio('fast-append.p50')],
-    ['`fast-append`', "The servers' CPU time per commit", bench.ratio('fast-append.servers')],
-    ['`own-resp`', "The leader's CPU time per commit", bench.ratio('own-resp.processor')],
-    ['`command-index`', 'Run time of `seq config show`', bench.ratio('command-index.start')],
-  ]),
 };

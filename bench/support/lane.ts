@@ -5,7 +5,7 @@ import { Redis } from 'ioredis';
 import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
 import { quorumOf } from '../../src/core/timings/config.js';
 import type { Block, NodeCall } from '../../src/core/protocol/types.js';
-import { RedisNode, type RedisNodeOptions } from '../../src/adapters/redis/node.js';
+import { RedisNode } from '../../src/adapters/redis/node.js';
 import { startRedis, type RedisServer } from '../../test/support/servers/redis-server.js';
 import { nowAndThen } from '../harness/progress.js';
 
@@ -100,12 +100,9 @@ export class Lane {
     readonly lane: string,
     private readonly retained: number,
     private readonly data: Buffer,
-    options: Pick<RedisNodeOptions, 'fastAppend' | 'ownResp'> = {},
   ) {
     const identity = { cluster: `${CLUSTER}.1`, lane };
-    this.nodes = servers.all.map(
-      (server, at) => new RedisNode({ id: `r${at + 1}`, url: server.url, identity, ...options }),
-    );
+    this.nodes = servers.all.map((server, at) => new RedisNode({ id: `r${at + 1}`, url: server.url, identity }));
     this.hashes = [genesisHash(CLUSTER, lane)];
     this.quorum = servers.quorum;
   }

@@ -117,14 +117,13 @@ export function memorySubject(mutant: Mutant = {}): Subject {
   };
 }
 
-export const KINDS = ['memory', 'redis', 'redis without shortcuts'] as const;
+export const KINDS = ['memory', 'redis'] as const;
 
 export async function subjectOf(kind: (typeof KINDS)[number], persist: 'none' | 'always' = 'none'): Promise<Subject> {
-  return kind === 'memory' ? memorySubject() : redisSubject(persist, kind === 'redis');
+  return kind === 'memory' ? memorySubject() : redisSubject(persist);
 }
 
-/** Without `shortcuts`, every block goes through its script, and ioredis reads the answers (src/core/base/shortcuts.ts). */
-export async function redisSubject(persist: 'none' | 'always' = 'none', shortcuts = true): Promise<Subject> {
+export async function redisSubject(persist: 'none' | 'always' = 'none'): Promise<Subject> {
   const server = await startRedis({ persist });
   const admin = new Redis(server.port, '127.0.0.1');
   admin.on('error', () => undefined);
@@ -133,7 +132,7 @@ export async function redisSubject(persist: 'none' | 'always' = 'none', shortcut
   return {
     kind: 'redis',
     port(id = NODE_ID, identity = IDENTITY) {
-      const node = new RedisNode({ id, url: server.url, identity, ownResp: shortcuts });
+      const node = new RedisNode({ id, url: server.url, identity });
       ports.push(node);
       return node;
     },

@@ -27,6 +27,13 @@ const at = (height: number): Block => blocks[height - 1] as Block;
 const rival = (height: number): Block => chain(1, height === 1 ? undefined : at(height - 1), ' rival')[0] as Block;
 
 describe('write_block', () => {
+  test('three blocks are sent before the first is answered → each is appended once, in order', async () => {
+    await lead(node, blocks.slice(0, 3));
+    const replies = await Promise.all([4, 5, 6].map((height) => must(node, write(at(height)))));
+    expect(replies).toMatchObject([4, 5, 6].map((head) => ({ value: { head } })));
+    expect(await redis.xlen('seq:block:stream')).toBe(6);
+  });
+
   test('1: next height → appended, lease renewed, all fields there, binary data unchanged', async () => {
     await lead(node);
     await redis.pexpire('seq:leader:lock', 5000);

@@ -1,5 +1,5 @@
 // What the Lua and connection tests share: one identity, chains of blocks, a node in a known state, and a picture of
-// all data. `withoutShortcuts` makes all of them go the plain way (plain-way.test.ts).
+// all data.
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach } from 'vitest';
 import { genesisHash, makeBlock } from '../../src/core/format/chain/block.js';
@@ -32,19 +32,9 @@ export function chain(n: number, after?: Block, salt = ''): Block[] {
   return blocks;
 }
 
-let plain = false;
-
-/** From now on, nodes are opened without the fast append and the own RESP reader. Returns how to end that. */
-export function withoutShortcuts(): () => void {
-  plain = true;
-  return () => {
-    plain = false;
-  };
-}
-
 /** A node as `seq` opens it: r1 of the test's identity, unless `options` say otherwise. */
 export function nodeOf(options: Omit<RedisNodeOptions, 'id' | 'identity'> & Partial<RedisNodeOptions>): RedisNode {
-  return new RedisNode({ id: 'r1', identity: IDENTITY, ...(plain ? { ownResp: false } : {}), ...options });
+  return new RedisNode({ id: 'r1', identity: IDENTITY, ...options });
 }
 
 export function openNode(server: RedisServer, id = 'r1', lane = ''): RedisNode {

@@ -140,9 +140,9 @@ const ALONE: [string, (node: RedisNode) => Promise<unknown>, object[]][] = [
   ['the audit trail', (node) => node.readAudit(10, LIMIT), [LOST, { value: [] }]],
 ];
 
-test.each(ALONE.flatMap(([name, ask, replies]) => [true, false].map((ownResp) => ({ name, ask, replies, ownResp }))))(
-  'a lane asks for $name alone, and the answer of another comes (own-resp $ownResp) → it is not believed',
-  async ({ ask, replies, ownResp }) => {
+test.each(ALONE.map(([name, ask, replies]) => ({ name, ask, replies })))(
+  'a lane asks for $name alone, and the answer of another comes → it is not believed',
+  async ({ ask, replies }) => {
     await store(PAYLOAD);
     let heard: Buffer[] = [];
     let instead: Buffer | undefined;
@@ -154,8 +154,8 @@ test.each(ALONE.flatMap(([name, ask, replies]) => [true, false].map((ownResp) =>
     });
     const pool = new LinePool();
     onTestFinished(() => pool.close());
-    const a = nodeOf({ url, pool, ownResp });
-    const b = nodeOf({ url, pool, ownResp, identity: { ...IDENTITY, lane: 'b' } });
+    const a = nodeOf({ url, pool });
+    const b = nodeOf({ url, pool, identity: { ...IDENTITY, lane: 'b' } });
     await ask(a);
     heard = [];
     await ask(a);

@@ -90,9 +90,7 @@ function isLaidOut({ names }: Layout, flat: readonly unknown[]): boolean {
   if (flat.length !== 2 * names.length) return false;
   for (let i = 0; i < names.length; i += 1) {
     const name = flat[2 * i];
-    if (name === names[i]) continue; // own-resp gives a repeated string as the same Buffer
     if (!Buffer.isBuffer(name) || !name.equals(names[i] as Buffer)) return false;
-    names[i] = name;
   }
   return true;
 }

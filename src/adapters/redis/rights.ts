@@ -50,12 +50,9 @@ export function rightsOf(keys: NodeKeys, channel: string): [command: string, ...
   ];
 }
 
-/**
- * The rights of the fast append (fast-append/). Without them the leader runs a script for each block. Everything works,
- * at about twice the processor time of the node.
- */
-export function transactionRights({ lock, admission }: NodeKeys): [command: string, ...args: string[]][] {
-  return [['watch', lock], ['hvals', admission], ['multi'], ['exec'], ['discard']];
+/** The rights of the data watch. Without them, a node whose replication id changes must be admitted again. */
+export function transactionRights({ epoch }: NodeKeys): [command: string, ...args: string[]][] {
+  return [['watch', epoch], ['multi'], ['exec']];
 }
 
 /**

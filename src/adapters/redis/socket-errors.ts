@@ -2,6 +2,12 @@
 // then the reset that follows. An error without a listener ends the process.
 import type { Socket } from 'node:net';
 import type { Redis } from 'ioredis';
+import dataHandlerModule from 'ioredis/built/DataHandler.js';
+
+// ioredis 6.0 rethrows outside any call stack what it throws on a reply of an unexpected shape, such as a nil without a
+// request. One flipped bit would end the process. Thrown in place, the error ends only the connection.
+const { default: DataHandler = dataHandlerModule } = dataHandlerModule as { default?: unknown };
+(DataHandler as { prototype: { dispatch(handle: () => void): void } }).prototype.dispatch = (handle) => handle();
 
 /** What is used of ioredis' connectors. Only the one for Sentinel makes clients of its own. */
 interface Connector {

@@ -509,7 +509,7 @@ export interface NodeCheckup {
   denied: string[] | null;
   /** The command that gives the user what it lacks. '' when it lacks nothing, or the server cannot tell. */
   grant: string;
-  /** Denied commands that seq does not need. When they are allowed, seq saves one script call for each block. */
+  /** Denied commands of transactions. Without them, seq cannot prove that a new replication id has lost no data. */
   scriptsOnly?: string[];
   /** Round trips of consecutive PINGs, ms. */
   roundTripsMs: number[];

@@ -1,6 +1,5 @@
-// The port that carries commands and answers over one established connection. `own-resp/` does it for commits, in less
-// processor time. `client-wire.ts` is the plain way, through ioredis (SEQ_DISABLE=own-resp). Both send a command at
-// once and at most once: nothing is queued, nothing is resent (docs/PROTOCOL.md section 11).
+// The port that carries commands and replies over one established connection. A command is sent immediately and at
+// most once: nothing is queued, and nothing is resent (docs/PROTOCOL.md section 11).
 import type { Redis } from 'ioredis';
 
 /** One argument of a command. */

@@ -426,8 +426,8 @@ function ofRights(url: string, { denied, user, grant, scriptsOnly = [] }: NodeCh
   const [spared] = scriptsOnly;
   if (spared !== undefined) {
     const what =
-      `user ${user} may not run ${spared}, so each block is written by a Lua script instead of native ` +
-      'commands, which takes about twice the CPU time';
+      `user ${user} may not run ${spared}, so the node must be admitted again whenever its ` +
+      'replication id changes, for example when a first replica attaches';
     const rights = scriptsOnly.map((one) => `+${one.split(':', 1)[0]}`);
     found.push(remark('NOPERM', what, redisAdmin(url, 'ACL', 'SETUSER', user, ...rights), 'INFO'));
   }

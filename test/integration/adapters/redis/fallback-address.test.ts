@@ -57,8 +57,7 @@ test.each([
   const url = `redis://${await vanishedName()}:${server.port}`;
   const pool = new LinePool();
   afterTest(() => pool.close());
-  for (const more of [{}, { pool }, { ownResp: false }])
-    expect(await inspect(open(url, lane, more))).toMatchObject(expected);
+  for (const more of [{}, { pool }]) expect(await inspect(open(url, lane, more))).toMatchObject(expected);
 });
 
 test.each(['directly', 'through a sentinel'])('fallback: an empty server, reached %s, waits for DNS', async (way) => {

@@ -146,11 +146,11 @@ describe('setups: an ACL user', () => {
       expect(reply.outcome === 'accepted' ? reply.value.denied?.join('\n') : reply, command).toContain(`${command}:`);
     }
     await grant('-multi');
-    const slower = new RedisNode({ id: 'r1', url: server.url, identity: IDENTITY, ...user });
-    expect(await slower.checkup(3000)).toMatchObject({
+    const limited = new RedisNode({ id: 'r1', url: server.url, identity: IDENTITY, ...user });
+    expect(await limited.checkup(3000)).toMatchObject({
       value: { denied: [], scriptsOnly: [expect.stringContaining('multi:')] },
     });
-    await slower.close();
+    await limited.close();
     await grant('resetkeys', '~other:*');
     const node = new RedisNode({ id: 'r1', url: server.url, identity: IDENTITY, ...user });
     expect(await node.checkup(3000)).toMatchObject({
