@@ -12,7 +12,9 @@ export interface ClientTls {
   key?: string | Buffer;
 }
 
-interface CachedContext {
+export interface TlsContext {
+  /** Identifies the certificates by their content. */
+  digest: string;
   secureContext: SecureContext;
   /** By host and port, because a resumed session skips the check of the server's name. */
   sessions: Map<string, { session: Buffer; expiresAtMs: number }>;
@@ -21,11 +23,9 @@ interface CachedContext {
 const MAX_CONTEXTS = 16;
 const MAX_SESSIONS = 256;
 
-const contexts = new Map<string, CachedContext>();
+const contexts = new Map<string, TlsContext>();
 
-/** Throws for a certificate or key that cannot be used. */
-export function connectTls(options: ConnectionOptions, tls: ClientTls = {}): TLSSocket {
-  const { secureContext, sessions } = contextOf(tls);
+export function connectTls(options: ConnectionOptions, { secureContext, sessions }: TlsContext): TLSSocket {
   const address = `${options.host} ${options.port}`;
   const cached = sessions.get(address);
   // A resumed session also skips the check of the certificate's expiry.
@@ -49,13 +49,14 @@ function isSamePem(a: ClientTls['ca'], b: ClientTls['ca']): boolean {
   return a === b || isDeepStrictEqual(a, b);
 }
 
-function contextOf({ ca, cert, key }: ClientTls): CachedContext {
+/** Throws for a certificate or key that cannot be used. */
+export function tlsContextOf({ ca, cert, key }: ClientTls = {}): TlsContext {
   const hash = createHash('sha256');
   for (const pem of [ca, cert, key]) hash.update(`${pem?.length}:`).update(pem ?? '');
   const digest = hash.digest('base64');
   const cached = contexts.get(digest);
   if (cached) return cached;
-  const context: CachedContext = { secureContext: createSecureContext({ ca, cert, key }), sessions: new Map() };
+  const context: TlsContext = { digest, secureContext: createSecureContext({ ca, cert, key }), sessions: new Map() };
   if (contexts.size >= MAX_CONTEXTS) contexts.clear();
   contexts.set(digest, context);
   return context;

@@ -63,7 +63,9 @@ test('a call is made while another is in flight → each request has the trace c
   await trace.run('a', () => client.submit(item('a')));
   await second;
   const posts = proxy.passed.filter(({ method }) => method === 'POST');
-  expect(posts.map(({ headers }) => headers['traceparent'])).toEqual(['a', 'b']);
+  // The fake sequencer refuses a batch that follows one in flight, so b may be sent twice.
+  const traces = posts.map(({ body, headers }) => [JSON.parse(String(body)).key, headers['traceparent']].join());
+  expect(new Set(traces)).toEqual(new Set(['a,a', 'b,b']));
 });
 
 test.each<unknown>([

@@ -1,11 +1,12 @@
 // @module-tag slow
 // The connections from a follower to its leader, and TLS sessions. Real servers in front of fake sequencers.
+import { X509Certificate } from 'node:crypto';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { readFileSync, rmSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { httpCall, type ClientTls } from '../../../../src/core/net/http-call.js';
 import { SequencerClient } from '../../../../src/index.js';
 import { makeAuthority, makeCertificates } from '../../../support/network/certificates.js';
@@ -130,6 +131,17 @@ test('the client library reconnects → it resumes its session', async () => {
   const client = new SequencerClient({ urls: [leader.url], ca, certificate: pair('old') });
   for (let round = 0; round < 2; round++) await client.status().finally(() => client.close());
   expect(connections).toEqual(['full', 'resumed']);
+});
+
+test("the server's certificate has expired → its session is not resumed", async () => {
+  const { leader, connections } = await start();
+  const tls = { ca, ...pair('old') };
+  for (const key of 'ab') await post(leader.url, key, tls);
+  // The client reads the clock when the call begins. The server and OpenSSL keep the real time.
+  const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.parse(new X509Certificate(read('old.crt')).validTo));
+  const late = post(leader.url, 'c', tls);
+  clock.mockRestore();
+  expect([await late, connections]).toEqual([200, ['full', 'resumed', 'full']]);
 });
 
 test.each([
