@@ -13,7 +13,7 @@ const sources = ['src', 'lua', 'scripts'].flatMap((folder) =>
   readdirSync(`${root}${folder}`, { recursive: true, encoding: 'utf8' }).map((path) => `${folder}/${path}`),
 );
 const newest = Math.max(...[...sources, 'package.json'].map(changedAt));
-if (changedAt('.dev/dist/commands.json') < newest) {
+if (changedAt('.dev/oclif.manifest.json') < newest) {
   const { status } = spawnSync(process.execPath, [`${root}scripts/build.mjs`, '--dev'], { stdio: ['ignore', 2, 2] });
   if (status !== 0) process.exit(status ?? 1);
 }

@@ -71,29 +71,6 @@ async function manifest() {
   return `{\n"commands": {\n${lines.join(',\n')}\n},\n"version": ${JSON.stringify(version)}\n}\n`;
 }
 
-/** The index that src/cli/start/command-index.ts reads instead of the manifest. */
-function commandIndex() {
-  const { version, commands } = JSON.parse(readFileSync(manifestPath, 'utf8'));
-  const kept = [
-    'id',
-    'aliases',
-    'hiddenAliases',
-    'hidden',
-    'isESM',
-    'relativePath',
-    'pluginName',
-    'pluginAlias',
-    'pluginType',
-  ];
-  const index = Object.fromEntries(
-    Object.entries(commands).map(([id, command]) => [
-      id,
-      Object.fromEntries(kept.map((name) => [name, command[name]])),
-    ]),
-  );
-  writeFileSync(join(dist, 'commands.json'), JSON.stringify({ version, commands: index }));
-}
-
 /**
  * `seq --help` as the framework draws it for a pipe (80 columns) and for a terminal of 100 columns or more. bin/run.js
  * shows it before anything is loaded.
@@ -219,10 +196,7 @@ if (text !== '') {
     process.exitCode = 1;
   }
 }
-if (!check) {
-  commandIndex();
-  if (!dev) {
-    helpPages();
-    manual();
-  }
+if (!check && !dev) {
+  helpPages();
+  manual();
 }

@@ -48,7 +48,6 @@ function expectContents(paths: string[], size: number): void {
     'dist/sbom.cdx.json',
     'CHANGELOG.md',
     'examples/ledger.mjs',
-    'dist/commands.json',
   ].map((path) => path.replace(/^\.\//, ''));
   const has = (path: string) => paths.some((one) => one === path || one.startsWith(`${path.replace(/\/$/, '')}/`));
   expect(wanted.filter((path) => !has(path))).toEqual([]);

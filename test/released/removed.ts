@@ -8,6 +8,7 @@ export const REMOVED: readonly RegExp[] = [
   // Flags and their variables.
   /^command run \| --adopt-nodes$/,
   /^variables( of flags)? \| SEQ_ADOPT_NODES$/,
+  /^variables \| SEQ_DISABLE$/,
 
   // Fields of the output. A child's arguments stay on its host.
   /\.child\.failure\.replay\.command\b/,

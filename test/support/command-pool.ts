@@ -19,7 +19,7 @@ const NEEDS_OWN_PROCESS = /^(?![a-z])|^(help|inf|infinity|nan|run|lock|watch|cha
 /** A process caches secrets, certificates and TLS sessions, which would hide a changed file from the next command. */
 const CACHED_BY_PROCESS = /password|tls|rediss:|https:|s3:/i;
 /** Each command reads these anew. Libraries may read any other variable once, when they are loaded. */
-const PER_COMMAND_VARIABLE = /^(HOME$|XDG_|SEQ_(?!DISABLE))/;
+const PER_COMMAND_VARIABLE = /^(HOME$|XDG_|SEQ_)/;
 const MAX_IDLE_CHILDREN = 4;
 
 const idle: { child: ChildProcess; startEnv: string }[] = [];

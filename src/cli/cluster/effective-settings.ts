@@ -37,11 +37,7 @@ export function effectiveSettings(around: Surroundings): { settings: EffectiveSe
   const others = SETTINGS.filter((one) => !one.common && !SHOWN_APART.includes(one.name))
     .map(({ name }) => ({ name, ...settingText(sources, name) }))
     .filter(({ origin }) => origin !== 'default');
-  const disabled = sources.env['SEQ_DISABLE'];
-  const shortcuts = disabled
-    ? [{ name: 'disable', value: disabled, origin: 'environment' as const, from: 'SEQ_DISABLE' }]
-    : [];
-  return { settings: [...common, ...[...others, ...shortcuts].map(asWritten)], nodes: nodesOf(around) };
+  return { settings: [...common, ...others.map(asWritten)], nodes: nodesOf(around) };
 }
 
 function commonSetting(sources: Sources, declared: DeclaredSetting): EffectiveSetting {

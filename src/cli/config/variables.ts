@@ -16,15 +16,7 @@ export const NODE_VARIABLES = [
   'SEQ_TLS_SERVER_NAME',
 ];
 /** Variables that are no flags. */
-const OTHERS = [
-  'SEQ_CLUSTER_ID',
-  'SEQ_CONFIG',
-  'SEQ_DISABLE',
-  'SEQ_HANDED_OVER',
-  'SEQ_ASCII',
-  'SEQ_REDIS_SERVER',
-  ...NODE_VARIABLES,
-];
+const OTHERS = ['SEQ_CLUSTER_ID', 'SEQ_CONFIG', 'SEQ_HANDED_OVER', 'SEQ_ASCII', 'SEQ_REDIS_SERVER', ...NODE_VARIABLES];
 const KNOWN = [...SETTINGS.map(({ variable }) => variable), ...OTHERS];
 /** What Kubernetes sets in every container beside a service whose name begins with `seq`. */
 const KUBERNETES = /_SERVICE_(HOST|PORT(_[A-Z0-9_]+)?)$|_PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?$/;

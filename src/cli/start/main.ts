@@ -4,8 +4,7 @@ import { Config } from '@oclif/core';
 import { printableDocument } from '../../core/text/printable.js';
 import { EXIT } from '../../core/errors/errors.js';
 import { askedFormat } from '../command/asked-format.js';
-import { identify, indexed } from './command-index.js';
-import { disabledShortcuts } from '../../core/base/shortcuts.js';
+import { identify } from './identify.js';
 import { noteDefaulted, noteDescriptors } from '../support/process/environment.js';
 import { toSeqError } from '../support/terminal/failure.js';
 import { anyThreadHangs } from '../support/process/hung-threads.js';
@@ -57,18 +56,14 @@ async function start(argv: string[], root: string): Promise<void> {
   const own = end < 0 ? argv : argv.slice(0, end);
   const asksHelp = own.length === 0 || own[0] === 'help' || own.some((word) => word === '--help' || word === '-h');
   const words = asksHelp ? own.filter((word) => word !== '--help' && word !== '-h' && word !== 'help') : own;
-  const byManifest =
-    asksHelp || words[0] === 'completion' || disabledShortcuts(process.env['SEQ_DISABLE']).has('command-index');
-  const found = byManifest ? null : await indexed(words, root);
-  const config = found?.config ?? (await Config.load({ root }));
+  const config = await Config.load({ root });
   watchStreams();
-  const { id, rest } = found ?? identify(words, config.commandIDs);
+  const { id, rest } = identify(words, config.commandIDs);
   const command = id === '' ? undefined : config.findCommand(id);
   if (!asksHelp && command) {
-    refuseMisplaced(id, rest, found?.ids ?? config.commandIDs);
+    refuseMisplaced(id, rest, config.commandIDs);
     // `seq check` runs by itself, but a word after it is a mistyped check, as under any other topic.
-    if (id === 'check' && rest[0]?.startsWith('-') === false)
-      throw unknownCommand(id, rest, await Config.load({ root }), true);
+    if (id === 'check' && rest[0]?.startsWith('-') === false) throw unknownCommand(id, rest, config, true);
     await config.runCommand(id, argv.slice(argv.length - (rest.length + argv.length - own.length)), command);
     return;
   }

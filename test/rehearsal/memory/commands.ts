@@ -7,7 +7,7 @@ import { runHost } from '../../../src/cli/compose/run-host.js';
 import type { RunMachine } from '../../../src/cli/compose/run-machine.js';
 import type { Kind } from '../../../src/cli/output/outputs.js';
 import { runSettings } from '../../../src/cli/run/settings.js';
-import { identify } from '../../../src/cli/start/command-index.js';
+import { identify } from '../../../src/cli/start/identify.js';
 import { operatorOf } from '../../../src/cli/support/process/operator.js';
 import Lock from '../../../src/commands/lock.js';
 import Run from '../../../src/commands/run.js';
