@@ -17,14 +17,13 @@ import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { root } from './paths.mjs';
 
-const NODE_LEAST = 20;
+const NODE_LEAST = '20.17';
 const say = (text) => process.stderr.write(`bootstrap: ${text}\n`);
 
 export class BootstrapError extends Error {}
 
 export function bootstrap() {
-  const major = Number(process.versions.node.split('.')[0]);
-  if (major < NODE_LEAST)
+  if (process.versions.node.localeCompare(NODE_LEAST, 'en', { numeric: true }) < 0)
     throw new BootstrapError(
       `Node ${NODE_LEAST} or newer is needed, this is ${process.version}: install it from https://nodejs.org`,
     );
