@@ -4,6 +4,7 @@ import { aimAt } from '../cli/cluster/aim.js';
 import { watchedLane } from '../cli/compose/watched-lane.js';
 import { eventLine, eventsResult } from '../cli/present/cluster/events.js';
 import type { ResultOf } from '../cli/present/result.js';
+import { requireDeclaredFields } from '../cli/present/declared-fields.js';
 import { usageError } from '../cli/support/terminal/failure.js';
 import { durationFlag, LANES_FLAG, positiveFlag } from '../cli/support/flags/flags.js';
 import { advice } from '../core/errors/steps.js';
@@ -41,6 +42,7 @@ export default class Events extends SeqCommand<'events'> {
       throw usageError(`-o ${format} prints a single document, so it cannot be used with --follow`, [
         advice('-o ndjson'),
       ]);
+    if (flags.follow) requireDeclaredFields(flags.fields ?? [], ['events'], 'line');
     const interval = await this.setting('interval');
     if (interval.value < 250 || interval.value > 60_000)
       throw usageError(`--interval ${interval.value} ms is not between 250ms and 60s`, [advice('--interval 1s')]);

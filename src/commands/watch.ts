@@ -2,6 +2,7 @@ import { Flags } from '@oclif/core';
 import { advice, seq } from '../core/errors/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { BUNDLE_FLAG, durationFlag, LANES_FLAG, positiveFlag } from '../cli/support/flags/flags.js';
+import { requireKnownFields } from '../cli/support/flags/known-fields.js';
 import { usageError } from '../cli/support/terminal/failure.js';
 import { asLane } from '../cli/support/flags/setting-types.js';
 import { Interrupted, noteCtrlCKey } from '../cli/support/process/interrupt.js';
@@ -112,6 +113,7 @@ export default class Watch extends SeqCommand<'status'> {
       throw usageError(`--interval ${interval.value} ms is not between 250ms and 60s`, [advice('--interval 1s')]);
     const lanes = lanesOf(flags);
     const mode = modeOf(flags);
+    if (mode !== 'data') requireKnownFields(flags.fields ?? [], []);
     if (flags['allow-actions'] && mode !== 'screen')
       throw usageError('--allow-actions needs the live screen on a terminal', [advice('leave out --allow-actions')]);
     if (mode === 'data' && lanes.length > 1)

@@ -105,6 +105,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   private readonly closers: (() => Promise<void> | void)[] = [];
   private readonly warnings = new Set<string>();
   private given: AnyFlags = {};
+  private areFieldsChecked = false;
   /** Set before `perform` runs. */
   private sources: Sources | undefined;
   /** What a failing command knows all the same. */
@@ -404,13 +405,14 @@ export abstract class SeqCommand<K extends Kind> extends Command {
     this.deadline.listen();
     try {
       this.wraps = { stdout: await terminalWrap(process.stdout), stderr: await terminalWrap(process.stderr) };
-      await this.parse();
+      const { args } = await this.parse();
       if (this.given['dialect'] === 'fuel' && !this.own.readsFuel)
         throw (await import('../cluster/fuel-settings.js')).refuseDialect(this.id ?? '', this.ctor.flags ?? {});
       for (const text of unknownVariables(process.env)) this.warning(text);
       // A missing context or an unreadable setting ends the command before it does anything.
       this.sources = (await this.surroundings()).sources;
       await this.format();
+      await this.checkFields(args);
       void this.colour;
       const timeoutMs = await this.timeoutMs();
       if (timeoutMs !== null) this.deadline.limit(timeoutMs);
@@ -422,6 +424,13 @@ export abstract class SeqCommand<K extends Kind> extends Command {
       this.deadline.stop();
       await this.close();
     }
+  }
+
+  private async checkFields(args: AnyFlags): Promise<void> {
+    const fields = this.given['fields'] as string[] | undefined;
+    if (fields === undefined) return;
+    const { checkFieldsEarly } = await import('./early-fields.js');
+    this.areFieldsChecked = checkFieldsEarly(this.kind, fields, await this.format(), { ...args, ...this.given });
   }
 
   private async performAndSync(): Promise<CommandResult<K> | null> {
@@ -440,7 +449,13 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   }
 
   private async show({ kind, result }: ShownResult): Promise<void> {
-    await showResult(result, await this.format(), this.showing(kind, this.colour, await this.aim()));
+    const fields = this.given['fields'] as string[] | undefined;
+    if (fields !== undefined && !this.areFieldsChecked)
+      (await import('./early-fields.js')).checkFieldsOfResult(kind, fields, await this.format(), result);
+    const format = await this.format();
+    const showing = this.showing(kind, this.colour, await this.aim());
+    // The renderer knows the names of the document only, so it must not refuse those of a line.
+    await showResult(result, format, { ...showing, mayChange: showing.mayChange || format === 'ndjson' });
     process.exitCode = result.exit ?? EXIT.ok;
   }
 
@@ -492,7 +507,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
       aim,
       warnings: [...this.warnings],
       fields: (this.given['fields'] as string[] | undefined) ?? [],
-      mayChange: 'dry-run' in (this.ctor.flags ?? {}),
+      mayChange: this.areFieldsChecked,
       watched: this.watches,
       colour,
       quiet: Boolean(this.given['quiet']),

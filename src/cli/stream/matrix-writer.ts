@@ -5,6 +5,7 @@ import { advice } from '../../core/errors/steps.js';
 import { SeqError } from '../../core/errors/errors.js';
 import type { OutputFormat } from '../support/flags/flags.js';
 import { requireKnownFields } from '../support/flags/known-fields.js';
+import { requireDeclaredFields } from '../present/declared-fields.js';
 import { pickFields } from '../present/fields.js';
 import type { Kind, Line } from '../output/outputs.js';
 import { wireLine } from '../present/wire.js';
@@ -43,6 +44,7 @@ export class MatrixWriter<Row, K extends Kind> {
     this.streams = heights > STREAM_ABOVE && (format === 'ndjson' || format === 'plain' || format === 'csv');
     const all = options.columns;
     this.keys = fields.length > 0 ? fields : [...all];
+    if (format === 'ndjson') requireDeclaredFields(fields, [options.kind], 'line');
     if (!this.streams || format === 'ndjson') return;
     requireKnownFields(fields, all);
     if (quiet) return;
