@@ -87,8 +87,7 @@ if record[1] then
   else
     local head, head_epoch, floor = whole(record[6]), whole(record[7]), whole(record[9])
     local intact = record[3] == here and epoch and head and head_epoch and floor and record[4] and claimant and record[8]
-      and record[10] and length == head - floor
-      and (length == 0 or #redis.call('XREVRANGE', stream_key, '+', string.format('(%d-%d', head, head_epoch), 'COUNT', '1') == 0)
+      and record[10] and not stream_damage(stream_key, length, head, head_epoch, floor)
     if intact then
       if config ~= '' then lock = owner end
       -- A stray epoch is damage, and no promise. A head of a later term shows that the caller was succeeded instead.
@@ -106,10 +105,9 @@ if epoch and epoch > writer_epoch and epoch <= writer_epoch + 4294967296 then
 end
 
 -- Leaders that knew all these blocks to be committed wrote them. The caller knows the block at which they end.
-local head, floor = whole(record[6]), whole(record[9])
+local head, head_epoch, floor = whole(record[6]), whole(record[7]), whole(record[9])
 local keeps = pending and resume_head_text ~= '' and record[3] == here and record[6] == resume_head_text and record[8] == resume_hash
-  and record[7] and head and floor and record[10] and length == head - floor
-  and (length == 0 or #redis.call('XREVRANGE', stream_key, '+', '(' .. record[6] .. '-' .. record[7], 'COUNT', '1') == 0)
+  and head_epoch and head and floor and record[10] and not stream_damage(stream_key, length, head, head_epoch, floor)
 
 local used = {}
 for old in string.gmatch(record[14] or '', '%S+') do used[#used + 1] = old end

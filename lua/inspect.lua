@@ -187,10 +187,13 @@ elseif not epoch and string.find(token, '^[1-9]%d+$') then
   admission, why = 'damaged', string.format('the epoch key holds %s: no term can have reached it', string.sub(token, 1, 40))
 elseif not (epoch and head and head_epoch and floor and record.incarnation and record.claimant and record.head_hash and record.floor_hash) then
   admission, why = 'damaged', 'the admission record or the epoch key is incomplete or not a number'
-elseif length ~= head - floor then
-  admission, why = 'damaged', string.format('the stream holds %d entries, the record says %d', length, head - floor)
-elseif length > 0 and #redis.call('XREVRANGE', stream_key, '+', string.format('(%d-%d', head, head_epoch), 'COUNT', '1') > 0 then
-  admission, why = 'damaged', string.format('the stream reaches above the head of the record, %d-%d', head, head_epoch)
+else
+  local damage = stream_damage(stream_key, length, head, head_epoch, floor)
+  if damage == 'length' then
+    admission, why = 'damaged', string.format('the stream holds %d entries, the record says %d', length, head - floor)
+  elseif damage then
+    admission, why = 'damaged', string.format('the stream reaches above the head of the record, %d-%d', head, head_epoch)
+  end
 end
 
 local sequencers, absent = {}, {}

@@ -1,5 +1,4 @@
--- First identity, then whether this server's data is known to be intact (section 8). No payload is read: XLEN and the
--- absence of entries above the head show every cut, hole and stray entry that Redis itself can make.
+-- First identity, then whether this server's data is known to be intact (section 8).
 local record = redis.pcall('HMGET', admission_key, 'cluster', 'node', 'run', 'incarnation', 'claimant',
   'head', 'head_epoch', 'head_hash', 'floor', 'floor_hash', 'pending')
 if record.err then return failed(record, admission_key) end
@@ -28,7 +27,6 @@ if record[3] ~= data_id then return { 'refused', 'NOT_ADMITTED', 'why', 'restart
 local incarnation, claimant, head_hash, floor_hash = record[4], record[5], record[8], record[10]
 local epoch, head, head_epoch, floor = whole(token), whole(record[6]), whole(record[7]), whole(record[9])
 if not (epoch and head and head_epoch and floor and incarnation and claimant and head_hash and floor_hash)
-  or length ~= head - floor
-  or (length > 0 and #redis.call('XREVRANGE', stream_key, '+', '(' .. record[6] .. '-' .. record[7], 'COUNT', '1') > 0) then
+  or stream_damage(stream_key, length, head, head_epoch, floor) then
   return { 'refused', 'NOT_ADMITTED', 'why', 'damaged' }
 end

@@ -20,7 +20,6 @@ local length = redis.pcall('XLEN', stream_key)
 if type(length) == 'table' then return failed(length, stream_key) end
 local head, head_epoch, head_hash = whole(record[7]), whole(record[8]), record[9]
 local floor, floor_hash = whole(record[10]), record[11]
-if not (head and head_epoch and head_hash and floor and floor_hash) or length ~= head - floor
-  or (length > 0 and #redis.call('XREVRANGE', stream_key, '+', string.format('(%d-%d', head, head_epoch), 'COUNT', '1') > 0) then
+if not (head and head_epoch and head_hash and floor and floor_hash) or stream_damage(stream_key, length, head, head_epoch, floor) then
   return { 'refused', 'NOT_ADMITTED', 'why', 'damaged' }
 end
