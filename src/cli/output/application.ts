@@ -1,5 +1,5 @@
 // The outputs of the commands that submit items, or that run or query an application.
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   anyJson,
   count,

@@ -1,5 +1,5 @@
 // The JSON document that every command prints, on success and on failure.
-import { z } from 'zod';
+import * as z from 'zod';
 import { anyJson, boolean, count, fields, matching, number, oneOf, text, texts } from './declare.js';
 
 const errorBody = fields(

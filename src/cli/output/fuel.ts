@@ -1,5 +1,5 @@
 // The outputs of `--dialect fuel`.
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   boolean,
   code,

@@ -1,5 +1,5 @@
 // A Redis server, as `seq status` and `seq node list` report it.
-import { z } from 'zod';
+import * as z from 'zod';
 import { boolean, decimal, fields, integer, number, oneOf, optionalFields, text, uint64 } from './declare.js';
 
 const nodeError = fields(

@@ -1,5 +1,5 @@
 // The outputs of `seq stream`.
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   adviceField,
   base64,

@@ -1,7 +1,7 @@
 // The vocabulary in which the outputs of commands and the HTTP bodies are declared. A declaration has two types. zod's
 // output type is the JSON that is printed, and its input type is what a presenter supplies, such as a number for a
 // height that is printed as a string.
-import { z } from 'zod';
+import * as z from 'zod';
 import type { NextStep } from '../../errors/steps.js';
 
 type Shape = Record<string, z.ZodType>;

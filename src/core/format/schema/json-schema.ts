@@ -1,5 +1,5 @@
 // Converts a declaration to the JSON Schema that is published, which is open to added fields.
-import { z } from 'zod';
+import * as z from 'zod';
 
 export type Schema = z.core.JSONSchema.JSONSchema;
 
