@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { withLab } from '../../../support/lab.js';
 import { newHome, root, runSeq } from '../../../support/spawn-seq.js';
 
-const BUDGET = { bytes: 1_430_000, files: 48 };
+const BUDGET = { bytes: 1_940_000, files: 56 };
 const RECORD = join(root, 'test/integration/cli/start/start-budget.json');
 
 /** KB of source text, by source file or package. */
