@@ -5,6 +5,7 @@ import { requireJson } from './state.js';
 import { tell } from './stderr.js';
 import type { Application } from './types.js';
 import { refuseDebuggerSignal } from '../core/base/no-debugger.js';
+import { parseExact } from '../core/format/json/exact-json.js';
 import { watchRejections } from './unawaited.js';
 
 export type { Application, Block, Item } from './types.js';
@@ -58,12 +59,18 @@ async function converse(lanes: Lanes): Promise<void> {
     lines[0] = start + lines[0];
     start = lines.pop()!;
     for (const line of lines) {
-      const reply = await lanes.replyTo(JSON.parse(line) as Message);
+      const reply = await lanes.replyTo(parseMessage(line));
       if (reply !== undefined) writeToSeq(`${reply}\n`);
     }
   }
   // eslint-disable-next-line no-restricted-properties -- the output is written, and the program may hold a timer
   writeToSeq('', () => process.exit(0));
+}
+
+/** Only a query can hold a large integer, so blocks are not searched for one. */
+function parseMessage(line: string): Message {
+  const message = JSON.parse(line) as Message;
+  return message.type === 'query' ? (parseExact(line) as Message) : message;
 }
 
 function printToStderr(): void {

@@ -1,5 +1,6 @@
 // The child's side of exec protocol 2 (docs/EXEC.md): one state for each lane, and the reply to each message. An error
 // of the application may have left a state half changed, so that lane is given up. The other lanes go on.
+import { stringifyExact } from '../core/format/json/exact-json.js';
 import type { CanonicalHash } from './canonical.js';
 import { LOSSY, lostOrder } from './round-trip.js';
 import { Digests, readSnapshot, writeOrder, writeSnapshot } from './state.js';
@@ -181,7 +182,7 @@ function lineOf(fields: object, name: 'results' | 'answer', json: string): strin
 
 function jsonOf(value: unknown): string {
   try {
-    return JSON.stringify(value) ?? 'null';
+    return stringifyExact(value) ?? 'null';
   } catch (error) {
     tell(error);
     return NOT_JSON;

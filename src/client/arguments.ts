@@ -1,5 +1,6 @@
 // Checks what a program passes to the client. Types do not protect callers in plain JavaScript, so every value is
 // checked here, and one that cannot be used is refused with USAGE. `null` for an option counts as leaving it out.
+import { stringifyExact } from '../core/format/json/exact-json.js';
 import { AsyncResource } from 'node:async_hooks';
 import { isAnyArrayBuffer, isDate, isUint8Array } from 'node:util/types';
 import { isLaneName, LANE_NAME_RULE } from '../core/text/lane-name.js';
@@ -180,7 +181,7 @@ export function queryOf(query: unknown, options: unknown): { json: string; after
   const example = "query({ book: 'BTC' })";
   let json: string | undefined;
   try {
-    json = JSON.stringify(query);
+    json = stringifyExact(query);
   } catch (error) {
     throw usage(`the query cannot be serialised as JSON: ${(error as Error).message}`, example);
   }

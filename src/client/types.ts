@@ -85,7 +85,7 @@ export interface ItemReceipt {
   epoch: Epoch;
   /** The fencing token of that leader, as decimal text. */
   fence?: string;
-  /** With `wait: 'result'`: the JSON value that the application gave for this item. */
+  /** With `wait: 'result'`: the application's JSON value for this item. An integer beyond 2^53 - 1 is a bigint. */
   result?: unknown;
   /** In place of `result`: why it is not known. The item is in the chain all the same. */
   resultUnknown?: string;
@@ -119,7 +119,7 @@ export interface QueryOptions extends CallOptions {
 export interface QueryAnswer {
   /** The last block that the answering state had applied. */
   height: Height;
-  /** The JSON value that the application gave. */
+  /** The JSON value that the application gave. An integer beyond 2^53 - 1 is a bigint. */
   answer: unknown;
 }
 

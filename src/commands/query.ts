@@ -5,11 +5,12 @@ import { requireLane } from '../cli/compose/require-lane.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';
 import { throwNamingRedisPorts } from '../cli/submit/redis-port.js';
-import { csvCell } from '../core/text/printable.js';
+import { csvText, printableJson } from '../core/text/printable.js';
 import { usageError } from '../cli/support/terminal/failure.js';
 import { durationFlag } from '../cli/support/flags/flags.js';
 import { advice } from '../core/errors/steps.js';
 import { parseCursor } from '../core/format/chain/cursor.js';
+import { parseVerbatim } from '../core/format/json/exact-json.js';
 import { fieldOf } from '../core/format/json/json-text.js';
 import { Querier } from '../core/submit/query.js';
 import { Sequencers } from '../core/submit/sequencers.js';
@@ -55,16 +56,16 @@ export default class Query extends SeqCommand<'query'> {
     this.onClose(() => sequencers.close());
     this.step('querying a sequencer');
     const querier = new Querier(sequencers, flags['give-up'] ?? 10_000);
-    const { height, answer, body } = await querier
+    const { height, body } = await querier
       .query({ json: args.query, after: flags.after, signal: this.signal })
       .catch((error: unknown) => throwNamingRedisPorts(error, flags.http))
       // To the querier, --timeout looks like Ctrl-C.
       .finally(() => this.signal.throwIfAborted());
-    const json = `${fieldOf(body, 'answer')}`;
+    const json = printableJson(`${fieldOf(body, 'answer')}`);
     const text = `${json}\n`;
     return {
-      data: { height, answer },
-      texts: { table: text, wide: text, plain: text, csv: `${csvCell(json)}\n` },
+      data: { height, answer: parseVerbatim(json) },
+      texts: { table: text, wide: text, plain: text, csv: `${csvText(json)}\n` },
       ...meta(),
     };
   }

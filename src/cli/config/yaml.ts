@@ -1,3 +1,20 @@
 // The YAML package behind a module of our own, so that it can be loaded late. (It is CommonJS: once bundled, only a
 // static import gives its names.)
+import { isLosslessNumber } from 'lossless-json';
+import { stringify, type ScalarTag } from 'yaml';
+
 export { parseDocument, stringify } from 'yaml';
+
+/** Every JSON number is also a YAML number. */
+const VERBATIM_NUMBER: ScalarTag = {
+  tag: '!verbatim-number',
+  default: true,
+  identify: isLosslessNumber,
+  resolve: (text) => text,
+  stringify: ({ value }) => String(value),
+};
+
+/** The output of `-o yaml`. */
+export function stringifyDocument(document: unknown): string {
+  return stringify(document, { lineWidth: 0, customTags: [VERBATIM_NUMBER] });
+}

@@ -1,8 +1,9 @@
 // What `seq submit` shows of single lines: their results, and those that the producer has refused. With --results, text
 // and NDJSON have one line of output for each line of input, written as it comes. A document gathers them.
 import { EXIT, SeqError } from '../../core/errors/errors.js';
-import { printable, printableDocument } from '../../core/text/printable.js';
+import { csvText, printable, printableDocument, printableJson } from '../../core/text/printable.js';
 import { advice } from '../../core/errors/steps.js';
+import { hasFragileNumber, parseVerbatim, stringifyVerbatim } from '../../core/format/json/exact-json.js';
 import { fieldOf } from '../../core/format/json/json-text.js';
 import type { Outgoing, Settled } from '../../core/submit/call.js';
 import type { OutputFormat } from '../support/flags/flags.js';
@@ -42,9 +43,9 @@ export class ItemOutcomes {
         if (++this.refused.count <= MOST_NAMED) this.refused.named.push(`${this.noun} ${number}: ${outcome.refused}`);
       } else if (outcome.resultUnknown !== undefined && ++this.unknown.count === 1)
         this.unknown.first = `${this.noun} ${number}: ${outcome.resultUnknown}`;
-      if (this.format === 'ndjson')
-        text += `${printableDocument(JSON.stringify(wireLine('submit', rowOf(number, key, outcome))))}\n`;
-      else if (this.streams) text += `${printable(textOf(outcome))}\n`;
+      if (this.format === 'ndjson') text += `${jsonLineOf(number, key, outcome)}\n`;
+      else if (this.format === 'csv') text += `${csvText(textOf(outcome))}\n`;
+      else if (this.streams) text += `${textOf(outcome)}\n`;
       else if (this.format !== null) this.gather(number, key, outcome);
     }
     if (text === '') return;
@@ -91,13 +92,26 @@ export class ItemOutcomes {
 function rowOf(number: number, key: string, outcome: Settled): Line<'submit'> {
   // The result is last, because it may be long.
   const { result, ...receipt } = allKeys(outcome);
-  return { number, key, ...receipt, result };
+  const line = fragileLineOf(outcome);
+  return { number, key, ...receipt, result: line === undefined ? result : parseVerbatim(fieldOf(line, 'result')!) };
+}
+
+function jsonLineOf(number: number, key: string, outcome: Settled): string {
+  const row = wireLine('submit', rowOf(number, key, outcome));
+  return printableDocument(fragileLineOf(outcome) === undefined ? JSON.stringify(row) : stringifyVerbatim(row));
+}
+
+/** The sequencer's line, if its result has a number that must be printed from its text. */
+function fragileLineOf(outcome: Settled): string | undefined {
+  const line = 'refused' in outcome ? undefined : outcome.line;
+  return line !== undefined && hasFragileNumber(line) ? line : undefined;
 }
 
 /** The result as the child wrote it. The other two begin with a word, as no JSON value does. */
 function textOf(outcome: Settled): string {
-  if ('refused' in outcome) return `refused: ${outcome.refused}`;
-  return fieldOf(outcome.line ?? '{}', 'result') ?? `unknown: ${outcome.resultUnknown}`;
+  if ('refused' in outcome) return printable(`refused: ${outcome.refused}`);
+  const json = fieldOf(outcome.line ?? '{}', 'result');
+  return json === undefined ? printable(`unknown: ${outcome.resultUnknown}`) : printableJson(json);
 }
 
 function unlessReaderGone(error: unknown): void {

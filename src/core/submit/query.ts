@@ -1,6 +1,7 @@
 // Asks the application's state a query, at any sequencer that can answer it (docs/APPLICATIONS.md). A query changes
 // nothing, so it is repeated freely, except after the error that says that a child has failed at it.
 import type { RouteQuery } from '../format/http/routes.js';
+import { hasLongInteger, parseExact } from '../format/json/exact-json.js';
 import { backoffMs, jittered } from '../protocol/backoff.js';
 import { isErrorCode } from '../errors/error-codes.js';
 import { EXIT, SeqError, type ExitCode } from '../errors/errors.js';
@@ -109,7 +110,7 @@ export class Querier {
     const body = answer.body.toString('utf8');
     const said = parseObject(body);
     if (answer.status === 200 && said && Number.isSafeInteger(said['height']) && 'answer' in said)
-      return { height: said['height'] as Height, answer: said['answer'], body };
+      return { height: said['height'] as Height, answer: exactAnswerOf(said['answer'], body), body };
     const error = sequencerErrorOf(said);
     if (error === undefined) return { problem: describeForeignAnswer(answer) };
     forwarding.noteMove(url, error);
@@ -137,6 +138,22 @@ export class Querier {
       next: [...this.sequencers.statusSteps, advice('retry the query')],
       retryable: true,
     };
+  }
+}
+
+/** `parsed` comes from JSON.parse, which rounds large integers. */
+function exactAnswerOf(parsed: unknown, body: string): unknown {
+  if (!hasLongInteger(body)) return parsed;
+  try {
+    return (parseExact(body) as { answer: unknown }).answer;
+  } catch (error) {
+    throw failed({
+      code: 'ANSWER_TOO_LARGE',
+      exit: EXIT.data,
+      message: 'the answer is nested too deeply to be read exactly',
+      why: (error as Error).message,
+      next: [advice('make the application return a flatter answer')],
+    });
   }
 }
 

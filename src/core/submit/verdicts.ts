@@ -1,5 +1,6 @@
 // Reads the outcome of each item from the answer to a batch. An item has its receipt, is refused for good, or is to be
 // sent again. Only a sequencer's own JSON counts: whatever a proxy answers decides nothing about an item.
+import { hasLongInteger, parseExact } from '../format/json/exact-json.js';
 import {
   sequencerErrorOf,
   describeForeignAnswer,
@@ -108,11 +109,22 @@ function receiptOf(value: Record<string, unknown> | undefined, line: string): Ve
   if (resultCode === 'RESULT_CUT_OFF') return { problem: String(resultUnknown), innocent: true, unknown: true };
   const receipt: Sequenced = { height: height as number, index: index as number, epoch: epoch as number };
   if (typeof fence === 'string' && FENCE.test(fence)) receipt.fence = fence;
-  if (result !== undefined) Object.assign(receipt, { result, line });
+  if (result !== undefined) Object.assign(receipt, exactResultOf(result, line));
   else if (typeof resultUnknown === 'string') receipt.resultUnknown = resultUnknown;
   if (typeof resultCode === 'string') receipt.resultCode = resultCode;
   if (isResultCode(resultCode) && RESULT_CODES[resultCode]) receipt.askAgain = true;
   return receipt;
+}
+
+/** `parsed` comes from JSON.parse, which rounds large integers. */
+function exactResultOf(parsed: unknown, line: string): Partial<Sequenced> {
+  if (!hasLongInteger(line)) return { result: parsed, line };
+  try {
+    return { result: (parseExact(line) as { result: unknown }).result, line };
+  } catch {
+    // The item has its receipt, so the call must not fail.
+    return { resultUnknown: 'the result is nested too deeply to be read exactly', resultCode: 'RESULT_MALFORMED' };
+  }
 }
 
 function missOf(error: SequencerError | undefined): Miss | undefined {

@@ -39,6 +39,11 @@ export function printableDocument(document: string): string {
   return document.replace(UNESCAPED_IN_JSON, escaped);
 }
 
+/** Valid JSON as one line that parses to the same value. A raw tab or line end can only be white space in it. */
+export function printableJson(json: string): string {
+  return printable(json.replace(/[\t\r\n]/g, ' '));
+}
+
 /** One cell of a CSV file, for a text that may have control characters. */
 export function csvCell(text: string): string {
   return csvText(printableLines(text));

@@ -44,7 +44,7 @@ const KITS = [
     name: 'seqctl/app',
     language: 'js' as const,
     source: `console.log('before');
-      const odd = { boom: () => { throw new Error('boom'); }, big: () => 1n, map: (state) => void (state.odd = new Map()) };
+      const odd = { boom: () => { throw new Error('boom'); }, big: () => { const ring = [1n]; ring.push(ring); return ring; }, map: (state) => void (state.odd = new Map()) };
       serve({ version: '1', initial: () => ({ words: [] }), query: (state, at) => state.words[at].toString(),
         apply(state, item) {
           process.stdout.write('during\\n');
