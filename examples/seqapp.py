@@ -5,20 +5,22 @@
 
 docs/APPLICATIONS.md describes the arguments. They are those of `seqctl/app`, with `wake_at` for `wakeAt`.
 """
-import base64, datetime, decimal, enum, hashlib, json, math, os, pathlib, sys, threading, traceback, uuid
-from collections import deque, namedtuple
+import base64, datetime, decimal, enum, hashlib, json, math, os, pathlib, re, sys, threading, traceback, uuid
+from collections import defaultdict, deque, namedtuple
 
 Item = namedtuple("Item", "key bytes text")
 Block = namedtuple("Block", "height timestamp")
 
 # The state itself. What `save` returns has another name, so that a build without `load` declines it.
 STATE_FILE = "state.json"
-# The order of keys that `save` and `load` lose. Absent if they lose none.
+# The order of keys that `save` and `load` lose, and the places that hold one object. Absent if there are none.
 ORDER_FILE = "order.json"
 # On average, a block pays for hashing at most this much of the state.
 HASHED_PER_BLOCK = 32 * 1024
 LOSSY = "the function load does not return the same state that the function save was given"
 NEEDS_APPLY = "this child process applies items but does not produce blocks; run it with --apply, on a batch lane"
+# JSON reads these two characters back as one.
+SURROGATE_PAIR = re.compile("[\ud800-\udbff][\udc00-\udfff]")
 
 _to_seq = os.fdopen(os.dup(1), "w")
 _writing = threading.Lock()
@@ -44,7 +46,7 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
     if save and not load:
         raise TypeError("serve() needs load beside save")
     if not save:
-        _require_json(initial(""), "state")  # Otherwise the first snapshot would tell, an hour after the deploy.
+        _find_shared(initial(""), "state")  # Otherwise the first snapshot would tell, an hour after the deploy.
     lanes = {}
 
     def wish(state):
@@ -68,7 +70,7 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
         _say("opened", wish(state), lane=lane, height=snapshot["height"] if snapshot else 0, state=hashed)
 
     def save_and_check(message, lane, state, hashed):
-        _write_snapshot(message["path"], state, save)
+        gaps = _write_snapshot(message["path"], state, save)
         # A loss would otherwise show only at the next start. A state with its own digest may live elsewhere.
         # A load without save is only checked for seq replay, because its snapshots are intact whatever it does.
         if (save or (load and message.get("trial"))) and not digest and hashed:
@@ -77,8 +79,8 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
                 return _say("snapshotted", lane=lane, state=hashed, declined=True)
             if digest_now(loaded) != hashed:
                 raise ValueError(LOSSY)
-            if order := _lost_order(state, loaded, "state"):
-                pathlib.Path(message["path"], ORDER_FILE).write_text(json.dumps(order))
+            if order := _lost_order(state, loaded, "state", {}, set()):
+                pathlib.Path(message["path"], ORDER_FILE).write_text(json.dumps({**order, **gaps}))
         _say("snapshotted", lane=lane, state=hashed)
 
     def handle(message, lane, state, digests):
@@ -171,12 +173,19 @@ def _answer(query, state, question):
 
 
 def _write_snapshot(folder, state, save):
+    """Returns what it has noted in ORDER_FILE."""
     saved = save(state) if save else state
     if save and isinstance(saved, bytes):
         pathlib.Path(folder, "saved.bin").write_bytes(saved)
-    else:
-        _require_json(saved, "save(state)" if save else "state")
-        pathlib.Path(folder, "saved.json" if save else STATE_FILE).write_text(_encode(saved))
+        return {}
+    shared = _find_shared(saved, "save(state)" if save else "state")
+    pathlib.Path(folder, "saved.json" if save else STATE_FILE).write_text(_encode(saved))
+    if not shared:
+        return {}
+    # Not in a file of its own, because release 0.9.0 declines a snapshot with an unknown file.
+    gaps = {"gaps": {"shared": shared}}
+    pathlib.Path(folder, ORDER_FILE).write_text(json.dumps({"parts": [], **gaps}))
+    return gaps
 
 
 def _read_snapshot(snapshot, load):
@@ -187,31 +196,59 @@ def _read_snapshot(snapshot, load):
         if file.name != STATE_FILE and not load:
             raise ValueError(f"the snapshot file {file.name} can only be read with a load function")
         saved = json.loads(file.read_bytes()) if file.suffix == ".json" else file.read_bytes()
+        notes = json.loads((folder / ORDER_FILE).read_bytes()) if (folder / ORDER_FILE).exists() else {"parts": []}
+        for path, first in notes.get("gaps", {}).get("shared", []):
+            _part_at(saved, path[:-1])[path[-1]] = _part_at(saved, first)
         state = load(saved, snapshot.get("version")) if load else saved
         if state is None:
             raise ValueError("loading the snapshot returned no state")
-        if (folder / ORDER_FILE).exists():
-            _restore_order(state, json.loads((folder / ORDER_FILE).read_bytes()))
+        _restore_order(state, notes)
         return state
     except Exception as error:
         print(f"the snapshot at block {snapshot['height']} was not loaded: {error!r}")
         return None
 
 
-def _lost_order(given, loaded, name):
-    """The digest sees neither types nor the order of keys. Another type raises, and a lost order is returned."""
+def _part_at(value, path):
+    for key in path:
+        value = value[key]
+    return value
+
+
+def _lost_order(given, loaded, name, pairs, loaded_ids):
+    """The digest sees no types, shared objects or order of keys. A lost order is returned, and the rest raises."""
     if type(given) is not type(loaded):
         raise ValueError(f"{LOSSY}: {name} was {type(given).__name__}, and comes back as {type(loaded).__name__}")
+    if _is_mutable(given):
+        if id(given) in pairs:
+            first, first_loaded = pairs[id(given)]
+            if loaded is not first_loaded:
+                raise ValueError(f"{LOSSY}: {name} was the same object as {first}, and comes back as a copy")
+            return None
+        if id(loaded) in loaded_ids:
+            raise ValueError(f"{LOSSY}: {name} was an object of its own, and comes back as an earlier part of the state")
+        pairs[id(given)] = (name, loaded)
+        loaded_ids.add(id(loaded))
+    if isinstance(given, defaultdict) and given.default_factory and not loaded.default_factory:
+        raise ValueError(f"{LOSSY}: {name} comes back without its default_factory")
     before, after = _parts_of(given), _parts_of(loaded)
     parts = []
     for key, part in before.items():
         if key not in after:
             raise ValueError(f"{LOSSY}: the key {key!r} of {name} comes back with another type")
-        if order := _lost_order(part, after[key], f"{name}[{key!r}]"):
+        if order := _lost_order(part, after[key], f"{name}[{key!r}]", pairs, loaded_ids):
             parts.append([key, order])
     if list(before) != list(after):
         return {"keys": list(before), "parts": parts}
     return {"parts": parts} if parts else None
+
+
+def _is_mutable(value):
+    """Copies of any other value behave as the value does."""
+    if isinstance(value, (dict, list, set, deque, bytearray)):
+        return True
+    is_frozen = getattr(getattr(value, "__dataclass_params__", None), "frozen", False)
+    return hasattr(value, "__dict__") and not is_frozen and not isinstance(value, (str, int, float, tuple, enum.Enum))
 
 
 def _restore_order(loaded, order):
@@ -233,24 +270,45 @@ def _parts_of(value):
     return {} if isinstance(value, (str, int, float, enum.Enum)) else getattr(value, "__dict__", {})
 
 
-def _require_json(value, name):
-    """JSON turns a tuple into a list, a Counter into a dict and the key 1 into "1" without a word."""
-    if fault := _fault_in(value):
-        raise TypeError(f"{name}{fault}, which JSON cannot represent; convert the value in save and load")
+def _find_shared(root, name):
+    """Returns [path, first path] for each list or dict that is in several places, which JSON would turn into copies.
 
+    Raises for any other change: JSON turns a tuple into a list, a Counter into a dict and the key 1 into "1"."""
+    paths, shared = {}, []
 
-def _fault_in(value):
-    if type(value) is float:
-        return None if math.isfinite(value) else f" is {value}"
-    if type(value) not in (dict, list):
-        return None if value is None or type(value) in (str, int, bool) else f" is of class {type(value).__name__}"
-    is_dict = type(value) is dict
-    for key, part in value.items() if is_dict else enumerate(value):
-        if is_dict and type(key) is not str:
-            return f" has the key {key!r}"
-        # Most parts are texts and integers, and a call for each would cost more than writing the snapshot.
-        if type(part) is not str and type(part) is not int and (fault := _fault_in(part)):
-            return f"[{json.dumps(key)}]{fault}"
+    def place_of(path):
+        return name + "".join(f"[{json.dumps(key)}]" for key in path)
+
+    def refuse(path, what):
+        raise TypeError(f"{place_of(path)} {what}, which JSON cannot represent; convert the value in save and load")
+
+    def visit(value, path):
+        if type(value) in (dict, list):
+            first = paths.setdefault(id(value), path)
+            if first is path:
+                visit_parts(value, path)
+            elif path[: len(first)] == first:
+                refuse(path, f"is a cycle back to {place_of(first)}")
+            else:
+                shared.append([path, first])
+        elif type(value) is float and not math.isfinite(value):
+            refuse(path, f"is {value}")
+        elif type(value) is str and SURROGATE_PAIR.search(value):
+            refuse(path, "has a pair of surrogates")
+        elif value is not None and type(value) not in (str, int, bool, float):
+            refuse(path, f"is of class {type(value).__name__}")
+
+    def visit_parts(value, path):
+        is_dict = type(value) is dict
+        for key, part in value.items() if is_dict else enumerate(value):
+            if is_dict and (type(key) is not str or (not key.isascii() and SURROGATE_PAIR.search(key))):
+                refuse(path, f"has the key {key!r}")
+            # Most parts are texts and integers, and a call for each would cost more than writing the snapshot.
+            if type(part) is not int and not (type(part) is str and part.isascii()):
+                visit(part, (*path, key))
+
+    visit(root, ())
+    return shared
 
 
 class _Digests:

@@ -19,8 +19,6 @@ export interface CanonicalHash {
   digest: string;
   /** The length of the text, in UTF-16 code units. */
   length: number;
-  /** JSON would give the value back unchanged, apart from prototypes. False may also mean that it was not checked. */
-  isPlainJson: boolean;
   /** How many of its objects have no prototype. */
   tables: number;
 }
@@ -39,7 +37,6 @@ class CanonicalWriter {
   private readonly shapes = new Map<string, { keys: string[]; sorted: string[] }>();
   private used = 0;
   private length = 0;
-  private isPlainJson = true;
   private tables = 0;
 
   hash(state: object): CanonicalHash {
@@ -47,8 +44,8 @@ class CanonicalWriter {
     if (value === undefined) throw new TypeError('the state cannot be serialised as JSON');
     this.value(value);
     this.flush();
-    const { length, isPlainJson, tables } = this;
-    return { digest: this.hasher.digest('hex').slice(0, 32), length, isPlainJson, tables };
+    const { length, tables } = this;
+    return { digest: this.hasher.digest('hex').slice(0, 32), length, tables };
   }
 
   /** Calls `toJSON`, as JSON.stringify does. Undefined for a value that JSON leaves out. */
@@ -58,7 +55,6 @@ class CanonicalWriter {
     const converts = typeof toJSON === 'function' && typeof given !== 'boolean' && typeof given !== 'symbol';
     const value: unknown = converts ? toJSON.call(given, String(key)) : given;
     const isLeftOut = typeof value === 'function' || typeof value === 'symbol';
-    if (converts || isLeftOut) this.isPlainJson = false;
     return isLeftOut ? undefined : value;
   }
 
@@ -68,10 +64,7 @@ class CanonicalWriter {
       if (Array.isArray(value)) this.list(value);
       else this.object(value as Record<string, unknown>);
     } else if (value === null || typeof value === 'boolean' || Number.isFinite(value)) this.ascii(String(value));
-    else {
-      this.isPlainJson = false;
-      this.ascii(typeof value === 'bigint' ? `"${value}"` : 'null');
-    }
+    else this.ascii(typeof value === 'bigint' ? `"${value}"` : 'null');
   }
 
   private list(list: unknown[]): void {
@@ -86,10 +79,8 @@ class CanonicalWriter {
   private object(object: Record<string, unknown>): void {
     const prototype: unknown = Object.getPrototypeOf(object);
     if (prototype === null) this.tables++;
-    else if (prototype !== Object.prototype) {
-      this.isPlainJson = false;
-      if (object instanceof Map || object instanceof Set) return this.list([...object]);
-    }
+    else if (prototype !== Object.prototype && (object instanceof Map || object instanceof Set))
+      return this.list([...object]);
     let isFirst = true;
     this.byte(0x7b);
     for (const key of this.sortedKeys(object)) {

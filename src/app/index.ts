@@ -1,7 +1,7 @@
 // `seqctl/app`: runs a state machine as the child of `seq run --apply` (docs/APPLICATIONS.md). This file checks the
 // application and owns the pipes. It loads only modules of Node.
+import { findJsonGaps } from './json-gaps.js';
 import { Lanes, type Message } from './lanes.js';
-import { requireJson } from './state.js';
 import { tell } from './stderr.js';
 import type { Application } from './types.js';
 import { refuseDebuggerSignal } from '../core/base/no-debugger.js';
@@ -93,5 +93,5 @@ function check(app: Application<object, unknown>): void {
   if (typeof state !== 'object' || state === null)
     throw new TypeError('"initial" must return an object, because "apply" changes the state in place');
   // Otherwise the first snapshot would tell, an hour after the deploy.
-  if (!app.save) requireJson(state, 'state');
+  if (!app.save) findJsonGaps(state, 'state');
 }

@@ -3,7 +3,7 @@
 import { stringifyExact } from '../core/format/json/exact-json.js';
 import type { CanonicalHash } from './canonical.js';
 import { LOSSY, lostOrder } from './round-trip.js';
-import { Digests, readSnapshot, writeOrder, writeSnapshot } from './state.js';
+import { Digests, readSnapshot, writeNotes, writeSnapshot } from './state.js';
 import { tell } from './stderr.js';
 import type { Application, Block } from './types.js';
 import { withUnawaited } from './unawaited.js';
@@ -120,13 +120,13 @@ export class Lanes {
     hashed: CanonicalHash | undefined,
   ): Promise<{ declined?: true }> {
     const { app } = this;
-    await writeSnapshot(app, state, path, hashed);
+    const gaps = await writeSnapshot(app, state, path, hashed);
     if ((app.save || (trial === true && app.load)) && hashed !== undefined) {
       const loaded = await readSnapshot(app, lane, { height, path, version: app.version });
       if (loaded === undefined && !app.save) return { declined: true };
       if (loaded === undefined || this.digestNow(loaded) !== hashed.digest) throw new Error(LOSSY);
       const order = lostOrder(state, loaded);
-      if (order) writeOrder(order, path);
+      if (order) writeNotes({ ...order, gaps }, path);
     }
     return {};
   }

@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hashCanonical, type CanonicalHash } from './canonical.js';
+import { fillJsonGaps, findJsonGaps, type JsonGaps } from './json-gaps.js';
 import { type Order, restoreOrder } from './round-trip.js';
 import { tell } from './stderr.js';
 import type { Application } from './types.js';
@@ -11,30 +12,40 @@ type App = Application<object, unknown>;
 
 /** The state itself. What `save` returns has another name, so that a build without `load` declines it. */
 const STATE_FILE = 'state.json';
-/** Which of the saved objects have no prototype, by their places in `visitObjects`. Absent if all have one. */
+/** Which of the saved objects have no prototype, by their places in `visitObjects`. */
 const TABLES_FILE = 'tables.json';
-/** The order of keys that `save` and `load` lose. Absent if they lose none. */
+/** The order of keys that `save` and `load` lose, and the gaps of the JSON text. Absent if there are none. */
 const ORDER_FILE = 'order.json';
 /** On average, a block pays for hashing at most this much of the state. */
 const HASHED_PER_BLOCK = 32 * 1024;
 
-/** `hashed`: what the digest of this state has found out, which saves two passes over a large one. */
-export async function writeSnapshot(app: App, state: object, folder: string, hashed?: CanonicalHash): Promise<void> {
+/** The content of `ORDER_FILE`. The gaps have no file of their own, because release 0.9.0 declines an unknown file. */
+type Notes = Order & { gaps?: JsonGaps | undefined };
+
+/** Returns the gaps, for `writeNotes`. `hashed`: what the digest has found out, which saves a pass over the state. */
+export async function writeSnapshot(
+  app: App,
+  state: object,
+  folder: string,
+  hashed?: CanonicalHash,
+): Promise<JsonGaps | undefined> {
   const saved = app.save ? await app.save(state) : state;
-  if (app.save && saved instanceof Uint8Array) return writeFileSync(join(folder, 'saved.bin'), saved);
-  const known = !app.save && hashed?.isPlainJson === true ? hashed : undefined;
-  if (known === undefined) requireJson(saved, app.save ? 'save(state)' : 'state');
+  if (app.save && saved instanceof Uint8Array) return void writeFileSync(join(folder, 'saved.bin'), saved);
+  const gaps = findJsonGaps(saved, app.save ? 'save(state)' : 'state');
   writeFileSync(join(folder, app.save ? 'saved.json' : STATE_FILE), JSON.stringify(saved));
+  const tableCount = app.save ? undefined : hashed?.tables;
   const tables: number[] = [];
   visitObjects(saved, (object, place) => {
     if (Object.getPrototypeOf(object) === null) tables.push(place);
-    return tables.length !== known?.tables;
+    return tables.length !== tableCount;
   });
-  if (tables.length > 0) writeFileSync(join(folder, TABLES_FILE), JSON.stringify(tables));
+  if (tables.length > 0 || !app.save) writeFileSync(join(folder, TABLES_FILE), JSON.stringify(tables));
+  if (gaps) writeNotes({ parts: [], gaps }, folder);
+  return gaps;
 }
 
-export function writeOrder(order: Order, folder: string): void {
-  writeFileSync(join(folder, ORDER_FILE), JSON.stringify(order));
+export function writeNotes(notes: Notes, folder: string): void {
+  writeFileSync(join(folder, ORDER_FILE), JSON.stringify(notes));
 }
 
 /** Undefined: the snapshot is declined, and stderr says why. */
@@ -50,12 +61,16 @@ export async function readSnapshot(
     if (file !== STATE_FILE && !app.load)
       throw new Error(`the snapshot file ${file} can only be read with a "load" function`);
     const bytes = readFileSync(join(path, file));
-    const saved: unknown = file.endsWith('.json') ? JSON.parse(bytes.toString()) : bytes;
-    if (files.includes(TABLES_FILE)) restoreTables(saved, join(path, TABLES_FILE));
-    const state = app.load ? await app.load(saved, version) : withPrototypesOf(app.initial(lane), saved);
+    const parsed: unknown = file.endsWith('.json') ? JSON.parse(bytes.toString()) : bytes;
+    if (files.includes(TABLES_FILE)) restoreTables(parsed, join(path, TABLES_FILE));
+    else if (!app.load) copyPrototypes(app.initial(lane), parsed);
+    const notes: Notes = files.includes(ORDER_FILE)
+      ? (JSON.parse(readFileSync(join(path, ORDER_FILE), 'utf8')) as Notes)
+      : { parts: [] };
+    const saved = fillJsonGaps(parsed, notes.gaps ?? {});
+    const state = app.load ? await app.load(saved, version) : saved;
     if (!isObject(state)) throw new Error('loading the snapshot returned no state');
-    if (files.includes(ORDER_FILE))
-      restoreOrder(state, JSON.parse(readFileSync(join(path, ORDER_FILE), 'utf8')) as Order);
+    restoreOrder(state, notes);
     return state;
   } catch (error) {
     tell(`the snapshot at block ${height} was not loaded: ${String(error)}`);
@@ -84,34 +99,10 @@ function visitObjects(root: unknown, visit: (object: object, place: number) => b
 }
 
 /** For a snapshot that does not list its tables, such as one of the Python kit. */
-function withPrototypesOf(initial: unknown, loaded: unknown): unknown {
-  if (!isObject(initial) || !isObject(loaded)) return loaded;
-  if (Object.getPrototypeOf(initial) === null) Object.setPrototypeOf(loaded, null);
-  for (const key of Object.keys(initial)) withPrototypesOf(initial[key], loaded[key]);
-  return loaded;
-}
-
-/** Throws a TypeError that names the first part that JSON would change. */
-export function requireJson(value: unknown, name: string): void {
-  const fault = faultIn(value);
-  if (fault !== undefined)
-    throw new TypeError(
-      `${name}${fault}, which JSON cannot represent; convert the value in the functions "save" and "load"`,
-    );
-}
-
-function faultIn(value: unknown): string | undefined {
-  if (value === null || typeof value === 'string' || typeof value === 'boolean') return undefined;
-  if (typeof value === 'number') return Number.isFinite(value) ? undefined : ` is ${value}`;
-  if (!isObject(value)) return ` is of type ${typeof value}`;
-  if (!Array.isArray(value) && !isPlain(value)) return ` is of class ${value.constructor?.name}`;
-  const isList = Array.isArray(value);
-  for (const key of isList ? value.keys() : Object.keys(value)) {
-    const part: unknown = value[key];
-    const fault = part === undefined && !isList ? undefined : faultIn(part);
-    if (fault !== undefined) return `[${JSON.stringify(key)}]${fault}`;
-  }
-  return undefined;
+function copyPrototypes(initial: unknown, loaded: unknown): void {
+  if (!isObject(initial) || !isObject(loaded)) return;
+  if (Object.getPrototypeOf(initial) === null && !Array.isArray(loaded)) Object.setPrototypeOf(loaded, null);
+  for (const key of Object.keys(initial)) if (Object.hasOwn(loaded, key)) copyPrototypes(initial[key], loaded[key]);
 }
 
 /**
@@ -145,9 +136,4 @@ export class Digests {
 
 function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null;
-}
-
-function isPlain(value: object): boolean {
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || prototype === Object.prototype;
 }

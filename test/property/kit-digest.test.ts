@@ -4,7 +4,6 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { hashCanonical } from '../../src/app/canonical.js';
-import { requireJson } from '../../src/app/state.js';
 
 /** As release 0.3.0 computed it. */
 function released(state: object) {
@@ -38,7 +37,7 @@ const KEYS = [
   '"',
 ];
 
-test('any value → the digest and the length of 0.3.0; what it calls plain JSON is that', () => {
+test('any value → the digest and the length of 0.3.0', () => {
   const key = fc.oneof(fc.constantFrom(...KEYS), fc.string({ unit: 'binary' }));
   const kinds = { withBigInt: true, withBoxedValues: true, withDate: true, withMap: true, withSet: true };
   const more = { withNullPrototype: true, withSparseArray: true, withTypedArray: true, stringUnit: 'binary' } as const;
@@ -50,7 +49,6 @@ test('any value → the digest and the length of 0.3.0; what it calls plain JSON
     fc.property(states, (state) => {
       const hashed = hashCanonical(state);
       expect(hashed).toMatchObject(released(state));
-      if (hashed.isPlainJson) requireJson(state, 'state');
     }),
     { numRuns: 1000 },
   );

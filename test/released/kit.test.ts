@@ -12,6 +12,10 @@ test.each(RELEASES.filter((commit) => hasData(commit, KIT)))(
     const data = readData<KitData>(commit, KIT);
     const recorded = newHome();
     await unpack(commit, KIT, recorded, [[data.home, recorded]]);
-    expect(runKit(root, newHome(), recorded).runs).toEqual(data.runs);
+    const { runs } = runKit(root, newHome(), recorded);
+    // These records have undefined values, whose keys the release left out of its snapshot.
+    const plain = runs.find(({ name }) => name === 'plain-json')!;
+    for (const { files } of [plain.fromStart, plain.fromSnapshot]) delete files['order.json'];
+    expect(runs).toEqual(data.runs);
   },
 );
