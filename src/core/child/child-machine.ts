@@ -148,6 +148,7 @@ export class ChildMachine implements StateMachine {
       fail: (why) => this.fail(why),
       reopen: (why) => this.reopen(why),
       distrust: (why) => this.reads.distrust(why),
+      buildsBlocks: maker !== null,
     });
     options.chain.borrowFrom?.((from) => this.replica.lend(from));
     this.session = {
@@ -193,7 +194,7 @@ export class ChildMachine implements StateMachine {
   }
 
   ready(): ReturnType<Producer['ready']> {
-    if (this.reads.distrusted !== '') return { ready: false, why: this.reads.distrusted };
+    if (this.reads.distrusted !== '' && !this.replica.mayLead) return { ready: false, why: this.reads.distrusted };
     const { unavailable } = this.replica;
     if (unavailable !== undefined) return { ready: false, why: describeUnavailable(unavailable) };
     if (this.state.phase === 'up') return { ready: true };

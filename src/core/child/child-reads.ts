@@ -60,7 +60,7 @@ export class ChildReads {
     return this.queries.ask(json, atLeast, timeoutMs);
   }
 
-  /** While there is a reason, this state gives no results and no answers, and is not ready. '' ends that. */
+  /** While there is a reason, this state gives no results and no answers. '' ends that. */
   distrust(why: string): void {
     const before = this.distrusted;
     this.distrusted = why;
@@ -80,7 +80,6 @@ export class ChildReads {
   /** `rewritten` says why the block's results must not be given. */
   keepResults(height: Height, items: number, results: Ack['results'], rewritten: string | undefined): void {
     if (rewritten === undefined) this.kept.given(height, items, results);
-    else if (this.distrusted === '') this.kept.rewritten(height, rewritten);
     else this.kept.drop(height);
   }
 

@@ -30,6 +30,7 @@ export interface ReplicaOptions {
   fail(why: string): void;
   reopen(why: string): void;
   distrust(why: string): void;
+  buildsBlocks: boolean;
 }
 
 interface SnapshotWrite {
@@ -40,6 +41,8 @@ interface SnapshotWrite {
 
 export class ChildReplica implements ChildState {
   doubted = '';
+  /** It may lead although its state is distrusted. */
+  mayLead = false;
   hasRefusedToBuild = false;
   /** The snapshot that the last `open` named. */
   offered: SnapshotOffer | undefined;
@@ -52,6 +55,10 @@ export class ChildReplica implements ChildState {
 
   get toldHeight(): Height | null {
     return this.options.told();
+  }
+
+  get buildsBlocks(): boolean {
+    return this.options.buildsBlocks;
   }
 
   get takesSnapshots(): boolean {
@@ -106,7 +113,8 @@ export class ChildReplica implements ChildState {
     this.options.reopen(why);
   }
 
-  distrust(why: string): void {
+  distrust(why: string, { mayLead }: { mayLead: boolean }): void {
+    this.mayLead = mayLead;
     this.options.distrust(why);
   }
 

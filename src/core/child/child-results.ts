@@ -48,11 +48,6 @@ export class ChildResults {
     this.warn?.(`${unknown}; their submitters get no result`);
   }
 
-  /** The child has made something else of this block than history has. */
-  rewritten(height: Height, why: string): void {
-    this.kept.keep(height, { unknown: why, code: 'RESULT_REWRITTEN' });
-  }
-
   /** Forgets every result. `upTo`: the last block that the present child has applied. */
   drop(upTo: Height): void {
     this.kept.clear();

@@ -169,8 +169,10 @@ export interface ChildState {
   snapshot(path: string, begin?: (height: Height) => void): Promise<Pick<SnapshotManifest, 'height' | 'state'>>;
   /** Ends the child's session, so that the next one begins with another snapshot. */
   reopen(why: string): void;
-  /** While there is a reason, this state gives no results and no answers. '' ends that. */
-  distrust(why: string): void;
+  /** While there is a reason, this state gives no results and no answers, and is ready only with `mayLead`. */
+  distrust(why: string, options: { mayLead: boolean }): void;
+  /** False with `--apply`. */
+  readonly buildsBlocks: boolean;
   /** While there is a reason, this state may not be the leader's. It keeps its results, but gives none. */
   doubt(why: string): void;
 }

@@ -2,6 +2,7 @@
 // New builds of a child, children that are behind, and timers, in virtual time and with the default timing
 // (docs/EXEC.md, "History", "Ready" and "Timers").
 import { expect, test } from 'vitest';
+import { childFindings } from '../../../src/core/inspect/view/findings/children.js';
 import { stateFindings } from '../../../src/core/inspect/view/findings/state-divergence.js';
 import { Deployment } from '../../support/stories/deployment.js';
 import type { Build } from '../../support/memory/virtual-child.js';
@@ -144,7 +145,7 @@ test('a changed build without a version → every first step restores the earlie
     await lane.restart(id, changed);
     await lane.add(1);
     await lane.pass(5000);
-    const { next } = stateFindings(await lane.facts())[0]!;
+    const { next } = childFindings(await lane.facts())[0]!;
     expect(next[0]).toMatchObject({ text: expect.stringContaining(`restart ${ids} with the earlier build`) });
     expect(JSON.stringify(next)).not.toContain('child process of a');
   }
@@ -189,13 +190,42 @@ test.each([[[]], [[1]]])(
   },
 );
 
-test('a child without a version has changed → it leads, and only the blocks that changed have no results', async () => {
-  const lane = await Deployment.of('a', { digests: false });
-  for (const item of [0, 5]) await lane.add(item);
-  await lane.restart('a', { ...DOUBLED, digests: false, version: undefined });
-  await lane.add(1);
-  expect(await lane.results('a')).toEqual(['0', 'RESULT_REWRITTEN', '12']);
-});
+test.each([true, false])(
+  'a child without a version has changed, digests: %s → it only orders items, until it is trusted',
+  async (digests) => {
+    const changed = { ...DOUBLED, digests, version: undefined };
+    const lane = await Deployment.of('a', { digests });
+    for (const item of [0, 5]) await lane.add(item);
+    await lane.restart('a', changed);
+    const { sequencer } = lane.leader!;
+    await lane.addWithoutResult(1);
+    expect((await lane.settled(sequencer.machine!.query('0', 0, 100))).outcome).toBe('diverged');
+    expect(await lane.results('a')).toEqual(Array(3).fill('RESULT_IN_DOUBT'));
+    await lane.restart('a', { digests });
+    expect([await lane.findings(), await lane.results('a')]).toEqual([[], ['0', '5', '6']]);
+    await lane.restart('a', changed, { trustsState: true });
+    expect([await lane.findings(), await lane.results('a')]).toEqual([[], ['0', '10', '12']]);
+  },
+);
+
+test.each([true, false])(
+  'changed children without a version, digests: %s → they lead only while no valid replica can',
+  async (digests) => {
+    const changed = { ...DOUBLED, digests, version: undefined };
+    const lane = await Deployment.of('abc', { digests });
+    await lane.add(5);
+    await lane.pass(3000);
+    await lane.restart('bc', changed);
+    expect([lane.leader?.id, lane.isReady('b'), lane.isReady('c')]).toEqual(['a', false, false]);
+    await lane.stop('a');
+    await lane.until(() => lane.leader?.sequencer.status().ready === true);
+    await lane.addWithoutResult(1);
+    await lane.pass(30_000);
+    lane.start('a', { digests });
+    await lane.until(() => lane.leader?.id === 'a');
+    expect(await lane.results('a')).toEqual(['5', '6']);
+  },
+);
 
 test.each([
   ['beside the sequencer that gave the results', V1, 'a'],
@@ -397,12 +427,12 @@ test('a changed build has missed a block, and is trusted → it leads, and a new
   expect([lane.leader?.id, await lane.findings(), await lane.results('c')]).toEqual(['c', [], ['1', '11']]);
 });
 
-test('a changed child without a version has missed a block → it leads, and never gives that result', async () => {
+test('a changed child without a version has missed a block → it leads, and gives no results', async () => {
   const changed = { ...TEN_FOR_FIVE, version: undefined };
   const lane = await afterMissedBlocks({}, changed);
-  await lane.add(1);
+  await lane.addWithoutResult(1);
   await lane.restart('b', changed);
-  expect([lane.leader?.id, await lane.results('b')]).toEqual(['b', ['1', 'RESULT_REWRITTEN', '12']]);
+  expect([lane.leader?.id, await lane.results('b')]).toEqual(['b', Array(3).fill('RESULT_IN_DOUBT')]);
 });
 
 test.each([

@@ -133,6 +133,14 @@ export class Deployment {
     return outcome.receipt.height;
   }
 
+  /** For a leader whose child gives no results. */
+  async addWithoutResult(item: number): Promise<void> {
+    const { sequencer } = this.leader!;
+    const [outcome] = await this.settled(sequencer.submit([{ key: `k${++this.keys}`, data: Buffer.from(`${item}`) }]));
+    if (outcome?.outcome !== 'committed') throw new Error(JSON.stringify(outcome));
+    this.given.push({ ...outcome.receipt, json: '' });
+  }
+
   /** Resolves when every child has applied every item. */
   async applied(): Promise<void> {
     const { height } = this.given.at(-1)!;

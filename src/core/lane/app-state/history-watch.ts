@@ -26,8 +26,6 @@ export class HistoryWatch {
   private readonly trustedUpTo: Height;
   /** The operator's word is for the first child that applies a block, and not for a later build. */
   private appliedUpTo: Height = 0;
-  /** The head of the store when the rewrite was found. Callers may have got results of the blocks up to there. */
-  private answeredUpTo: Height = 0;
   /** What it has agreed on alone since its start does not count against the records of a replica that starts later. */
   private provenUpTo: Height;
   private caughtUpTo: Height = 0;
@@ -90,12 +88,10 @@ export class HistoryWatch {
     return this.mark.trustedFrom;
   }
 
-  /** Why this state neither leads, answers nor votes. A child that names no version goes on. */
+  /** Why this state gives no answers, results, votes or snapshots. */
   get obstacle(): string | undefined {
     const rewrite = this.reported;
-    return rewrite?.replayed.version === undefined
-      ? undefined
-      : `its application state is not trusted: ${describeRewrite(rewrite)}`;
+    return rewrite && `its application state is not trusted: ${describeRewrite(rewrite)}`;
   }
 
   /** The difference may come from the snapshot that the child began with, and not from its logic. */
@@ -242,7 +238,6 @@ export class HistoryWatch {
     this.newest.add(height, applied, this.options.clock.now());
     if (rewrite !== undefined) this.trust(rewrite);
     else if (recorded !== undefined) return this.agreeAlone(height);
-    else if (this.rewrite !== undefined && height <= this.answeredUpTo) return describeRewrite(this.rewrite);
     if (height <= this.others.missedUpTo) this.caughtUpTo = height;
     this.recordedFrom = Math.min(this.recordedFrom, height);
     if (height >= this.suspectBelow || rewrite !== undefined) this.keep(height, applied);
@@ -412,13 +407,9 @@ export class HistoryWatch {
 
   private found(rewrite: Rewrite): void {
     if (this.rewrite !== undefined) return;
-    this.answeredUpTo = this.options.store.head().height;
     this.note({ rewrite });
     void this.history.flush();
-    const reason =
-      this.obstacle ??
-      `it returns no results for blocks whose state or results changed on replay: ${describeRewrite(rewrite)}`;
-    this.options.emit({ type: 'alarm', code: 'STATE_DIVERGED', reason, height: rewrite.height });
+    this.options.emit({ type: 'alarm', code: 'STATE_DIVERGED', reason: this.obstacle!, height: rewrite.height });
     this.changed();
   }
 

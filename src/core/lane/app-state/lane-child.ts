@@ -74,7 +74,7 @@ export class LaneChild {
 
   /** Why this sequencer must not take over; '' when it may. */
   get obstacle(): string {
-    return this.states?.obstacle ?? '';
+    return this.states?.leadObstacle ?? '';
   }
 
   /** The child is starting without a failure, and has not opened this lane yet. */
@@ -143,13 +143,13 @@ export class LaneChild {
     this.snapshots?.advanced();
   }
 
-  private standingChanged(replica: ChildState, { isWrong, obstacle }: StateWatch): void {
+  private standingChanged(replica: ChildState, { isWrong, obstacle, leadObstacle }: StateWatch): void {
     const { eligibility, follower, leadership } = this.parts;
-    if (obstacle !== '') {
-      eligibility.prevented(obstacle);
-      leadership.driver?.stepdown('STATE_DIVERGED', obstacle);
+    if (leadObstacle !== '') {
+      eligibility.prevented(leadObstacle);
+      leadership.driver?.stepdown('STATE_DIVERGED', leadObstacle);
     }
-    replica.distrust(isWrong ? obstacle : '');
+    replica.distrust(isWrong ? obstacle : '', { mayLead: leadObstacle === '' });
     replica.doubt(obstacle);
     if (isWrong) this.snapshots?.outvoted();
     this.snapshots?.choice.standingChanged();

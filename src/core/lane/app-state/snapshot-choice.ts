@@ -140,19 +140,12 @@ export class SnapshotChoice {
     const { history } = states;
     const { offered, detour } = this;
     if (history?.rewrite === undefined || child.toldHeight === null) return;
-    const isBarred = history.obstacle !== undefined;
     if (detour === 'failed' || (history.lacksSnapshot && child.takesSnapshots)) {
-      if (isBarred) this.searchLater();
+      this.searchLater();
     } else if (history.suspectsSnapshot && offered !== undefined) {
       this.tell(offered.id, this.wrong.add(offered.id, offered.version, history.rewrite));
       this.detour = 'trying';
       child.reopen('the snapshot that the child process loaded produced a wrong application state');
-    } else if (detour === 'trying' && !isBarred) {
-      // A child without a version goes on with its state, so its changed logic gets as few old blocks as can be.
-      this.detour = 'failed';
-      child.reopen(
-        'the application state differs from the recorded state history even when that snapshot is not ' + 'used',
-      );
     }
   }
 

@@ -242,8 +242,8 @@ export class Snapshots implements SnapshotApi {
   }
 
   private get mayTake(): boolean {
-    const { dispute, isUnchecked } = this.parts.states;
-    return this.options.producer.ready().ready && mayLead(dispute) && !isUnchecked;
+    const { obstacle, isUnchecked } = this.parts.states;
+    return this.options.producer.ready().ready && obstacle === '' && !isUnchecked;
   }
 
   private refusal(): SeqError | undefined {

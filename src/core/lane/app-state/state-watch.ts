@@ -41,6 +41,8 @@ export class StateWatch {
   private comparison: DigestComparison;
   private ledLast: boolean;
   private started = false;
+  /** Another replica can lead, and does not contradict the history. Assumed until the first reading. */
+  private hasValidPeer = true;
   /** A sequencer of another version runs. */
   private isMixed = false;
   /** A leader of another version leaves its last records after its locks. Until this time they are not replaced. */
@@ -74,9 +76,26 @@ export class StateWatch {
     return this.current;
   }
 
-  /** Why this sequencer must not take over; '' when it may. */
+  /** Why this state gives no results or snapshots; '' when it may. */
   get obstacle(): string {
     return this.history?.obstacle ?? (mayLead(this.current) ? '' : describeDispute(this.current!));
+  }
+
+  /** Why this sequencer must not take over; '' when it may. */
+  get leadObstacle(): string {
+    return this.isFallbackLeader ? '' : this.obstacle;
+  }
+
+  /**
+   * With `--apply`, blocks do not depend on the state. So a child that contradicts the history does not stop the lane
+   * while no valid replica can lead, unless it has asked for that by declaring a version.
+   */
+  private get isFallbackLeader(): boolean {
+    const rewrite = this.history?.rewrite;
+    if (rewrite === undefined || rewrite.replayed.version !== undefined) return false;
+    return (
+      this.options.producer.machine?.replica?.buildsBlocks === false && !this.hasValidPeer && mayLead(this.current)
+    );
   }
 
   /** Its state is known to be wrong, and not only in doubt. */
@@ -190,6 +209,7 @@ export class StateWatch {
     if (role.current !== 'leader' && this.isMixed)
       this.sparesUntil = this.options.clock.now() + SHOWN_POLLS * this.options.timing.pollMs;
     history?.seen({ head, hasLeader: leader !== null, rewrites, carried }, this.version);
+    this.noteValidPeer(others.hasValidPeer);
     if (!this.isActive) return;
     comparison.take(others.records);
     this.evaluateReplicas(others, this.ledLast ? this.version : others.children.get(leader?.id ?? '')?.version);
@@ -227,9 +247,18 @@ export class StateWatch {
     history?.agree(comparison.agreedUpTo([...voteless, ...rewriters]));
   }
 
-  /** Another sequencer may start with records that contradict this one's. A leader would not look by itself. */
+  private noteValidPeer(hasValidPeer: boolean): void {
+    const wasFallbackLeader = this.isFallbackLeader;
+    this.hasValidPeer = hasValidPeer;
+    if (this.isFallbackLeader !== wasFallbackLeader) this.rewriteChanged();
+  }
+
+  /**
+   * Another sequencer may start with records that contradict this one's, or with a valid state. A leader would not look
+   * by itself.
+   */
   private watchUnproven(): void {
-    if (this.history?.isUnproven === true)
+    if (this.history?.isUnproven === true || this.isFallbackLeader)
       this.readWithin(Math.max(TIMES.newsCheckMs, this.options.schedule.times.settledProbeMs));
   }
 
@@ -237,6 +266,7 @@ export class StateWatch {
     if (!this.started) return;
     this.standingChanged();
     this.parts.presences.announceSoon();
+    this.watchUnproven();
   }
 
   private get version(): string | undefined {
@@ -360,6 +390,7 @@ interface Others {
   records: Map<string, StateRecord>;
   children: Map<string, ChildReport>;
   isAnyMissing: boolean;
+  hasValidPeer: boolean;
 }
 
 /** From the newest record of each. */
@@ -377,7 +408,12 @@ function othersOf(seen: ProbeResult, own: string): Others {
     const child = factOf(record, 'child');
     if (child !== undefined) children.set(id, child);
   }
-  return { records, children, isAnyMissing: records.size < living.length };
+  const hasValidPeer = living.some(([id, record]) => {
+    // The `why` of a ready sequencer says what keeps it from taking over.
+    const canLead = factOf(record, 'ready') === true && !factOf(record, 'why');
+    return canLead && children.has(id) && children.get(id)!.rewrite === undefined;
+  });
+  return { records, children, isAnyMissing: records.size < living.length, hasValidPeer };
 }
 
 function describeDispute({ height, standing, votes }: Dispute): string {

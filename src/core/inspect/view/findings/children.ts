@@ -172,7 +172,7 @@ function rewritten(ids: string, what: string, alike: readonly SequencerRow[]): [
   const { rewrite } = alike[0]!.child!;
   const outcome =
     rewrite?.replayed.version === undefined
-      ? `on ${ids}, no results are returned for blocks whose outcome changed on replay`
+      ? `${ids} will not return results or answer queries`
       : `${ids} will not lead or answer queries`;
   return [`${what}: ${outcome}`, ...restoreHistory(alike), seq('explain', 'STATE_DIVERGED')];
 }

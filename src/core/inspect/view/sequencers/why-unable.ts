@@ -36,7 +36,7 @@ export function whyUnable(sequencer: SequencerRow): Statement {
 export function findObstacles({ id, blockedByChild, margin, dispute, child = {} }: SequencerRow): FaultId[] {
   if (margin === 'outside') return [`lag ${id}`];
   if (!mayLead(dispute ?? null)) return [`state ${id}`];
-  const fault = child.rewrite?.replayed.version ?? child.unavailable ?? child.behind ?? lastingFailure(child);
+  const fault = child.rewrite ?? child.unavailable ?? child.behind ?? lastingFailure(child);
   return blockedByChild && fault !== undefined ? [`child ${id}`] : [];
 }
 
@@ -107,7 +107,7 @@ export function helpUnready(unready: readonly SequencerRow[], lane: string): Nex
   if (failed.length > 0) return fixChild(failed);
   const unavailable = unready.filter(({ child }) => child?.unavailable !== undefined);
   if (unavailable.length > 0) return restoreDependency(list(idsOf(unavailable)));
-  const rewriters = unready.filter(({ child }) => child?.rewrite?.replayed.version !== undefined);
+  const rewriters = unready.filter(({ child }) => child?.rewrite !== undefined);
   if (rewriters[0]?.child?.rewrite !== undefined)
     return helpRewriters(rewriters.map(({ id }) => id).join(', '), rewriters[0].child.rewrite);
   const lockedOut = unready.filter(isLockedOut);
