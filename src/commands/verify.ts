@@ -47,9 +47,8 @@ export default class Verify extends SeqCommand<'verify'> {
     const stores = [...new Set(flags.store)];
     for (const dir of stores) warnOfAcceptedLoss(dir, (text) => this.warning(text));
     const { token, tls } = await this.callerAccess();
-    const scope = await this.scope(flags.lanes);
-    const { cluster, listed } = scope;
-    const fleet = listed ?? (flags.lane === undefined ? await scope.others() : null);
+    const { cluster, listed } = await this.scope(flags.lanes);
+    const fleet = listed ?? (await this.otherLanes(cluster));
     await listed?.refuseMistakes();
     // The nodes hold nothing of a mistyped or removed lane, which is no damage.
     if (cluster.identity.lane !== DEFAULT_LANE) await requireLane(cluster, () => this.surroundings(DEFAULT_LANE));
@@ -59,7 +58,7 @@ export default class Verify extends SeqCommand<'verify'> {
       fleet,
       // Servers that only have lanes of `cluster init --lane` have no default lane.
       includesOwnLane: fleet === null || (listed === null && cluster.identity.cluster !== ''),
-      coversAll: listed === null && flags.lane === undefined && cluster.identity.lane === DEFAULT_LANE,
+      coversAll: listed === null && cluster.identity.lane === DEFAULT_LANE && !(await this.selectsDefaultLane(cluster)),
       stores,
       backups: [...new Set(backups)].map(checkTarget),
       access: { token, tls },
