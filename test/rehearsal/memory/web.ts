@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import type { FastifyRequest } from 'fastify';
 import { envelope, failureFrom, unavailable } from '../../../src/core/routing/envelope.js';
 import { blockLine } from '../../../src/adapters/http-server/feed/feed.js';
-import { laneNeeded, laneOf, laneUrl, storedRows } from '../../../src/adapters/http-server/lanes.js';
+import { laneOf, laneUrl, storedRows, unnamedLane } from '../../../src/adapters/http-server/lanes.js';
 import { listenError, type Listen } from '../../../src/adapters/http-server/listener/listen.js';
 import type { Clock, SequencerApi } from '../../../src/core/ports/ports.js';
 import { noSnapshots } from '../../../src/core/format/chain/snapshot.js';
@@ -74,7 +74,7 @@ async function answer(
   const route = ROUTES[path!.replace(SNAPSHOT_ID, 'ID').replace(/\d+$/, 'H')];
   if (route === undefined) throw new Error(`the rehearsal does not serve ${target.pathname}`);
   const asked = { method: 'GET', url: target.pathname, headers: {}, params: { lane } } as FastifyRequest;
-  const api = () => (lane === undefined ? (lanes.only ?? laneNeeded()) : laneOf(lanes)(asked));
+  const api = () => (lane === undefined ? unnamedLane(lanes) : laneOf(lanes)(asked));
   try {
     const body = await route({ lanes, api, method, target });
     return { statusCode: 200, body: Buffer.from(typeof body === 'string' ? body : JSON.stringify(body)) };

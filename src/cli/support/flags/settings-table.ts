@@ -221,7 +221,11 @@ export const RUN_GROUPS = {
     ),
   },
   LANE: {
-    lanes: declare(text('PATTERN[,PATTERN]'), '', 'run every lane that matches, including lanes added later (* and ?)'),
+    lanes: declare(
+      text('PATTERN[,PATTERN]'),
+      '',
+      'run every lane that matches, including lanes added later (* and ?); _default adds the default lane',
+    ),
     group: declare(text('NAME'), '', 'with --lanes: store and execute only the lanes of this group', {
       ...SERVICE,
       completes: ['groups'],
