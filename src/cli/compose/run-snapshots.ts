@@ -1,4 +1,5 @@
 // Where the lanes of `seq run` keep their children's snapshots, and where they can fetch one.
+import pLimit from 'p-limit';
 import { chainFolder } from '../../core/backup/layout/files.js';
 import { BackedSnapshots } from '../../core/backup/layout/snapshots.js';
 import type { OptionalParts } from '../../adapters/isolation/optional-parts.js';
@@ -6,7 +7,6 @@ import { snapshotFolder } from '../../adapters/snapshot/folder.js';
 import { peerSnapshots } from '../../adapters/snapshot/peer.js';
 import { familyOf } from '../../core/format/chain/generation.js';
 import type { HostPorts } from '../../core/host/ports.js';
-import { createConcurrencyLimiter } from '../../core/base/concurrency.js';
 import { REPLICATION_HEADER } from '../../core/sequencer-api/peer-feed.js';
 import type { RunSettings } from '../run/settings.js';
 
@@ -17,7 +17,7 @@ export function snapshotsOf(
   { backup, files, snapshotEvery }: RunSettings,
   { dir, parts }: { dir: string; parts?: OptionalParts | undefined },
 ): NonNullable<HostPorts['snapshots']> {
-  const turns = { disk: createConcurrencyLimiter(AT_ONCE) };
+  const turns = { disk: pLimit(AT_ONCE) };
   const disk = parts?.snapshotDisk();
   return ({ cluster, lane }) => {
     const chain = { cluster: familyOf(cluster), lane };

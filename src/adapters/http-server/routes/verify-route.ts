@@ -2,7 +2,7 @@
 // blocks (docs/HTTP.md). The caller continues above `heightTo`, so the server keeps no state.
 import { setTimeout } from 'node:timers/promises';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { createConcurrencyLimiter } from '../../../core/base/concurrency.js';
+import pLimit from 'p-limit';
 import { joinChecks } from '../../../core/format/chain/block-check.js';
 import type { BlockCheck } from '../../../core/ports/block-check.js';
 import { presentBody } from '../../../core/format/http/present-body.js';
@@ -23,7 +23,7 @@ interface VerifyRouteOptions {
 
 export function verifyRoute(app: FastifyInstance, { apiOf, prefix }: VerifyRouteOptions): void {
   // All callers and lanes take turns, so their number does not raise the share of the loop that checks get.
-  const inTurn = createConcurrencyLimiter(1);
+  const inTurn = pLimit(1);
 
   function step(request: FastifyRequest, from: Height, to: Height): Promise<BlockCheck> {
     return inTurn(async () => {

@@ -1,8 +1,8 @@
 // Shares the disk space and the memory of a process among the lanes that backfill at the same time (docs/DISK.md).
+import pLimit from 'p-limit';
 import { MIB } from '../../timings/config.js';
 import type { ConcurrencyLimiter } from '../../ports/snapshots.js';
 import type { HostFacts } from '../../format/heartbeat/presence.js';
-import { createConcurrencyLimiter } from '../../base/concurrency.js';
 
 /** Stays free for the key index, snapshots and new blocks. */
 const HEADROOM = { share: 0.2, maxBytes: 1024 * MIB };
@@ -19,7 +19,7 @@ export function estimateStoredBytes(payloadBytes: number): number {
 }
 
 export class BackfillBudget {
-  readonly inTurn: ConcurrencyLimiter = createConcurrencyLimiter(MAX_CONCURRENT_CHUNKS);
+  readonly inTurn: ConcurrencyLimiter = pLimit(MAX_CONCURRENT_CHUNKS);
   /** The free space is measured only every few seconds, so the store's growth since then is subtracted. */
   private measurement = { freeBytes: Infinity, usedBytes: 0 };
   private headroomBytes: number | undefined;
