@@ -1,9 +1,9 @@
 // Changes the lab's state file, under a lock whose holder is an identifiable process. A process is recorded before
 // anything else happens to it, and an interrupted write never leaves half a file.
-import { closeSync, fsyncSync, openSync, renameSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { makeFolder } from '../core/base/home.js';
 import { PidLock, type HolderState } from '../core/base/pid-lock.js';
+import { replaceFile } from '../core/base/replace-file.js';
 import { SeqError } from '../core/errors/errors.js';
 import { advice } from '../core/errors/steps.js';
 import { parseObject } from '../core/net/http-answer.js';
@@ -12,16 +12,7 @@ import { isIdentity, stateFile, type LabState } from './state.js';
 
 export function writeState(directory: string, state: LabState): void {
   makeFolder(directory, 0o700);
-  const file = stateFile(directory);
-  const temporary = `${file}.${process.pid}`;
-  const handle = openSync(temporary, 'w', 0o600);
-  try {
-    writeSync(handle, `${JSON.stringify(state, null, 2)}\n`);
-    fsyncSync(handle);
-  } finally {
-    closeSync(handle);
-  }
-  renameSync(temporary, file);
+  replaceFile(stateFile(directory), `${JSON.stringify(state, null, 2)}\n`, { mode: 0o600, flush: true });
 }
 
 /** Runs `work` as the only process that changes this lab. Throws SeqError (75) while another one does. */

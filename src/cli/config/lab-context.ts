@@ -1,5 +1,6 @@
 // The context that the lab keeps in the user's configuration.
-import { configPath, readConfig, updateConfig } from './file.js';
+import { configPath, readConfig } from './file.js';
+import { updateConfig } from './update-file.js';
 
 export const LAB_CONTEXT = 'lab';
 

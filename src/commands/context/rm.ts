@@ -2,7 +2,8 @@ import { Args } from '@oclif/core';
 import { blank, seq } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import type { ResultOf } from '../../cli/present/result.js';
-import { configPath, updateConfig } from '../../cli/config/file.js';
+import { configPath } from '../../cli/config/file.js';
+import { updateConfig } from '../../cli/config/update-file.js';
 import { contextNotFound } from '../../cli/config/config-errors.js';
 import { completes } from '../../cli/support/flags/completes.js';
 

@@ -1,10 +1,10 @@
 // The files from which `seq submit --resume` goes on. A file's name comes from cluster, lane, path and flags. It says
 // how far the run got, and under which keys. A file of a newer version is neither read nor overwritten.
 import { createHash } from 'node:crypto';
-import { renameSync, writeFileSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { makeFolder } from '../base/home.js';
+import { replaceFile } from '../base/replace-file.js';
 import { parseObject } from '../net/http-answer.js';
 import { UNKNOWN_LAST_ITEM, type Attempt } from './attempts.js';
 import type { Checkpoint } from './checkpoint.js';
@@ -110,7 +110,5 @@ export async function prepareState(path: string): Promise<void> {
  * everything that was acknowledged.
  */
 export function writeState(path: string, state: ResumeState): void {
-  const draft = `${path}.${process.pid}.tmp`;
-  writeFileSync(draft, `${JSON.stringify(state)}\n`, { mode: 0o600 });
-  renameSync(draft, path);
+  replaceFile(path, `${JSON.stringify(state)}\n`, { mode: 0o600, flush: false });
 }

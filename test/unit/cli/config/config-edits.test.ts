@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import type { ConfigFile } from '../../../../src/cli/config/config-types.js';
-import { readConfig, updateConfig } from '../../../../src/cli/config/file.js';
+import { readConfig } from '../../../../src/cli/config/file.js';
+import { updateConfig } from '../../../../src/cli/config/update-file.js';
 
 const base = mkdtempSync(join(tmpdir(), 'seq-config-'));
 afterAll(() => rmSync(base, { recursive: true, force: true }));

@@ -4,7 +4,8 @@ import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { readConfig, updateConfig } from '../../../../src/cli/config/file.js';
+import { readConfig } from '../../../../src/cli/config/file.js';
+import { updateConfig } from '../../../../src/cli/config/update-file.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'seq-config-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
