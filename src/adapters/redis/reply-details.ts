@@ -1,5 +1,7 @@
 // Adds to a reply what its next step needs, and what only further questions to the server can tell: the rights that a
 // denial lacks, and whether CONFIG is blocked. The answers are cached, and no call exceeds its limit for them.
+import { settledWithin } from '../../core/base/pause.js';
+import { systemClock } from '../../core/base/system-clock.js';
 import { CONFIG_BLOCK_FIELD } from '../../core/errors/config-step.js';
 import type { Accepted, NodeView, Refused } from '../../core/protocol/types.js';
 import { findConfigBlock } from './config-access.js';
@@ -24,11 +26,7 @@ class CachedQuestion<T> {
       const sent = connection.run(QUESTION_TIMEOUT_MS, (client) => this.ask(client, rights));
       this.asked = { at: now, answer: sent.then((answer) => (answer.answered ? answer.value : null)) };
     }
-    let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<undefined>((resolve) => {
-      timer = setTimeout(() => resolve(undefined), limitMs * SHARE_OF_LIMIT);
-    });
-    return Promise.race([this.asked.answer, late]).finally(() => clearTimeout(timer));
+    return settledWithin(systemClock, limitMs * SHARE_OF_LIMIT, this.asked.answer);
   }
 }
 

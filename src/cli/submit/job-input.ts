@@ -1,6 +1,7 @@
 // The bytes of a job's input, which are examined before they are submitted. A file is simply read again. Of a pipe,
 // the part that was examined is kept in memory.
-import { within } from '../../core/net/within.js';
+import { settledWithin } from '../../core/base/pause.js';
+import { systemClock } from '../../core/base/system-clock.js';
 import { readSource, type SourceIdentity } from '../../core/submit/source.js';
 import { asLines } from '../../core/submit/text-form.js';
 
@@ -50,7 +51,7 @@ function previewable(open: () => AsyncIterable<Buffer>, signal: AbortSignal): Jo
         const startedAt = performance.now();
         // `read` reports a failure, after the items before it.
         const arrival = next().catch(() => undefined);
-        const result = await (hasBegun ? within(PIPE_PREVIEW_MS - waitedMs, arrival) : arrival);
+        const result = await (hasBegun ? settledWithin(systemClock, PIPE_PREVIEW_MS - waitedMs, arrival) : arrival);
         if (hasBegun) waitedMs += performance.now() - startedAt;
         if (result === undefined || result.done) return;
         pending = undefined;

@@ -18,11 +18,24 @@ export function pause(clock: Clock, ms: number, ...signals: (AbortSignal | undef
   });
 }
 
-/** The outcome of `work`, or undefined if it has none after `ms`. The work is not cancelled. */
-export function settledWithin<T>(clock: Clock, ms: number, work: Promise<T>): Promise<T | undefined> {
+/**
+ * The outcome of `work`, or undefined if it has none after `ms` or when `signal` is aborted. The work is not cancelled.
+ */
+export function settledWithin<T>(
+  clock: Clock,
+  ms: number,
+  work: Promise<T>,
+  signal?: AbortSignal,
+): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
-    const cancel = clock.after(ms, () => resolve(undefined));
-    void work.then(resolve, reject).then(cancel);
+    const end = (): void => {
+      cancel();
+      signal?.removeEventListener('abort', end);
+      resolve(undefined);
+    };
+    const cancel = clock.after(signal?.aborted ? 0 : ms, end);
+    signal?.addEventListener('abort', end);
+    void work.then(resolve, reject).then(end);
   });
 }
 

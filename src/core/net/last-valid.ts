@@ -1,7 +1,8 @@
 // Keeps the last valid content of secrets and certificates that are read again and again, because a file is missing,
 // empty or half written while it is replaced.
 import { isDeepStrictEqual } from 'node:util';
-import { within } from './within.js';
+import { settledWithin } from '../base/pause.js';
+import { systemClock } from '../base/system-clock.js';
 
 /** How long a caller waits for a source whose earlier content is known. */
 const FRESH_CONTENT_MS = 100;
@@ -29,7 +30,7 @@ export class LastValid {
     if (!this.#entries.has(source)) return this.#update(source, read, faultOf);
     if (!this.#reads.has(source)) {
       const ended = this.#update(source, read, faultOf).finally(() => this.#reads.delete(source));
-      this.#reads.set(source, { ended, waited: within(FRESH_CONTENT_MS, ended) });
+      this.#reads.set(source, { ended, waited: settledWithin(systemClock, FRESH_CONTENT_MS, ended) });
     }
     await this.#reads.get(source)!.waited;
     return this.#entries.get(source)!.content as T;

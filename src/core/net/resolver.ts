@@ -4,7 +4,8 @@
 // threads to the store.
 import dns, { type LookupAddress } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';
-import { within } from './within.js';
+import { settledWithin } from '../base/pause.js';
+import { systemClock } from '../base/system-clock.js';
 
 /** How long a connection waits for a fresh answer before it tries the last known addresses. */
 const FRESH_ANSWER_MS = 100;
@@ -52,7 +53,9 @@ export class Resolver {
     const fresh = answer.catch(() => addresses);
     const isWaitFutile = errorCode !== undefined || lastLookupMs >= FRESH_ANSWER_MS;
     const waitMs = isWaitFutile ? 0 : running!.startedAt + FRESH_ANSWER_MS - performance.now();
-    return waitMs <= 0 ? Promise.resolve(addresses) : within(waitMs, fresh).then((found) => found ?? addresses);
+    return waitMs <= 0
+      ? Promise.resolve(addresses)
+      : settledWithin(systemClock, waitMs, fresh).then((found) => found ?? addresses);
   }
 
   /** The answer of DNS, however long it takes. */
@@ -101,9 +104,14 @@ export class Resolver {
     const majority = new Promise<void>((resolve) => {
       for (const lookup of lookups) void lookup.then(() => --left === 0 && resolve());
     });
-    await within(FIRST_LOOKUP_TIMEOUT_MS, majority, signal);
+    await settledWithin(systemClock, FIRST_LOOKUP_TIMEOUT_MS, majority, signal);
     const tookMs = performance.now() - startedAt;
-    await within(Math.min(tookMs + PATIENT_ANSWER_MS, FIRST_LOOKUP_TIMEOUT_MS - tookMs), Promise.all(lookups), signal);
+    await settledWithin(
+      systemClock,
+      Math.min(tookMs + PATIENT_ANSWER_MS, FIRST_LOOKUP_TIMEOUT_MS - tookMs),
+      Promise.all(lookups),
+      signal,
+    );
   }
 
   /** The addresses of the last answer, if it came at or after this time (by `performance.now()`). */
@@ -127,7 +135,7 @@ export class Resolver {
     const running = this.#entries.get(host)?.running;
     if (running === undefined) return;
     const ended = running.answer.catch(() => undefined);
-    await within(running.startedAt + PATIENT_ANSWER_MS - performance.now(), ended);
+    await settledWithin(systemClock, running.startedAt + PATIENT_ANSWER_MS - performance.now(), ended);
   }
 
   /** Whether the name has never been resolved, although `prepare` has had time to wait for it. */
