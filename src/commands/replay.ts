@@ -1,7 +1,7 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { replayPorts } from '../cli/compose/replay.js';
-import { replayLane, replayLanes, type ReplayRequest } from '../core/replay/replay-lanes.js';
+import { isInOtherLanes, replayLane, replayLanes, type ReplayRequest } from '../core/replay/replay-lanes.js';
 import { warnOfAcceptedLoss } from '../cli/compose/stores.js';
 import { presentReplay } from '../cli/present/replay.js';
 import { presentFleetReplay } from '../cli/present/replay-fleet.js';
@@ -92,8 +92,13 @@ export default class Replay extends SeqCommand<'replay'> {
       ),
     };
     try {
-      if (lanes === undefined) return presentReplay(await replayLane(request), fromSnapshot);
-      return presentFleetReplay(await replayLanes(request, lanes), fromSnapshot);
+      if (lanes !== undefined) return presentFleetReplay(await replayLanes(request, lanes), fromSnapshot);
+      const outcome = await replayLane(request);
+      const isSelected = to !== undefined || (await this.setting('lane')).origin !== 'default';
+      if (isSelected || !(await isInOtherLanes(outcome, request))) return presentReplay(outcome, fromSnapshot);
+      progress.end();
+      const ofAll = { ...request, lanes: '*', progress: this.longReading('replayed', 'lanes').at };
+      return presentFleetReplay(await replayLanes(ofAll, '*'), fromSnapshot);
     } finally {
       progress.end();
     }

@@ -38,7 +38,8 @@ export async function changeOf(
     case 'set window': {
       const window = `${25 + unique}h`;
       const after = (isDone: boolean) => void (site.window &&= isDone ? window : undefined);
-      return { words: ['cluster', 'set', '--dedup-window', window, '--yes'], after };
+      const selection = site.servedLanes().includes('') ? [] : ['--lane', '_default'];
+      return { words: ['cluster', 'set', '--dedup-window', window, '--yes', ...selection], after };
     }
     case 'switch recovery':
       return { words: ['cluster', 'set', '--auto-recover', autoRecover ? 'off' : 'on', '--yes'] };

@@ -41,13 +41,11 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
   const warnings =
     fromSnapshot && snapshot === undefined && openedAt !== undefined ? [NO_SNAPSHOT[replayed.whyNoSnapshot]] : [];
   if (replayed.end === 'through') {
-    const { forOtherLanes } = replayed;
-    if (forOtherLanes) warnings.push(OTHER_LANES);
-    else if (compared.blocks === 0) warnings.push(whyNothing(hasBlocks, replayed));
+    if (compared.blocks === 0) warnings.push(whyNothing(hasBlocks, replayed));
     else if (replayed.onlyLoaded)
       warnings.push(`${NO_ITEM_AFTER_SNAPSHOT}: --to ${snapshot} starts the replay before that snapshot`);
     const verdict = ok(`the build passed: ${agreementText(compared, replayed.retained)}`);
-    return { data, facts, warnings, verdict, next: forOtherLanes ? [forOtherLanes] : [] };
+    return { data, facts, warnings, verdict, next: [] };
   }
   const items = itemsOf(replayed.block);
   const keys: NonNullable<Display['facts']> = replayed.block ? [['keys', keysText(items)]] : [];
@@ -142,7 +140,6 @@ const LOSSY = 'this build loses or changes data when it loads the snapshot, or t
 const OTHER_HISTORY =
   'this build loads the snapshot, but the loaded state differs from the recorded state history; a ' +
   'later run with --trust-state may have replaced that history';
-const OTHER_LANES = 'only the default lane was replayed, and the application may run in the other lanes';
 export const NO_ITEM_AFTER_SNAPSHOT =
   'the chain has no item after the snapshot, so the replay did not check how this build applies items';
 const NO_SNAPSHOT = {

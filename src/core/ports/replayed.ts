@@ -3,7 +3,6 @@ import type { Applied } from './state-history.js';
 import type { Height } from '../protocol/types.js';
 import type { SeqError } from '../errors/errors.js';
 import type { CommittedBlock } from './ports.js';
-import type { SeqStep } from '../errors/steps.js';
 
 export type ReplayEnd =
   | { end: 'through' }
@@ -37,8 +36,6 @@ export type ReplayOutcome = Replayed & {
   retained: number;
   /** The child differs, and a sequencer would have given it a later snapshot to begin from. */
   hasLaterSnapshot?: boolean;
-  /** The command for the lanes that were left out. */
-  forOtherLanes?: SeqStep;
 };
 
 /** `missing`: the lane is open, and the source does not have it. `not-run`: the child could not be started. */

@@ -18,12 +18,12 @@ const ERRORS_OF_ONE_LANE = [
   'FORMAT_NEWER',
 ];
 
-/** Without a lane and without anything to compare, the application may well run in the other lanes. */
-export async function replayLane(request: ReplayRequest): Promise<ReplayOutcome> {
-  const outcome = await replayOne(request);
-  if (outcome.lane !== DEFAULT_LANE || outcome.end !== 'through' || outcome.compared.blocks > 0) return outcome;
-  const { held } = await request.listLanes();
-  return held.length === 0 ? outcome : { ...outcome, forOtherLanes: replayStep({ ...request, lanes: '*' }) };
+export { replayOne as replayLane } from './replay-source.js';
+
+/** If the default lane has nothing to compare, the application runs in the other lanes of the source. */
+export async function isInOtherLanes(outcome: ReplayOutcome, request: ReplayRequest): Promise<boolean> {
+  if (outcome.lane !== DEFAULT_LANE || outcome.end !== 'through' || outcome.compared.blocks > 0) return false;
+  return (await request.listLanes()).held.length > 0;
 }
 
 /** Progress counts lanes. If the first lane that does not pass could not be read, its error is thrown at the end. */

@@ -78,16 +78,19 @@ interface CheckedLane {
 
 async function checkLanes(set: LaneSet, request: CheckRequest): Promise<Survey<CheckedLane>> {
   if (request.checks.length > 1) await set.readHosts?.();
-  return set.survey(async (lane) => {
-    const answers = await checkLane(set, lane, request);
-    const view = withServiceFindings(lane.view);
-    return {
-      answers,
-      source: laneFindings(lane.name, lane.view),
-      isLeaderless: isLeaderless(lane.view),
-      worst: laneVerdict(lane.name, worstOf(answers, view.reasonCode)),
-    };
-  }, AT_ONCE);
+  return set.survey(
+    async (lane) => {
+      const answers = await checkLane(set, lane, request);
+      const view = withServiceFindings(lane.view);
+      return {
+        answers,
+        source: laneFindings(lane.name, lane.view),
+        isLeaderless: isLeaderless(lane.view),
+        worst: laneVerdict(lane.name, worstOf(answers, view.reasonCode)),
+      };
+    },
+    request.checks.includes('stream') ? AT_ONCE : undefined,
+  );
 }
 
 function withOtherLanes(own: CheckAnswer, others: CheckAnswer): CheckAnswer {

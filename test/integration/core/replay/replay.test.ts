@@ -228,10 +228,8 @@ describe('replay', () => {
       const source = [flag, flag === '--store' ? dir : join(newHome(), 'backup')];
       if (flag === '--backup') await runSeq(newHome(), ['backup', 'create', source[1]!, '--store', dir]);
       const change = 'if (lane === "t-2" && height === 77) process.exit(1)';
-      expect(await replay(source, change)).toMatchObject({
-        code: 0,
-        warnings: [expect.stringContaining('other lanes')],
-      });
+      expect(await replay(source, change)).toMatchObject({ code: 1, data: { lane: 't-2', lanesPassed: 3 } });
+      expect(await replay([...source, '--lane', '_default'], change)).toMatchObject({ code: 0 });
       expect(await replay([...source, '--lanes', '*'], change)).toMatchObject({
         code: 1,
         data: {

@@ -171,11 +171,11 @@ test('a group without a standby decides the verdict, and its step has the patter
   ]);
 });
 
-test('lost margin in another lane is WARN for a person, and leaves the released verdict alone', () => {
+test('lost margin in another lane is WARN for programs and people', () => {
   const report = reportForLane('', HEALTHY, [laneFindings('t-1', viewOf({}, { ready: false }))]);
-  expect(report).toMatchObject({ headline: { verdict: 'OK' }, counted: [], findings: [{ code: 'NO_STANDBY' }] });
+  expect(report).toMatchObject({ headline: { verdict: 'WARN' }, counted: [{ code: 'NO_STANDBY' }] });
   const result = statusResult({ ...STATUS, report });
-  expect(result).toMatchObject({ verdict: { verdict: 'OK' }, data: { report: { verdict: 'WARN' } } });
+  expect(result).toMatchObject({ verdict: { verdict: 'WARN' }, data: { report: { verdict: 'WARN' } } });
   expect(renderParts(result, TERMINAL, []).head).toMatch(/^WARN /);
 });
 
