@@ -124,7 +124,7 @@ describe('launcher', () => {
 
   test.each([
     ['tail', 'stream tail'],
-    ['verify', 'stream verify'],
+    ['inspect', 'stream inspect'],
     ['init', 'cluster init'],
   ])('seq %s → did you mean %s', async (word, meant) => {
     const { code, stderr } = await runSeq(home, [word]);

@@ -49,7 +49,7 @@ export function unknownCommand(id: string, rest: string[], config: Commands, top
 function similarCommands(parents: readonly string[], words: readonly string[], config: Commands): string[] {
   const known = config.commands.filter((command) => !command.hidden).map((command) => command.id.replaceAll(':', ' '));
   const topics = known.flatMap((command) => (command.includes(' ') ? [command.slice(0, command.indexOf(' '))] : []));
-  // A command without its topic: `seq tail`, `seq verify`.
+  // A command without its topic: `seq tail`, `seq init`.
   const inTopic = parents.length === 0 ? known.filter((each) => each.endsWith(` ${words[0]}`)).sort(byUse) : [];
   return [
     ...new Set([

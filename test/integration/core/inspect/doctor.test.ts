@@ -70,18 +70,20 @@ const config = (more: Record<string, string>): { checkup: Partial<NodeCheckup> }
 });
 const LIMITS = (mib: number) =>
   `normal ${mib * 1024 * 1024} 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60`;
-const sequencer = (id: string, configDigest: string, ttlMs: string): Presence =>
-  ({ id, configDigest, url: '', extra: { ttlMs } }) as unknown as Presence;
-const producing = (id: string, producer: string): Presence =>
-  ({ id, configDigest: '', url: '', extra: { producer } }) as unknown as Presence;
-const AGREED = '1.0 dedup-ms=1 dedup-items=2 max-block=4096';
-const wrongClock = (id: string, clockOffMs: string): Presence =>
-  ({ id, configDigest: '', url: '', extra: { clockOffMs } }) as unknown as Presence;
+const heartbeat = (id: string, extra: Presence['extra'], version = '1.0.0'): Presence =>
+  ({ id, version, configDigest: '', url: '', extra: { format: '5', ...extra } }) as unknown as Presence;
+const sequencer = (id: string, configDigest: string, ttlMs: string): Presence => ({
+  ...heartbeat(id, { ttlMs }),
+  configDigest,
+});
+const producing = (id: string, producer: string): Presence => heartbeat(id, { producer });
+const agreedAt = (level: number): string => `1.0 dedup-ms=1 dedup-items=2 max-block=4096 format=${level}`;
+const AGREED = agreedAt(5);
+const wrongClock = (id: string, clockOffMs: string): Presence => heartbeat(id, { clockOffMs });
 /** A leader with 100 GB of room, which writes a block a second. */
 const writing = (blockBytes: string): Presence => ({
-  ...sequencer('a', '', '3000'),
+  ...heartbeat('a', { storeFreeBytes: '100e9', blockBytes, blockEveryMs: '1000' }),
   role: 'leader',
-  extra: { storeFreeBytes: '100e9', blockBytes, blockEveryMs: '1000' },
 });
 
 describe('doctor: what was read → findings', () => {
@@ -105,7 +107,7 @@ describe('doctor: what was read → findings', () => {
       'a buffer limit below the largest block that the cluster has agreed on',
       {
         ...config({ 'client-output-buffer-limit': LIMITS(8) }),
-        view: { sequencers: [{ id: 'a', configDigest: '', url: '', extra: { maxBlockBytes: '16777216' } } as never] },
+        view: { sequencers: [heartbeat('a', { maxBlockBytes: '16777216' })] },
       },
       ['WARN reach'],
     ],
@@ -142,6 +144,13 @@ describe('doctor: what was read → findings', () => {
       'automatic recovery is off',
       { view: { config: `${AGREED} producer=batch:seq/items/1 | r1=n@u` } },
       ['INFO recovery'],
+    ],
+    ['two releases', { view: { sequencers: [heartbeat('a', {}), heartbeat('b', {}, '0.9.0')] } }, ['WARN release']],
+    ['a newer release', { view: { sequencers: [heartbeat('a', { format: '6' }, '2.0.0')] } }, ['INFO release']],
+    [
+      'a format level that needs an upgrade',
+      { view: { config: `${agreedAt(4)} producer=batch:seq/items/1 auto-recover=on | r1=n@u` } },
+      ['INFO release'],
     ],
   ])('doctor: %s → %j', (_, over, expected) => {
     const found = diagnose([checked('r1', over), checked('r2'), checked('r3')], OPTIONS);
