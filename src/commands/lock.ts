@@ -25,6 +25,19 @@ export default class Lock extends SeqCommand<'lock'> {
     'If the lease cannot be renewed, the command gets SIGTERM, and then SIGKILL before the lease expires. This ' +
       'also happens if this process is killed or suspended. A whole machine can still pause, so make your ' +
       'database check the fencing token (docs/LOCKS.md).',
+    'SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM and SIGWINCH reach the command once each. ' +
+      'SIGUSR1 is ignored during the wait for the lock. nohup in front of seq has no effect, so write `-- nohup ' +
+      'CMD`, or use setsid. To queue a successor from inside a job, detach it with `setsid -f`.',
+    'On Linux, the command inherits all open file descriptors. Bytes that are not UTF-8 in its arguments and ' +
+      'environment become U+FFFD, and its soft limit on open files is raised. seq itself writes only to stderr.',
+    'Before the lock is released, leftover processes get SIGTERM, and SIGKILL 2 s later. After a normal exit, ' +
+      "that applies to the command's process group, which first gets 2 s to exit by itself. After an " +
+      'interruption, it applies on Linux to everything that the command started. A command counts as interrupted ' +
+      'if a signal kills it, if it exits with 124 or 129 to 192, if it exits after SIGTERM, SIGINT, SIGHUP or ' +
+      'SIGQUIT, or if it fails after SIGUSR1, SIGUSR2 or SIGALRM.',
+    'A process of another user, such as one under sudo, cannot be stopped. Neither can an orphan that has left ' +
+      "the session and cleared its environment. On a terminal without Linux's /proc, only the command itself gets " +
+      'the signals.',
     'Exits with 75 if the lock is busy or was lost, 69 if there is no quorum, and 126 or 127 if the command ' +
       'cannot be run.',
   ].join('\n');

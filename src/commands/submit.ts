@@ -31,6 +31,9 @@ export default class Submit extends SeqCommand<'submit'> {
       '--key-prefix. Piped input gets new keys on every run, unless you set --key-prefix.',
     'If the input begins with lines that an earlier run on this machine has committed, and their keys have changed ' +
       'or are forgotten, the command adds nothing and exits with 76. Use --resume to submit the rest.',
+    'A file in which a committed line was edited counts as new input. If the application refused lines, the ' +
+      'corrected input is recognised by the first 16 lines that it accepted. A pipe is compared as far as it ' +
+      'arrives within a second, up to 64 MiB. Without --key-prefix, a pipe is remembered only if its run fails.',
     'After a failover, items without a receipt are retried automatically under the same keys. If the command is ' +
       'interrupted, --resume continues after the last receipt, even if the file has grown. If a line without a ' +
       'receipt may be committed and its key may have been forgotten, the command adds nothing and exits with 80.',

@@ -22,7 +22,9 @@ export default class Trace extends SeqCommand<'trace'> {
   static override description = [
     'Asks every sequencer when it received, forwarded and committed the item, and which block holds it. The ' +
       "item's position is available while its key is within the de-duplication window. Each sequencer keeps the " +
-      'timestamps of its last few thousand items, until it restarts.',
+      'timestamps of its last 16,384 items and 4,096 blocks (128 per lane in a fleet), until it restarts.',
+    'If several items have the key, the newest is shown. A sequencer that no longer sends heartbeats is asked only ' +
+      'if --http names it.',
     'An older key is found only with --search, which reads the blocks that the sequencers still have, the newest ' +
       'first. A search has no --timeout unless you give one.',
     'Exits with 0 if the item is in the chain, 1 if every sequencer responded and none found it, and 3 if that is ' +

@@ -38,7 +38,8 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
       "(CURSOR_LOST) if a cluster recovery has discarded that item's block.",
     '--since and --until select blocks by their timestamps, and include both ends. A --since before the available ' +
       'history exits with 66 (BLOCK_TRIMMED), and names the earliest time. With --follow, an --until in the future ' +
-      'ends the command at the first later block.',
+      'ends the command at the first later block. A printed time without a year or a day means its most ' +
+      'recent occurrence.',
     "--lanes reads every matching lane from a fleet's processes, including removed lanes and, with --follow, " +
       'new ones. Each line has its lane, and only the lines of one lane are in order. --from head starts at the ' +
       'present time. A lane that cannot be read is named on stderr, and the others continue. Without --follow, ' +

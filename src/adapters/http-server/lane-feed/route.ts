@@ -1,4 +1,4 @@
-// `POST /v1/feed`: one feed for all lanes of a pattern (docs/HTTP.md). The process that a consumer asks keeps the list
+// `POST /v1/feed`: one feed for all lanes of a pattern (docs/FEEDS.md). The process that a consumer asks keeps the list
 // of lanes. It asks other processes with the same route for exactly the lanes that it lacks, and they relay no further.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { MAX_BLOCK_BYTES, MIB } from '../../../core/timings/config.js';

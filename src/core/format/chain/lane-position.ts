@@ -1,4 +1,4 @@
-// Where the feed of many lanes continues in one lane (docs/HTTP.md, "One feed for many lanes"). Consumers treat the
+// Where the feed of many lanes continues in one lane (docs/FEEDS.md). Consumers treat the
 // text as opaque. Pure.
 import type { Hash, Height } from '../../protocol/types.js';
 import { cursorText, parseCursor, type Cursor } from './cursor.js';

@@ -71,7 +71,10 @@ const health = (yes: string, no: string, name: BodyName): Route['responses'] => 
   503: { description: no, content: json(name) },
 });
 
-const CHAIN = text('The expected CLUSTER/LANE. A sequencer of a different chain responds with 421 WRONG_CLUSTER.');
+const CHAIN = text(
+  'The expected ID.GENERATION/LANE, with an empty LANE for the default lane. A sequencer of a different chain ' +
+    'responds with 421 WRONG_CLUSTER.',
+);
 const FEED_PARAMETERS = {
   to: height(
     'The last height to return. Without it, the response stays open and delivers new blocks as they are committed.',
@@ -79,7 +82,7 @@ const FEED_PARAMETERS = {
   since: {
     ...moment(
       'Start at the first block with at least this timestamp: a time with a zone, an age such as 8h, ' +
-        'Unix seconds (exactly 10 digits), or ms since 1970.',
+        'Unix seconds (exactly 10 digits), or ms since 1970. `from` and `after` override it.',
     ),
     isFeedStart: true,
     // A request may name `since` beside these, and it is then ignored.
@@ -109,7 +112,7 @@ const SUBMIT_PARAMETERS = {
     next: ['POST /v1/submit?wait=result'],
   },
   stop: {
-    ...oneOf(['set-aside'], 'Accept no new item behind one that is set aside.'),
+    ...oneOf(['set-aside'], 'New items behind one that is set aside get NOT_LEADER, so a retry keeps their order.'),
     forwardedAs: 'seq-stop',
     isLenient: true,
   },
@@ -178,7 +181,10 @@ const TABLE = {
     summary: 'Read items with their cursors, each once and in order',
     parameters: {
       from: {
-        ...height('The first height to return. The default is 1, unless `after` or `since` is given.'),
+        ...height(
+          'The first height to return. The default is 1, unless `after` or `since` is given. Without `from` or ' +
+            '`after`, an unknown parameter gets 400, so that a misspelt one cannot replay the chain.',
+        ),
         isFeedStart: true,
       },
       after: { ...cursor('The cursor of the last item that the consumer has received.'), isFeedStart: true },
@@ -191,7 +197,9 @@ const TABLE = {
     },
     responses: {
       200: {
-        description: 'One item per line. An empty line is a heartbeat. An error, if any, is the last line.',
+        description:
+          'One item per line. An empty line is a heartbeat. An error, if any, is the last line. U+0085, U+2028 and ' +
+          'U+2029 are escaped, so a client may split lines at any Unicode line break.',
         headers: FEED_HEADERS,
         content: {
           ...lines('Item'),
@@ -326,7 +334,7 @@ const TABLE = {
       from: height("The first height. The default is the store's first block."),
       to: height("The last height. The default is the store's newest block."),
     },
-    responses: ok('The result for the first blocks of the range. Continue above `heightTo`.', 'StoreCheck'),
+    responses: ok('The result for as much of the range as fits into 250 ms. Continue above `heightTo`.', 'StoreCheck'),
   },
   trace: {
     method: 'GET',
@@ -399,7 +407,11 @@ const TABLE = {
       removed: { ...flag('List the lanes of all groups, including removed ones, in pages.'), isLenient: true },
       after: text('The `next` of the previous page.'),
     },
-    responses: ok('The lanes that the token may read.', 'Lanes'),
+    responses: ok(
+      'The lanes that the token may read. If it may read every lane, `stored` has the head of each open lane that is ' +
+        'in the store but is not running here.',
+      'Lanes',
+    ),
     errors: [400, 503],
   },
   followLanes: {

@@ -1,8 +1,8 @@
 // @module-tag slow
-// The Python and Go programs of docs/HTTP.md, as they are printed there, across a kill -9 of the leader and of each one.
+// The Python and Go programs of examples/http, across a kill -9 of the leader and of each one.
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
@@ -11,13 +11,12 @@ import { startLab } from '../../../support/lab.js';
 import { until } from '../../../support/patience.js';
 
 const root = resolve(import.meta.dirname, '../../../..');
-const page = readFileSync(join(root, 'docs/HTTP.md'), 'utf8');
 const LINES = 200;
 const numbers = (count: number): string => Array.from({ length: count }, (_, at) => `${at + 1}\n`).join('');
 
 async function commandOf(folder: string, file: string): Promise<string[]> {
   const path = join(folder, file);
-  writeFileSync(path, new RegExp(`^\`\`\`\\w+\\n((?:#|//) ${file} .*?)^\`\`\``, 'ms').exec(page)![1]!);
+  copyFileSync(join(root, 'examples/http', file), path);
   if (file.endsWith('.py')) return ['python3', path];
   const env = { ...process.env, CGO_ENABLED: '0', GOCACHE: join(root, '.cache/go'), GOPATH: join(folder, 'go') };
   await promisify(execFile)('go', ['build', '-o', `${path}.bin`, path], { cwd: folder, env });
