@@ -20,9 +20,22 @@ export default class Replay extends SeqCommand<'replay'> {
     'Starts the command after -- as a child process, sends it the blocks of a lane, and compares its ' +
       'state digests and results with the recorded ones. The replay needs no cluster and does not ' +
       'change the store or backup, which may be in use.',
-    'The replay starts at block 1, or at the oldest usable snapshot if older blocks were removed.',
-    'Exits with 0 if the build passes. Otherwise it exits with 1, and reports the first block that ' +
-      'differs or fails.',
+    'The replay starts at block 1, or at the oldest usable snapshot if older blocks were removed. If no item ' +
+      'follows the snapshot of --from-snapshot, changed logic passes with a warning, so set --to to that ' +
+      "snapshot's height to start before it.",
+    'After --trust-state, the replay starts at the oldest snapshot of the new logic. A backup learns of that ' +
+      'only with the next snapshot, so run `seq snapshot`, or use --from-snapshot until then. A changed build ' +
+      'that was started from a snapshot without --trust-state, or under its old version, needs that flag too.',
+    'At the end, the child has 10 minutes to write a trial snapshot into TMPDIR, with which the kits check save ' +
+      'and load. Without a kit, or with your own digest, run `seq snapshot` on the new build and replay that ' +
+      'store with --from-snapshot.',
+    'Exits with 0 if the build passes, and says how many blocks were compared. Otherwise it exits with 1, and ' +
+      'reports the first block that differs (data.firstDifferent) or fails (data.failedAt). A slow block, and a ' +
+      'timer that is later or missing, cause a warning.',
+    'With --lanes, each lane gets a new child and a row: passed, different, failed, error (its blocks cannot be ' +
+      'read), removed (skipped), missing (not in this source) or not-run (the child did not start). The first ' +
+      'lane that does not pass sets the exit code. Without a selection, all other lanes are replayed if the ' +
+      'default lane has nothing to compare.',
     'The child process is not sandboxed. If it keeps its own state or writes to another system, ' +
       'point it at a copy.',
   ].join('\n');
