@@ -111,7 +111,8 @@ export default class Submit extends SeqCommand<'submit'> {
       this.note('reading items from the terminal, one per line; press Ctrl-D to finish');
     this.step('searching for the leader');
     const sequencers = sequencersOf(cluster, flags);
-    const outcomes = new ItemOutcomes(flags.results ? await this.format() : null, flags.binary ? 'frame' : 'line');
+    const noun = flags.binary ? 'frame' : 'line';
+    const outcomes = new ItemOutcomes(flags.results ? await this.format() : null, noun, flags.fields);
     const meter = new SubmitMeter({
       terminal: Boolean(process.stderr.isTTY),
       quiet: flags.quiet,

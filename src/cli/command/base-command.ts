@@ -452,10 +452,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
     const fields = this.given['fields'] as string[] | undefined;
     if (fields !== undefined && !this.areFieldsChecked)
       (await import('./early-fields.js')).checkFieldsOfResult(kind, fields, await this.format(), result);
-    const format = await this.format();
-    const showing = this.showing(kind, this.colour, await this.aim());
-    // The renderer knows the names of the document only, so it must not refuse those of a line.
-    await showResult(result, format, { ...showing, mayChange: showing.mayChange || format === 'ndjson' });
+    await showResult(result, await this.format(), this.showing(kind, this.colour, await this.aim()));
     process.exitCode = result.exit ?? EXIT.ok;
   }
 
@@ -507,7 +504,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
       aim,
       warnings: [...this.warnings],
       fields: (this.given['fields'] as string[] | undefined) ?? [],
-      mayChange: this.areFieldsChecked,
+      areFieldsChecked: this.areFieldsChecked,
       watched: this.watches,
       colour,
       quiet: Boolean(this.given['quiet']),

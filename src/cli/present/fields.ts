@@ -25,14 +25,8 @@ function merge(left: unknown, right: unknown): unknown {
   return right;
 }
 
-/** The data with only these fields, and the fields that do not occur in it. */
-export function pickFields(data: unknown, fields: string[]): { data: unknown; unknown: string[] } {
-  let kept: unknown;
-  const unknown: string[] = [];
-  for (const field of fields) {
-    const part = pick(data, field.split('.'));
-    if (part === undefined) unknown.push(field);
-    else kept = merge(kept, part);
-  }
-  return { data: kept ?? null, unknown };
+/** The data with only these fields, or null if it has none of them. */
+export function pickFields(data: unknown, fields: readonly string[]): unknown {
+  const parts = fields.map((field) => pick(data, field.split('.'))).filter((part) => part !== undefined);
+  return parts.reduce(merge, undefined) ?? null;
 }

@@ -59,7 +59,7 @@ export class MatrixWriter<Row, K extends Kind> {
       this.text += `${line(row)}\n`;
     } else if (format === 'ndjson') {
       const data = wireLine(this.options.kind, this.options.data(row));
-      this.text += `${JSON.stringify(fields.length > 0 ? pickFields(data, fields).data : data)}\n`;
+      this.text += `${JSON.stringify(fields.length > 0 ? pickFields(data, fields) : data)}\n`;
     } else {
       const cells = this.options.cells(row);
       const values = this.keys.map((key) => String(cells[key] ?? ''));

@@ -141,7 +141,7 @@ export class TailWriter {
 
   private json(data: BlockData | ItemData): string {
     const { fields } = this.options;
-    return `${JSON.stringify(fields.length > 0 ? pickFields(data, fields).data : data)}\n`;
+    return `${JSON.stringify(fields.length > 0 ? pickFields(data, fields) : data)}\n`;
   }
 
   private collect<Entry>(list: Entry[], data: Entry, bytes: number): void {

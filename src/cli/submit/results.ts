@@ -10,6 +10,7 @@ import type { OutputFormat } from '../support/flags/flags.js';
 import { ReaderGone, writeOut } from '../support/terminal/output.js';
 import type { Line } from '../output/outputs.js';
 import { allKeys } from '../present/all-keys.js';
+import { pickFields } from '../present/fields.js';
 import { wireLine } from '../present/wire.js';
 
 /** A document is held in memory. */
@@ -28,6 +29,7 @@ export class ItemOutcomes {
   constructor(
     private readonly format: OutputFormat | null,
     private readonly noun: string,
+    private readonly fields: string[] = [],
   ) {}
 
   /** True when it writes the results itself, so that stdout must hold nothing else. */
@@ -43,7 +45,7 @@ export class ItemOutcomes {
         if (++this.refused.count <= MOST_NAMED) this.refused.named.push(`${this.noun} ${number}: ${outcome.refused}`);
       } else if (outcome.resultUnknown !== undefined && ++this.unknown.count === 1)
         this.unknown.first = `${this.noun} ${number}: ${outcome.resultUnknown}`;
-      if (this.format === 'ndjson') text += `${jsonLineOf(number, key, outcome)}\n`;
+      if (this.format === 'ndjson') text += `${jsonLineOf(number, key, outcome, this.fields)}\n`;
       else if (this.format === 'csv') text += `${csvText(textOf(outcome))}\n`;
       else if (this.streams) text += `${textOf(outcome)}\n`;
       else if (this.format !== null) this.gather(number, key, outcome);
@@ -96,8 +98,9 @@ function rowOf(number: number, key: string, outcome: Settled): Line<'submit'> {
   return { number, key, ...receipt, result: line === undefined ? result : parseVerbatim(fieldOf(line, 'result')!) };
 }
 
-function jsonLineOf(number: number, key: string, outcome: Settled): string {
-  const row = wireLine('submit', rowOf(number, key, outcome));
+function jsonLineOf(number: number, key: string, outcome: Settled, fields: string[]): string {
+  const line = wireLine('submit', rowOf(number, key, outcome));
+  const row = fields.length > 0 ? (pickFields(line, fields) ?? {}) : line;
   return printableDocument(fragileLineOf(outcome) === undefined ? JSON.stringify(row) : stringifyVerbatim(row));
 }
 

@@ -80,6 +80,9 @@ test('generated JSON values → the same results and answers, in the client and 
     }
   }
 
+  const picked = await seq(['submit', '--results', '-o', 'ndjson', '--fields', 'result'], `${texts[0]}\n`);
+  expect(picked).toBe('{"result":9007199254740993}\n');
+
   const decimals = ['0.1234567890123456789012', '1e400', '1.10'];
   for (const format of ['json', 'yaml']) {
     const answer = await seq(['query', `[${decimals.join()}]`, '-o', format]);

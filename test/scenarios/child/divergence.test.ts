@@ -28,6 +28,7 @@ class Ledger {
     const replica: ChildState = {
       toldHeight: null,
       takesSnapshots: false,
+      buildsBlocks: false,
       snapshotPauseMs: 0,
       reopen() {},
       version: undefined,

@@ -16,7 +16,7 @@ export function eventsResult(events: readonly Event[]): ResultOf<'events'> {
 
 export function eventLine(event: Event, asJson: boolean, fields: string[]): string {
   const all = wireLine('events', event);
-  const shown = (fields.length > 0 ? pickFields(all, fields).data : all) as Record<string, string | null>;
+  const shown = (fields.length > 0 ? pickFields(all, fields) : all) as Record<string, string | null>;
   if (asJson) return `${JSON.stringify(shown)}\n`;
   // No cell is empty, because the `read` of a shell takes two tabs in a row for one.
   return `${(fields.length > 0 ? fields : COLUMNS).map((key) => printable(shown[key] || '-')).join('\t')}\n`;

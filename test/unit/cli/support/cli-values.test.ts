@@ -266,7 +266,7 @@ describe('shapes', () => {
     });
   });
 
-  test('fields: paths are kept through lists, unknown ones are told', () => {
+  test('fields: paths are kept through lists, and absent ones are omitted', () => {
     expect(
       pickFields(
         {
@@ -278,7 +278,7 @@ describe('shapes', () => {
         },
         ['nodes.id', 'zz'],
       ),
-    ).toEqual({ data: { nodes: [{ id: 'x' }, { id: 'y' }] }, unknown: ['zz'] });
+    ).toEqual({ nodes: [{ id: 'x' }, { id: 'y' }] });
   });
   test.each([
     ['stauts', 'status'],
