@@ -4,8 +4,12 @@ import type { Outcome, Row, Unit } from '../harness/words.js';
 
 export const NOT_MEASURED = 'not measured';
 
-/** The first row is the heading. */
-export type TableBuilder = (recording: Recording) => string[][];
+export interface ResultTable {
+  /** The bench that measured the table. The caption names its release, processors and command. */
+  bench: string;
+  /** The first row is the heading. */
+  build: (cells: Cells) => string[][];
+}
 
 /** Two significant digits below 100 and three above, because more would only show noise. */
 export function formatValue(value: number | null | undefined, unit: Unit = ''): string {
@@ -37,6 +41,11 @@ export class Cells {
     private readonly bench: string,
   ) {
     this.outcome = outcomes.find(({ name }) => name === bench) ?? { tables: [], ratios: [], figures: [] };
+  }
+
+  /** The release that was measured, such as `0.9.0`. */
+  get release(): string {
+    return this.outcome.build?.split(' ')[0] ?? NOT_MEASURED;
   }
 
   figure(pattern: string): string {
@@ -82,7 +91,6 @@ export class Cells {
   }
 }
 
-/** A table of one bench's results. */
-export function fromBench(bench: string, build: (cells: Cells) => string[][]): TableBuilder {
-  return (recording) => build(new Cells(recording, bench));
+export function fromBench(bench: string, build: ResultTable['build']): ResultTable {
+  return { bench, build };
 }

@@ -1,5 +1,5 @@
 // The tables that compare seq with other products, with a bare leader and with the previous release.
-import { boldIfLoss, Cells, fromBench, type TableBuilder } from './cells.js';
+import { boldIfLoss, fromBench, type Cells, type ResultTable } from './cells.js';
 
 const PEER_IDS = { JetStream: 'jetstream', etcd: 'etcd', 'Redis Streams': 'streams' };
 const PEER_HEADING = [
@@ -13,64 +13,27 @@ const PEER_HEADING = [
 ];
 const SEPARATE = '64 separate callers';
 
-function peerCells(client: Cells, title: string, id: string, peer: keyof typeof PEER_IDS, ours = 'seq'): string[] {
+function peerCells(client: Cells, title: string, id: string, peer: keyof typeof PEER_IDS): string[] {
   const sideCells = (side: string): string[] => [client.rate(`${title}:`, side), client.latencies(`${title}:`, side)];
-  return [...sideCells(ours), peer, ...sideCells(peer), boldIfLoss(client.ratio(`${id}.${PEER_IDS[peer]}`))];
+  return [...sideCells('seq'), peer, ...sideCells(peer), boldIfLoss(client.ratio(`${id}.${PEER_IDS[peer]}`))];
 }
 
-export const COMPARISON_TABLES: Record<string, TableBuilder> = {
-  'headline rates': (recording) => {
-    const client = new Cells(recording, 'client');
-    const balanced = new Cells(recording, 'scale-out').figure(`${SEPARATE}, one lane: spread over JetStream`);
-    const manyLanes = new Cells(recording, 'many-lanes').figure('64 callers*items/s over JetStream');
-    const ratios = (id: string, etcdId = id): string[] => [
-      client.ratio(`${id}.jetstream`),
-      client.ratio(`${etcdId}.etcd`),
-    ];
-    return [
-      [
-        'items a second; losses are bold',
-        '`seq` ÷ JetStream, which syncs nothing',
-        '`seq` with `appendfsync always` ÷ etcd',
-      ],
-      ['1 caller', ...ratios('one-caller', 'synced-one').map(boldIfLoss)],
-      ['64 callers with a client each, one lane', ...ratios('separate-one').map(boldIfLoss)],
-      ['64 callers spread over all servers, as behind a load balancer', boldIfLoss(balanced), ''],
-      ['64 callers with a client and a lane each', ...ratios('separate-lanes').map(boldIfLoss)],
-      ['64 callers with a lane each that share a client, 1,000 new lanes', boldIfLoss(manyLanes), ''],
-      ['64 callers that share a client', ...ratios('64-callers', 'synced-64').map(boldIfLoss)],
-    ];
-  },
-
+export const COMPARISON_TABLES: Record<string, ResultTable> = {
   'separate callers': fromBench('client', (client) => [
     PEER_HEADING,
     ...(['JetStream', 'etcd'] as const).flatMap((peer) => {
       const synced = peer === 'etcd' ? ', all synced' : '';
-      const row = (workload: string, id: string, variant = ''): string[] => [
-        workload + variant + synced,
-        ...peerCells(client, `${SEPARATE}, ${workload}${synced}`, id, peer, `seq${variant}`),
+      const row = (workload: string, id: string): string[] => [
+        workload + synced,
+        ...peerCells(client, `${SEPARATE}, ${workload}${synced}`, id, peer),
       ];
       return [
         row('one lane', 'separate-one'),
-        row('one lane', 'separate-one-raw', ', raw HTTP'),
         row('a lane each', 'separate-lanes'),
         row('2 ms syncs, 1 ms links', 'separate-cloud'),
       ];
     }),
   ]),
-
-  delays: fromBench('client', (client) => {
-    const sides = ['jetstream, seq', 'jetstream, JetStream', 'etcd, seq', 'etcd, etcd'];
-    return [
-      ['with the relay', '`seq`', 'JetStream', '`seq`, all synced', 'etcd'],
-      ...[
-        'mean delay of a packet',
-        'CPU time of the relay per item',
-        'delayed syncs per lone call',
-        'p50 of a lone call',
-      ].map((what) => [what, ...sides.map((side) => client.figure(`separate-cloud.${side}: ${what}`))]),
-    ];
-  }),
 
   'spread callers': fromBench('scale-out', (bench) => [
     [
@@ -127,7 +90,7 @@ export const COMPARISON_TABLES: Record<string, TableBuilder> = {
     return [
       ['per block', 'leader', 'bare leader', 'client library', 'plain POST'],
       ['p50 of the whole call', ...calls, '', ''],
-      ...['CPU time', 'promises', 'allocated heap', 'system calls'].map((what) => [
+      ...['CPU time', 'system calls'].map((what) => [
         what,
         ...sides.map((side) => client.figure(`${what} per block, ${side}`)),
       ]),
@@ -140,14 +103,6 @@ export const COMPARISON_TABLES: Record<string, TableBuilder> = {
       workload,
       boldIfLoss(bench.figure(`${workload}: items/s`)),
       bench.figureSpread(`${workload}: items/s`),
-    ]),
-  ]),
-
-  'release commands': fromBench('startup', (bench) => [
-    ['command', `time, ${bench.comparedReleases('seq status: time over')}`],
-    ...['status', 'check all', 'stream inspect', 'watch, to its first frame', 'run, to its first block'].map((what) => [
-      what.replace(/^[^,]+/, '`seq $&`'),
-      bench.figure(`seq ${what}: time over`),
     ]),
   ]),
 

@@ -3,48 +3,30 @@
 import { readFileSync } from 'node:fs';
 import type { Recording } from '../harness/recording.js';
 import { AVAILABILITY_TABLES } from './availability-tables.js';
-import { NOT_MEASURED, type TableBuilder } from './cells.js';
+import { Cells, NOT_MEASURED, type ResultTable } from './cells.js';
 import { COMPARISON_TABLES } from './comparison-tables.js';
 import { COST_TABLES } from './cost-tables.js';
-import { HISTORY_TABLES } from './history-tables.js';
+import { buildHeadlineRates, describeHeadlineFailover } from './headline.js';
 import { drawPeersChart } from './peers-chart.js';
-import { STORE_TABLES } from './store-tables.js';
 
 const PAGES = ['README.md', 'docs/BENCHMARKS.md'];
 /** The benches behind the tables of the README. */
-const HEADLINE_BENCHES = ['client', 'scale-out', 'many-lanes', 'failover', 'startup'];
+const HEADLINE_BENCHES = ['client', 'many-lanes', 'failover'];
 const BLOCK = /^(<!-- bench: (.+) -->)\n[^]*?^(<!-- end -->)/gm;
 
-const TABLES: Record<string, TableBuilder> = {
+const TABLES: Record<string, ResultTable> = {
   ...COMPARISON_TABLES,
   ...AVAILABILITY_TABLES,
   ...COST_TABLES,
-  ...STORE_TABLES,
-  ...HISTORY_TABLES,
 };
 
 const TEXTS: Record<string, (recording: Recording) => string> = {
-  machine: describeMachines,
   'headline machine': describeHeadlineMachine,
-  software: ({ machine: { system, node, redis, 'nats-server': nats = NOT_MEASURED, etcd = NOT_MEASURED } }) =>
-    `The software was ${system?.split(',')[0]}, Node.js ${node}, Redis ${redis}, NATS ${nats} and etcd ${etcd}.`,
-  commands: ({ outcomes }) =>
-    ['```sh', ...outcomes.map(({ command, build }) => `${command}    # ${build}`), '```'].join('\n'),
+  'headline rates': (recording) => formatTable(buildHeadlineRates(recording)),
+  'headline failover': describeHeadlineFailover,
+  software: ({ machine: { memory, system, node, redis, 'nats-server': nats = NOT_MEASURED, etcd = NOT_MEASURED } }) =>
+    `The machine had ${memory} of memory, and ran ${system?.split(',')[0]}, Node.js ${node}, Redis ${redis}, NATS ${nats} and etcd ${etcd}.`,
 };
-
-/** Names the releases and the processors of most benches, and then each bench that ran on other processors. */
-function describeMachines({ machine, outcomes }: Recording): string {
-  const benchesOn = (processors: string): string[] =>
-    outcomes.filter((outcome) => outcome.processors === processors).map(({ name }) => `\`${name}\``);
-  const [main = NOT_MEASURED, ...others] = [...new Set(outcomes.map(({ processors }) => processors))].sort(
-    (a, b) => benchesOn(b).length - benchesOn(a).length,
-  );
-  return [
-    `The figures are of release ${listReleases(outcomes)}.`,
-    `Servers, sequencers and clients shared one machine (${machine['memory']}, CPU cores: ${main}).`,
-    ...others.map((processors) => `The benches ${benchesOn(processors).join(', ')} ran on ${processors}.`),
-  ].join(' ');
-}
 
 function describeHeadlineMachine({ outcomes }: Recording): string {
   const shown = outcomes.filter(({ name }) => HEADLINE_BENCHES.includes(name));
@@ -63,8 +45,15 @@ function formatTable([heading = [], ...rows]: string[][]): string {
   return [formatRow(heading), rule, ...rows.map(formatRow)].join('\n');
 }
 
+/** Benches are renewed one by one, so each table says what it was measured on. */
+function renderTable({ bench, build }: ResultTable, recording: Recording): string {
+  const outcome = recording.outcomes.find(({ name }) => name === bench);
+  const caption = outcome ? `Release ${outcome.build} on ${outcome.processors}: \`${outcome.command}\`` : NOT_MEASURED;
+  return `${formatTable(build(new Cells(recording, bench)))}\n\n${caption}`;
+}
+
 function renderBlock(name: string, recording: Recording): string {
-  const content = TABLES[name] ? formatTable(TABLES[name](recording)) : TEXTS[name]?.(recording);
+  const content = TABLES[name] ? renderTable(TABLES[name], recording) : TEXTS[name]?.(recording);
   if (content === undefined) throw new Error(`a page has the block '${name}', which bench/pages does not define`);
   return content;
 }

@@ -26,10 +26,6 @@ export function exactCpuMs(pid: number): number {
   }
 }
 
-export function childPids(pid: number): number[] {
-  return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean).map(Number);
-}
-
 /** The process's peak resident memory, MB. */
 export function peakMb(pid: number): number {
   try {

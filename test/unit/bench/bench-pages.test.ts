@@ -8,13 +8,15 @@ import { renderPages } from '../../../bench/pages/pages.js';
 
 const recording = JSON.parse(readFileSync('bench/latest.json', 'utf8')) as Recording;
 
-test('the recorded results → the page names the processors, the release and the commit of each', () => {
-  const page = new Map(renderPages(recording)).get('docs/BENCHMARKS.md');
-  for (const { processors, build, command } of recording.outcomes) {
-    expect(page).toContain(processors);
-    expect(page).toContain(`${command}    # ${build}`);
-    expect(build).toMatch(/^[\d.]+ \(commit [0-9a-f]{8}/);
-  }
+test('the recorded results → each table is followed by its release, commit, processors and command', () => {
+  const page = new Map(renderPages(recording)).get('docs/BENCHMARKS.md') ?? '';
+  const captions = recording.outcomes.map(
+    ({ processors, build, command }) => `Release ${build} on ${processors}: \`${command}\``,
+  );
+  const tables = [...page.matchAll(/<!-- bench: .+ -->\n\n(?:\|.*\n)+\n(.*)/g)];
+  expect(tables).not.toEqual([]);
+  for (const [, caption] of tables) expect(captions).toContain(caption);
+  for (const { build } of recording.outcomes) expect(build).toMatch(/^[\d.]+ \(commit [0-9a-f]{8}/);
 });
 
 test.each(renderPages(recording))('%s → shows the recorded results, and lacks none', async (path, content) => {
