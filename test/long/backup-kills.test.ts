@@ -1,5 +1,7 @@
 // Prunes and restores are killed, and lose their power, beside two writers. Every block that a writer called saved can
 // be restored afterwards.
+//
+// After each fault, `verify` must find no damage. The target is a directory, so the test does not cover S3.
 import { execFileSync, spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

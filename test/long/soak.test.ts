@@ -1,6 +1,10 @@
 // Every name, certificate and secret is rotated again and again under load. It takes five minutes at scale 1.
 // The heap is compared only from 30 minutes on, because a shorter run cannot tell a slow leak from noise.
 //   SEQ_TEST_SCALE=12 npx vitest run test/long/soak.test.ts
+//
+// A consumer must receive exactly the items that got receipts, no process may exit, and no sequencer may gain more than
+// 8 file descriptors after the first third of the run. In a run of at least 30 minutes, the heap without compiled code
+// may grow by at most 5 % over the same period. Such a run first commits 18,000 blocks, which fill the bounded caches.
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';

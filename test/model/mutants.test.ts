@@ -3,6 +3,21 @@
 // the same. Some violations are too rare for random walks: their tests follow a written path. Exhaustive exploration
 // found one of these paths (unconfirmed admission). The others were worked out by hand. The same path must be harmless
 // while the rule is kept.
+//
+// These rules can be broken alone without harm, because another rule backs them up:
+// - HEIGHT_EXISTS counts as a vote. A leader writes only to claimed nodes, knows their heads, and replaces what is
+//   there.
+// - The claimant rule is dropped. Two claims of one epoch meet on a node, where the lock's owner check rejects one of
+//   them.
+// - The owner check is dropped, without a wipe. The epoch and the claimant ensure safety (I9).
+// - Readers count nodes that are not admitted. A copy was a vote when it was written, whatever the node remembers now.
+// - A term counts any incarnation. The node rejects a claim that names another incarnation (NOT_MEMBER).
+// - A term counts by its own list of nodes. A node rejects a different configuration with the same version.
+// - A term continues under the changed membership. Majorities of consecutive memberships overlap, so harm needs two
+//   changes in one term.
+// - Readers count by a later term's configuration. The term that made the change had settled every block.
+// - Only the old or only the new members record a change. The next term carries the configuration in its claims, so a
+//   quorum of the new members has it before any proposal.
 import { describe, expect, it } from 'vitest';
 import { explore, minimised, narrate, replay, traceOf, walk } from './explore.js';
 import { BASE, type ModelConfig } from './state.js';

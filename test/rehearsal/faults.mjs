@@ -1,5 +1,18 @@
 // Faults that a release has had, as edits of today's source. `npm run rehearse -- --fault NAME` puts one back, and the
 // rehearsal must find it (docs/PROOF.md). An edit is a file below src/core, a text that it has once, and another text.
+//
+// With `--only SEED`, these seeds fail with the fault, and pass without it:
+// - Condition 1: `loss-not-stated` (3), `fork-not-reported` (81)
+// - Condition 2: `nodes-overfilled` (58), `anew-given-up` (261), `fleet-never-added` (37), `drill-leaves-trace` (786)
+// - Condition 3: `longest-chain-wins` (3)
+// - Condition 4: `refused-start-joins` (21)
+// - Condition 5: `unseen-stores` (19), `store-behind-stalls` (19), `dump-refuses-start` (558), `empty-store-joins`
+//   (249), `drill-starts` (18), `other-addresses-trusted` (98)
+// - Condition 6: `fence-follows-clocks` (18)
+// - Condition 7: `any-mismatch-stops` (3)
+// - Condition 8: `drill-heartbeat-merged` (22), `later-generation-trusted` (294), `copy-leaves-its-list` (378),
+//   `dump-frees-copy` (50), `restart-frees-copy` (302)
+// rehearsal.test.ts runs each of the other faults on a story of written-stories.ts, whose names `--only` also accepts.
 
 const UNLINKED = [
   'change/recovery/compare-chains.ts',

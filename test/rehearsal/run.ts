@@ -1,4 +1,33 @@
 // `npm run rehearse`: plays the stories of some seeds, and prints those that fail (docs/PROOF.md).
+//
+// After each power cut, the simulated operator runs `seq status`, takes the first possible step, then the first step
+// that this command prints, and so on. The operator pastes commands and follows advice by its typed action, such as
+// starting a sequencer, but reads no sentences. Operators differ. Some paste a command without reading the advice above
+// it (unless the advice names a sequencer that they can start immediately). Others have a host repaired before they
+// continue, ignore a warning, or read slowly and forget a lost store without being asked to.
+// A story fails under any of these conditions. Condition 0 is a bug in any process.
+// 1. A key is duplicated, a `next` step accepts a loss, or a receipt is lost. A loss is allowed only if no reachable
+//    store or node has the block, and the dry run of a confirmed plan stated the risk as `unknown`, or as `possible`
+//    above a lower height. A plan that said `none` allows no loss. Giving a lane a new chain with `seq lane add` counts
+//    as such a statement. If forgotten stores displace receipts, a fork must be reported, and the receipts must return
+//    if the operator keeps their chain.
+// 2. The steps do not reach an OK within ten commands.
+// 3. After an OK, an item does not commit in every lane, a retried key gets no receipt, an added lane is not listed, or
+//    a power cut is not recovered although `status` said that it would be. That promise does not cover the return of a
+//    store from which a rival recovery continued.
+// 4. A command reports `changed: nothing`, but the members, settings, lanes, holds or roster have changed.
+// 5. An operator was needed, although automatic recovery was on, every store was back and there was no hold. Or a moved
+//    cluster does not commit.
+// 6. The fence of a lane or a lock does not increase. After the clocks were set back, this is required only while no
+//    store is lost or skipped, and never across a fork.
+// 7. `status` reports a fork although no forgotten store has recovered the cluster, or a `next` step chooses one side
+//    of a fork.
+// 8. A copy contacts an unlisted server, a drill's store gets onto production's roster, or a healthy cluster accepts a
+//    drill, changes its term or stops.
+// 9. `cluster init` succeeds after a store with a chain has returned, `status` hides a second chain, or a start report
+//    stops a cluster that has committed.
+// A story is counted separately if it meets one stated limit: forgotten stores have recovered, a store was destroyed,
+// and no remaining store holds a displaced receipt.
 import { writeSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { captureOutput, type Commands } from './memory/commands.js';

@@ -27,7 +27,7 @@ export interface Service {
   restart?: object | undefined;
 }
 
-/** One of the conditions of docs/PROOF.md does not hold. 0: a process met a bug, or the story could not begin. */
+/** One of the conditions in run.ts does not hold. 0: a process met a bug, or the story could not begin. */
 export class Failure extends Error {
   constructor(
     readonly condition: number,

@@ -1,5 +1,22 @@
 // What a seed draws: a deployment, and ordinary events. A story is data, so it can be shortened and played again.
 // An event names a sequencer, lane or node by a number that is taken modulo those that exist when it happens.
+//
+// - Nodes: 1, 3 or 5 nodes, without persistence, with dumps, or with append-only files, which may lose their last
+//   writes
+// - Lanes: Single lanes, added lanes with their own sequencers, lanes of `cluster init --lane`, fleets, and mixtures of
+//   these
+// - Settings: One host, or one for each sequencer. `--keep`, `--retain-bytes` and `maxmemory`. Automatic recovery on or
+//   off.
+// - Events: Items, locks, refused starts, scaling up and down, and commands that change something and may be killed
+// - Stores: A store that is absent, lost, copied, put back or mounted late. One story in fifty replaces all stores,
+//   forgets the old ones, and lets those return.
+// - Wrong nodes: One story in four ends with copies, restores or snapshots of the stores on spare servers. They become
+//   a drill, which forgets production's stores, and then get production's node list, while production is healthy or in
+//   a power cut.
+// - Moves: One story in seven recovers from copies of all stores, on the same or new servers. The originals may return.
+// - Mistaken `init`: Without persistence, one story in three runs `cluster init` after a power cut, before or after
+//   killed or paused sequencers return. A new disk may start first or last.
+// - Power cuts: With dumps of any age, with clocks set back, during a recovery, and with nodes that stay off
 import { Prng } from '../sim/random.js';
 import type { CopyKind } from './stage.js';
 

@@ -245,7 +245,7 @@ export const broken = [
     args: ['--backfills', '--seeds', '30'],
     by: 'backfill',
   },
-  // Second lines of defence: without one of these rules, another rule still prevents harm (docs/PROOF.md names it).
+  // Second lines of defence: without one of these rules, another rule still prevents harm (see model/mutants.test.ts).
   {
     name: 'unadmitted-nodes-counted',
     file: 'lane/follow/node-tails.ts',

@@ -1,4 +1,15 @@
 // `npm run rehearse -- --damage`: random damage to the nodes, and an operator who runs `seq repair` (docs/PROOF.md).
+//
+// A story fails unless:
+// - One confirmed `seq repair` leads to a clean `seq repair verify`, wherever nothing conflicts, the command can reach
+//   an intact copy of every block, and each node to rebuild has a quorum of other voters. In every other case, the
+//   printed steps must lead there. That includes an entry that was added above the head and deleted again, because only
+//   a write reveals it.
+// - A repair never exits with 0 while damage remains, and never blames a lock that nobody holds.
+// - A rebuilt node holds the blocks that wait for the standby, and no receipt moves.
+// `--real` plays the same stories on Redis servers. With it, `--program=PATH` runs an earlier release, and
+// `--sequencer=PATH` does so for the sequencers only. `--fault corrupt-entry-costs-vote` puts the rule of release 0.8.0
+// back, and must fail. The stores stay intact, so no story loses a block for good.
 import { DEFAULT_LIMITS, quorumOf } from '../../../src/core/timings/config.js';
 import { Prng } from '../../sim/random.js';
 import type { Commands } from '../memory/commands.js';

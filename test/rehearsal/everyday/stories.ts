@@ -1,4 +1,17 @@
 // `npm run rehearse -- --everyday`: one or two everyday faults, and an operator who follows `status` (docs/PROOF.md).
+//
+// The operator reads only an 80×24 `status`, and takes its first step until the verdict is OK and no unfinished work is
+// listed. It takes an alternative only if the first step needs a lost host, and goes on to the next finding only if all
+// steps do. A story fails if the steps loop or lead nowhere, a command is refused, a step stops a lane, a screen
+// repeats one of the causes that `screen.ts` recognises, or the final OK hides failing callers, a missing standby, a
+// node without a vote, or a hold. With `--fault steps-reversed`, stories fail.
+// With `--applications`, every sequencer also has a child, snapshots, a backup and `--keep`. The first fault is then a
+// crashing, changed or unavailable child, a failing snapshot or backup, a dropped flag, a long stop or an emptied
+// store. At the final OK, the replicas must have equal states, the stores must be trimmed, and the backup must be
+// current. The child and the supervision of the backup process are simulated, and the operator fixes a child without
+// running `seq replay`. The operator waits for as long as the screen says that a child's restart is delayed. It accepts
+// one error, LANES_NOT_MOVED, and only if every lane commits while a child is still broken, because a move also waits
+// for its new standby.
 import { Prng } from '../../sim/random.js';
 import type { Commands } from '../memory/commands.js';
 import { MemoryStage } from '../memory/stage.js';
