@@ -12,6 +12,8 @@ export default class LabScenario extends SeqCommand<'lab.scenario'> {
   static override description = [
     'First makes the lab healthy, then stages the failure and leaves it in place. Sequencers that would repair it ' +
       'are stopped. The chain and its items are kept. Without a name, the command lists the scenarios.',
+    'The first five scenarios need at least three nodes, and zombie needs two sequencers. backlog adds up to 45 MiB ' +
+      'to the chain, and needs a fixed pace, as in seq lab up --block-time 1s. A lab with --lanes has only reset.',
     'It acts only on the lab that seq lab up started, and ignores any cluster given by --context, ' +
       '--node or the environment.',
   ].join('\n');
