@@ -17,6 +17,7 @@ import {
   type Round,
   readRound,
 } from '../core/inspect/report/wait.js';
+import { isDefaultLaneServedNow } from '../core/fleet/unused-default-lane.js';
 import { readLane } from '../core/inspect/survey/survey.js';
 import { EXIT, SeqError } from '../core/errors/errors.js';
 
@@ -66,7 +67,7 @@ export default class Wait extends SeqCommand<'wait'> {
       if (flags.verbose) this.note(text);
     };
     this.step(`waiting for ${flags.for}`);
-    let { scope, home } = await this.scopes(condition, flags.lanes);
+    let { scope, home, unused } = await this.scopes(condition, flags.lanes);
     const wasEmpty = await refuseMistakes(scope);
     const {
       met,
@@ -76,9 +77,14 @@ export default class Wait extends SeqCommand<'wait'> {
       meta,
     } = await waitFor({
       read: async () => {
+        // In `seq run & seq wait --for leader`, the sequencer's first heartbeat may come after our first reading.
+        if (unused !== null && (await isDefaultLaneServedNow(unused.cluster))) {
+          scope = unused;
+          unused = null;
+        }
         const round = await readScope(scope, home, condition);
         if (round.met || !(await scope.wasRecovered())) return round;
-        ({ scope, home } = await this.scopes(condition, flags.lanes));
+        ({ scope, home, unused } = await this.scopes(condition, flags.lanes));
         return readScope(scope, home, condition);
       },
       clock: systemClock,
@@ -104,23 +110,27 @@ export default class Wait extends SeqCommand<'wait'> {
     };
   }
 
-  /** A restart concerns every lane of the servers, whichever lane is named. `home` is then the default lane. */
+  /**
+   * A restart concerns every lane of the servers, whichever lane is named. `home` is then the default lane.
+   * `unused` is the default lane if the other lanes have taken its place.
+   */
   private async scopes(
     condition: Condition,
     pattern: string | undefined,
-  ): Promise<{ scope: Scope; home: Scope | null }> {
+  ): Promise<{ scope: Scope; home: Scope | null; unused: Scope | null }> {
     if (condition.is !== 'restart-safe') {
       const scope = await this.scope(pattern);
       if (condition.is === 'height' || condition.is === 'epoch') await this.requireLaneSelection(scope.cluster);
       const isOfEachLane = condition.is === 'leader' || condition.is === 'standby';
       const fleet = isOfEachLane ? await this.lanesWithItems(scope.cluster) : null;
-      return { scope: fleet === null ? scope : await this.scope(fleet.pattern), home: null };
+      if (fleet === null) return { scope, home: null, unused: null };
+      return { scope: await this.scope(fleet.pattern), home: null, unused: scope };
     }
     const namesLane = pattern === undefined && (await this.surroundings()).clusterSettings().lane !== DEFAULT_LANE;
     // It is opened first, because the next steps name the lane that was opened last.
     const home = namesLane ? await this.scope(undefined, { lane: DEFAULT_LANE }) : null;
     const scope = await this.scope(pattern);
-    return { scope, home: home ?? scope };
+    return { scope, home: home ?? scope, unused: null };
   }
 }
 

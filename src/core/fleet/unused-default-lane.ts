@@ -1,5 +1,6 @@
-// Decides from the nodes' first replies whether anybody uses the default lane for items. Pure.
+// Decides from the nodes' replies whether anybody uses the default lane for items.
 import { runsManyLanes } from '../format/heartbeat/presence.js';
+import { tellAll } from '../nodes/ask-all.js';
 import type { FoundCluster } from '../nodes/discovery/found-cluster.js';
 import { newest } from '../protocol/configuration.js';
 
@@ -18,4 +19,13 @@ export function defaultLaneUse({
   const wasServed = (newest(...seen.map(({ config }) => config))?.settings.producer ?? '') !== '';
   if (wasServed || !running.every(runsManyLanes)) return 'served';
   return running.length > 0 ? 'held' : 'unused';
+}
+
+/** Asks the nodes again, because a sequencer may have started since the command opened the default lane. */
+export async function isDefaultLaneServedNow({ nodes, nodeTimeoutMs, quorum }: FoundCluster): Promise<boolean> {
+  const replies = await tellAll(
+    nodes,
+    async (node) => [node.id, await node.call({ script: 'inspect', brief: true }, nodeTimeoutMs)] as const,
+  );
+  return defaultLaneUse({ views: new Map(replies), quorum }) === 'served';
 }
