@@ -199,13 +199,20 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   BUSY: {
     meaning:
-      'From a node, this code means that Redis is blocked by a long-running script. From a sequencer, ' +
-      "it means that the sequencer's request queue is full. In a batch, the items before the first " +
-      'rejected one may be in the chain.',
-    causes: ['another Redis client is running a long script', 'items are submitted faster than they can be committed'],
+      'A sequencer has reached a limit on its pending submissions, queries or other requests (HTTP 503), or a ' +
+      'Redis server is blocked by a long-running script. In a batch, the items before the first rejected one may ' +
+      'be in the chain.',
+    causes: [
+      'items are submitted faster than they are committed, so the queue is full or longer than --max-queue-time',
+      'pending requests use all the memory or sockets that the process allows for the lane',
+      'queries arrive faster than the child process answers them',
+      'too many requests are pipelined, lanes are being changed, or snapshots are being downloaded',
+      'on a node, another Redis client is running a long script',
+    ],
     todo: [
-      'wait for the Retry-After time, then send the rejected items again under the same keys',
-      'redis-cli slowlog get',
+      'wait for the Retry-After time, then send the request again, with the same keys for rejected items',
+      'if it persists, read the field `why` of the error, and run `seq status`',
+      'for a node, find the script with `redis-cli slowlog get`',
     ],
   },
   READONLY: {

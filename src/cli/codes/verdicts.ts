@@ -89,11 +89,17 @@ export const VERDICTS = {
     todo: ['run `seq status`', 'if the nodes have lost their data, run `seq cluster recover --dry-run`'],
   },
   CHAIN_EXISTS: {
-    meaning: 'The nodes have lost a chain that a sequencer or a store on this host still has.',
-    causes: ['all nodes lost their data at once', '`seq cluster init` was run again after that'],
+    meaning:
+      'The nodes have lost a chain that a store still has, so `seq cluster init` or a new store would start a ' +
+      "second chain. That store's sequencer may be stopped, because the nodes keep its report for a day.",
+    causes: [
+      'all nodes lost their data at once',
+      '`seq cluster init` was run again after that',
+      '`seq run` has no --store, and another default store on this host has the earlier chain',
+    ],
     todo: [
-      "run `seq cluster recover --dry-run` to plan rebuilding the nodes from the sequencers' stores",
-      'if you no longer want the old chain, stop the sequencers that hold it, and give them a new --store',
+      'to keep the chain, run `seq cluster recover --dry-run`, with --store DIR for each stopped sequencer',
+      'to give it up, stop its sequencers, delete the seq:* keys on the nodes, and use a new --store',
     ],
   },
   NODE_ADDRESS: {

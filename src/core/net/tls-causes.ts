@@ -10,7 +10,7 @@ const TLS_ONLY = 'it speaks only TLS on this port; use rediss://';
 const CERTIFICATE =
   /certificate|self[-_ ]signed|altname|CERT_|unable[_ ]to[_ ](verify|get)|UNKNOWN_CA|HANDSHAKE_FAILURE/i;
 
-export const TLS_CAUSES: Readonly<Record<string, string>> = {
+export const TLS_CAUSES = {
   SELF_SIGNED_CERT_IN_CHAIN: AUTHORITY,
   DEPTH_ZERO_SELF_SIGNED_CERT: AUTHORITY,
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: `${AUTHORITY}, or make the server send its intermediate certificate`,
@@ -32,12 +32,13 @@ export const TLS_CAUSES: Readonly<Record<string, string>> = {
   // A Redis server reports neither mistake, so a second connection finds them (adapters/redis/tls-mismatch.ts).
   SERVER_WITHOUT_TLS: PLAIN,
   SERVER_REQUIRES_TLS: TLS_ONLY,
-};
+} as const;
+
+export type TlsCode = keyof typeof TLS_CAUSES;
 
 /** The sentence for the code of an error, with the code. Null for a code that is about no certificate. */
 export function tlsCause(code: string): string | null {
-  const cause = TLS_CAUSES[code];
-  return cause === undefined ? null : `${cause} (${code})`;
+  return code in TLS_CAUSES ? `${TLS_CAUSES[code as TlsCode]} (${code})` : null;
 }
 
 /**

@@ -144,6 +144,11 @@ describe('words: explain knows those of its own tables', () => {
     },
   );
 
+  test('words: each TLS code → a sentence of its own', () => {
+    const meanings = Object.keys(TLS_CAUSES).map((code) => explain(code)[0]?.meaning);
+    expect(new Set(meanings).size).toBe(meanings.length);
+  });
+
   test.each(['ECONNREFUSED', 'ETIMEDOUT', 'ENOTFOUND', ...Object.keys(TLS_CAUSES)])(
     'words: %s, as the note of a node shows it → what it means and what to do',
     (code) => {
