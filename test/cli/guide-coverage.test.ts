@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { mentionProblems } from '../support/manual/command-lines.js';
 import { blocksIn, GUIDES, runsSeq, type Block } from '../support/manual/guide-blocks.js';
 import { commandsOf, SESSIONS } from '../support/manual/guide-sessions.js';
-import { diskPages, fleetPage, pages } from '../support/manual/runbooks.js';
+import { DISK_RUNBOOKS, diskPages, fleetPage, pages } from '../support/manual/runbooks.js';
 import { root } from '../support/spawn-seq.js';
 
 const script =
@@ -16,21 +16,13 @@ const transcript = (page: string) => (block: Block) => block.page === page && bl
 const runbook = (runbooks: typeof pages) => (block: Block) =>
   block.language === 'sh' && runbooks.some(({ title, text }) => title === block.heading && text.includes(block.body));
 
-const DISK_RUNBOOKS = [
-  'Back up and restore',
-  'The loss of everything',
-  'The disk fills up',
-  'A forked chain',
-  'Run a drill',
-  'A quorum is gone for good',
-  'A gap in the chain',
-];
-
 /** The tests that read whole blocks from a page and run them. */
 const RUN_BY: [test: string, runs: (block: Block) => boolean][] = [
   ['cli/runbooks', runbook(pages)],
+  ['cli/runbooks', script('docs/RUNBOOKS.md', 'Check the result')],
+  ['cli/runbooks', script('docs/RECOVERY.md', 'Check the result')],
   ['integration/docs/disk-runbooks', runbook(diskPages.filter(({ title }) => DISK_RUNBOOKS.includes(title)))],
-  ['integration/docs/purge-runbook', script('docs/PURGE.md', 'Erase the remaining bytes')],
+  ['integration/docs/purge-runbook', script('docs/DISK.md', 'Erase the remaining bytes')],
   ['integration/docs/scale-out', script('docs/SCALE-OUT.md')],
   ['long/fleet-pages', runbook([fleetPage])],
   ['cli/production-checklist', script('docs/OPERATING.md', 'Test the cluster')],

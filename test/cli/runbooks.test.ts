@@ -8,17 +8,12 @@ beforeAll(labUp, 300_000);
 afterAll(labDown, 300_000);
 
 describe('runbooks', () => {
-  test('pages: each has its state here, and all four parts', () => {
+  test('pages: each has its state here', () => {
     expect(pages.map(({ title }) => title)).toEqual(Object.keys(STATES));
-    for (const { title, text } of pages)
-      expect(
-        [...text.matchAll(/^\*\*(See|Confirm|Act|Verify)\./gm)].map((match) => match[1]),
-        title,
-      ).toEqual(['See', 'Confirm', 'Act', 'Verify']);
   });
 
   test.each(pages)(
-    '$title → seen, confirmed, mended and verified as the page says',
+    '$title → every command does what the page says',
     async (page) => {
       await healthy();
       await STATES[page.title]?.();

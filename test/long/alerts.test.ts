@@ -56,8 +56,6 @@ const ALSO: Record<string, () => Promise<void>> = {
 /** The alerts of events end some minutes later, whatever anybody does. */
 const NOT_EVENTS = 'alertname!~"Seq(Flapping|OutOfMemory|DamagedEntry|TermEnded|Alarm)"';
 
-/** The lab has no link to cut. alerts-agree.test.ts stages an outage. */
-const STAGED_PAGES = pages.filter(({ title }) => title !== 'Callers have an outage');
 const QUIET_MINUTES = scaled(10);
 
 let checks: Server | undefined;
@@ -111,7 +109,7 @@ afterAll(async () => {
 
 describe('alerts of a lab', () => {
   test('runbooks: each page is here', () => {
-    expect(Object.keys(RAISED)).toEqual(STAGED_PAGES.map(({ title }) => title));
+    expect(Object.keys(RAISED)).toEqual(pages.map(({ title }) => title));
   });
 
   test(
@@ -124,7 +122,7 @@ describe('alerts of a lab', () => {
     3 * QUIET_MINUTES * 60_000,
   );
 
-  test.each(STAGED_PAGES)(
+  test.each(pages)(
     'alerts: $title → raised, told to somebody, and ended by the page',
     async (page) => {
       const wanted = RAISED[page.title] ?? [];

@@ -373,6 +373,7 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
     for (const name of ['r2', 'r3']) await startRedis(name);
     await eventually(async () => expect(await operator('seq cluster recover --dry-run')).toMatch(/seq-b.*seq-c/));
     await follow('RECOVERY.md', 'A quorum lost its data', { 'seq-a': 'seq-c' });
+    await follow('RUNBOOKS.md', 'Check the result');
     expect((await status()).cluster).toMatch(/\.2$/);
   });
 

@@ -30,8 +30,8 @@ export const PAGING: Partial<Record<string, Paging>> = {
 interface FindingAlert {
   /** 'either': a finding of this code is CRIT in one situation and WARN in another. */
   severity: Severity | 'either';
-  /** Title of the page in docs/RUNBOOKS.md. null: `seq explain` says all there is. */
-  runbook: string | null;
+  /** A heading of docs/RUNBOOKS.md. */
+  runbook: string;
   /** The flags of the cluster are added. */
   next: SeqStep;
 }
@@ -43,7 +43,7 @@ const EXPLAIN = seq('explain', blank('{{ $labels.code }}'));
 export const FINDING_ALERTS: Record<string, FindingAlert> = Object.fromEntries(
   Object.entries(FINDINGS).flatMap(([code, declared]): [string, FindingAlert][] => {
     if (!isFault(declared)) return [];
-    const { runbook = null, next = seq('status'), perSeverity } = declared.alert ?? {};
+    const { runbook, next = seq('status'), perSeverity } = declared.alert;
     const severity = perSeverity ? 'either' : declared.severity === 'WARN' ? 'warning' : 'critical';
     return [[code, { severity, runbook, next }]];
   }),
@@ -56,7 +56,7 @@ export interface OtherAlert {
   /** The code that `seq explain` knows. '': there is none, or the series has it as its label `code`. */
   code: string;
   severity: Severity;
-  runbook: string | null;
+  runbook: string;
   next: SeqStep;
   /** One sentence. Absent: the meaning of the code. */
   summary?: string;
@@ -140,7 +140,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     name: 'LanesNotReady',
     code: '',
     severity: 'warning',
-    runbook: null,
+    runbook: 'No standby',
     next: seq('status', { lanes: '*' }),
     summary: '{{ $labels.instance }} is not ready to lead {{ $value }} of its lanes.',
     expr: 'seq_lanes_wanted{JOB} - seq_lanes_ready{JOB} > 0',
@@ -198,7 +198,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     name: 'Alarm',
     code: '',
     severity: 'warning',
-    runbook: null,
+    runbook: 'Other alarms',
     next: EXPLAIN,
     summary: 'A sequencer raised the alarm {{ $labels.code }}.',
     expr: happened('seq_alarm_timestamp_seconds', ',code!~"OOM|DAMAGED_ENTRY"'),
@@ -218,7 +218,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     name: 'LanesUnhealthy',
     code: '',
     severity: 'warning',
-    runbook: null,
+    runbook: 'Other alarms',
     next: seq('status', { lanes: '*' }),
     summary: 'Lanes of {{ $labels.instance }} are unhealthy ({{ $labels.reason }}).',
     expr: 'seq_lanes_unhealthy{JOB,reason!~"no_leader|not_ready"} > 0',
@@ -228,7 +228,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     name: 'InboxFull',
     code: 'BUSY',
     severity: 'warning',
-    runbook: null,
+    runbook: 'Submissions are slow',
     next: seq('status', { o: 'wide' }),
     summary: 'The inbox of pending items on {{ $labels.instance }} is more than 80% full.',
     expr: 'seq_inbox_bytes{JOB} / seq_inbox_limit_bytes{JOB} > 0.8',
@@ -238,7 +238,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     name: 'CertificateExpiring',
     code: 'CERTIFICATE_EXPIRING',
     severity: 'warning',
-    runbook: null,
+    runbook: 'Credentials and certificates',
     next: seq('doctor'),
     summary: 'The certificate {{ $labels.subject }} of {{ $labels.source }} is near its expiry, or past it.',
     expr: `min by (${CLUSTER}, use, source, subject) (seq_certificate_warning_timestamp_seconds{JOB}) <= time()`,

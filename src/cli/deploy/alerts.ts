@@ -36,10 +36,9 @@ export function alertRules(options: AlertOptions, codes: ReadonlyMap<string, Exp
   // Prometheus expands annotations as Go templates.
   const runbooks = options.runbooks.replaceAll('{{', '{{ "{{" }}');
   const meaning = (code: string) => codes.get(code)?.meaning ?? code;
-  const annotations = (summary: string, runbook: string | null, next: SeqStep) => ({
+  const annotations = (summary: string, runbook: string, next: SeqStep) => ({
     summary,
-    // The table at the top says what to do where there is no page.
-    runbook_url: `${runbooks}#${anchorOf(runbook ?? 'Runbooks')}`,
+    runbook_url: `${runbooks}#${anchorOf(runbook)}`,
     next: withTarget(next, options.target),
   });
   const findings = Object.entries(FINDING_ALERTS).flatMap(([code, alert]) => {

@@ -38,7 +38,9 @@ export const load = optionalFields({
   ),
   itemsPerSecond: number.describe('Committed items.'),
   latency: keyed(['nodes', 'result', 'child', 'receipt', 'queue', 'disk', 'sync', 'forward'], percentiles).describe(
-    'A latency without a sample in the window is absent.',
+    "`receipt` runs from an item's arrival at the leader to its receipt, and is the sum of `queue`, `child`, `nodes` " +
+      "and `disk`. `sync` is any sync of this store, `forward` a follower's wait for the leader, and `result` the " +
+      'wait for results after the receipts. A latency without a sample in the window is absent.',
   ),
   waitingItems: number.describe('Accepted items that have no receipt yet, in any stage.'),
   oldestWaitingMs: number,
@@ -57,7 +59,8 @@ export const load = optionalFields({
   bottleneck: text
     .nullable()
     .describe(
-      'What limits the throughput during a backlog. Null without a backlog, or when no single limit stands out.',
+      'What limits the throughput during a backlog: `block-size`, `child`, `nodes` or `disk`. ' +
+        'Null without a backlog, or when no single limit stands out.',
     ),
   floodingCaller: optionalFields({ name: text, percent: number }).describe(
     'During a backlog or sustained BUSY, the caller that sent more than half of the unanswered items.',

@@ -1,5 +1,5 @@
 // @module-tag slow
-// The runbook of docs/PURGE.md, line by line, on a fleet of two processes with automatic recovery.
+// The runbook of docs/DISK.md, line by line, on a fleet of two processes with automatic recovery.
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -30,8 +30,6 @@ const sectionsOf = (file: string) =>
   readFileSync(join(root, 'docs', file), 'utf8')
     .split(/^## /m)
     .slice(1);
-const titleOf = (section: string) => section.split('\n', 1)[0];
-const ofRecovery = new Map(sectionsOf('RECOVERY.md').map((section) => [titleOf(section), section]));
 
 function pageOf(section: string): Page {
   const [title = '', ...rest] = section.split('\n');
@@ -52,17 +50,38 @@ function pageOf(section: string): Page {
   return { title, text, blocks };
 }
 
-// RUNBOOKS.md keeps the headings that alerts link to, and RECOVERY.md has the text of some.
-const allPages = ['RUNBOOKS.md', 'MAINTENANCE.md']
-  .flatMap(sectionsOf)
-  .map((section) => pageOf(ofRecovery.get(titleOf(section)) ?? section));
+/** The sections that have commands. One that waits for no result itself ends with the check that its file shares. */
+function proceduresOf(file: string): Page[] {
+  const sections = sectionsOf(file).map(pageOf);
+  const check = sections.find(({ title }) => title === 'Check the result');
+  return sections
+    .filter((page) => page !== check && page.blocks.length > 0)
+    .map((page) =>
+      check === undefined || page.blocks.flat().some(({ line }) => line.startsWith('seq wait '))
+        ? page
+        : { ...page, blocks: [...page.blocks, ...check.blocks] },
+    );
+}
+
+// guide-sessions.ts runs the commands of 'Forgetting a store'.
+const allPages = ['RUNBOOKS.md', 'RECOVERY.md', 'MAINTENANCE.md']
+  .flatMap(proceduresOf)
+  .filter(({ title }) => title !== 'Forgetting a store');
 /** It needs a lab of lanes. All other pages share one lab with one lane. */
 export const fleetPage = allPages.find(({ title }) => title === 'Add and remove machines')!;
 /** They start sequencers of their own (test/integration/docs/disk-runbooks.test.ts). */
+export const DISK_RUNBOOKS = [
+  'Back up and restore',
+  'The loss of everything',
+  'The disk fills up',
+  'A forked chain',
+  'Run a drill',
+  'A quorum is gone for good',
+  'A gap in the chain',
+];
 export const diskPages = [
-  ...allPages.filter(({ text }) => text.includes('seq backup ') || text.includes('FORKED\n')),
-  ...['A quorum is gone for good', 'A gap in the chain'].map((title) => pageOf(ofRecovery.get(title)!)),
-  ...['RESTORE.md', 'PURGE.md'].flatMap(sectionsOf).map(pageOf),
+  ...allPages.filter(({ title }) => DISK_RUNBOOKS.includes(title)),
+  ...['RESTORE.md', 'DISK.md'].flatMap(proceduresOf),
 ];
 
 const home = newHome();
@@ -202,8 +221,6 @@ async function ledBySeqA(): Promise<void> {
 
 /** Brings a healthy lab into the state that the page is about. */
 export const STATES: Record<string, () => Promise<unknown>> = {
-  // The page has no commands. test/long/verdicts-under-load.test.ts stages its state.
-  'Callers have an outage': async () => undefined,
   'No leader': () => done(...SEQUENCERS.map((name) => `lab kill ${name}`)).then(() => noLeader()),
   'No quorum': () => done('lab pause r2', 'lab pause r3'),
   'A power cut': () =>

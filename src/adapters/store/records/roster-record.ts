@@ -1,6 +1,6 @@
 // The store's records of the roster (format/node-records/roster-text.ts) and of its node list, each with the file that
 // it was written into. A copy of the file has another inode or another time of birth, so it knows that it is not the
-// original. A disk that is rolled back in place has the same of both (docs/PERSISTENCE.md).
+// original. A disk that is rolled back in place has the same of both (docs/RECOVERY.md).
 import type { NodeListRecord } from '../../../core/ports/store-folder.js';
 import { META, written, type ChainFile } from '../chain-file.js';
 

@@ -1,5 +1,5 @@
 // @module-tag slow
-// What a backup does with tombstones and purge marks (docs/PURGE.md).
+// What a backup does with tombstones and purge marks (docs/PROTOCOL.md, "Purged data").
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -9,14 +9,14 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'WARN',
     check: 'nodes',
-    alert: { next: seq('explain', 'CERTIFICATE_EXPIRED') },
+    alert: { runbook: 'Credentials and certificates', next: seq('explain', 'CERTIFICATE_EXPIRED') },
     explanation: 'shared',
   },
   CERTIFICATE_UNTRUSTED: {
     kind: 'service',
     severity: 'WARN',
     check: 'nodes',
-    alert: { next: seq('explain', 'CERTIFICATE_UNTRUSTED') },
+    alert: { runbook: 'Credentials and certificates', next: seq('explain', 'CERTIFICATE_UNTRUSTED') },
     explanation: {
       meaning:
         'A new TLS handshake between a sequencer and a node, a sentinel or the backup server fails. Open ' +

@@ -18,12 +18,25 @@ import { idsOf, list, type Facts } from './facts.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Reason, type Topic } from './topic.js';
 
 const FINDINGS = {
-  PRODUCER_FAILED: { kind: 'availability', severity: 'WARN', check: 'leader', explanation: 'shared' },
-  PRODUCER_UNAVAILABLE: { kind: 'availability', severity: 'WARN', check: 'leader', explanation: 'shared' },
+  PRODUCER_FAILED: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'leader',
+    alert: { runbook: 'A child process fails' },
+    explanation: 'shared',
+  },
+  PRODUCER_UNAVAILABLE: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'leader',
+    alert: { runbook: 'A child process fails' },
+    explanation: 'shared',
+  },
   PRODUCER_BEHIND: {
     kind: 'availability',
     severity: 'WARN',
     check: 'lag',
+    alert: { runbook: 'A child process fails' },
     explanation: {
       meaning:
         'A child process applies blocks more slowly than they are committed. Its sequencer is not chosen ' +
@@ -44,6 +57,7 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'WARN',
     check: 'lag',
+    alert: { runbook: 'A child process fails' },
     explanation: {
       meaning: 'A snapshot could not be written, fetched or loaded. Earlier snapshots are kept, and commits continue.',
       causes: [

@@ -20,19 +20,25 @@ import { protectedReports, recoverReportedChain } from './start-reports.js';
 import { describeStores } from '../../../nodes/records/start-reports.js';
 
 const FINDINGS = {
-  WRONG_CLUSTER: { kind: 'availability', severity: 'CRIT', check: 'quorum', explanation: 'shared' },
+  WRONG_CLUSTER: {
+    kind: 'availability',
+    severity: 'CRIT',
+    check: 'quorum',
+    alert: { runbook: 'The wrong servers' },
+    explanation: 'shared',
+  },
   LANE_REMOVED: {
     kind: 'availability',
     severity: 'CRIT',
     check: 'quorum',
-    alert: { next: seq('lane ls') },
+    alert: { runbook: 'The wrong servers', next: seq('lane ls') },
     explanation: 'shared',
   },
   CLUSTER_MIXED: {
     kind: 'availability',
     severity: 'CRIT',
     check: 'quorum',
-    alert: { next: seq('config show') },
+    alert: { runbook: 'The wrong servers', next: seq('config show') },
     explanation: {
       meaning: 'The nodes belong to different clusters.',
       causes: ['the list of nodes mixes addresses of two clusters'],
@@ -43,14 +49,14 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'CRIT',
     check: 'quorum',
-    alert: { next: seq('config show') },
+    alert: { runbook: 'The wrong servers', next: seq('config show') },
     explanation: 'shared',
   },
   TWO_LEADERS: {
     kind: 'availability',
     severity: 'CRIT',
     check: 'leader',
-    alert: { next: seq('node list') },
+    alert: { runbook: 'The wrong servers', next: seq('node list') },
     explanation: {
       meaning:
         'Two sequencers lead different sets of nodes of one cluster, each with its own membership. This ' +
@@ -75,7 +81,7 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'CRIT',
     check: 'stream',
-    alert: { next: seq('status', { o: 'wide' }) },
+    alert: { runbook: 'The wrong servers', next: seq('status', { o: 'wide' }) },
     explanation: {
       meaning:
         'The nodes were rolled back without a restart. A sequencer has a committed block that no node ' +
@@ -129,7 +135,7 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'UNKNOWN',
     check: 'quorum',
-    alert: { next: seq('doctor') },
+    alert: { runbook: 'Credentials and certificates', next: seq('doctor') },
     explanation: 'shared',
   },
 } satisfies Declarations;

@@ -9,6 +9,7 @@ const FINDINGS = {
     kind: 'service',
     severity: 'WARN',
     check: 'leader',
+    alert: { runbook: 'Credentials and certificates' },
     explanation: {
       meaning:
         'A sequencer cannot load its token file. It accepts only the loaded tokens whose lines are ' +
@@ -21,6 +22,7 @@ const FINDINGS = {
     kind: 'service',
     severity: 'WARN',
     check: 'leader',
+    alert: { runbook: 'Credentials and certificates' },
     explanation: {
       meaning:
         'A certificate, key, CA or password of a sequencer was replaced by one that cannot be used. The sequencer ' +

@@ -9,6 +9,7 @@ const FINDINGS = {
     kind: 'service',
     severity: 'WARN',
     check: 'leader',
+    alert: { runbook: 'A failing disk' },
     explanation: {
       meaning:
         "The files of a running sequencer's store are no longer in their directory. The sequencer still reads and " +

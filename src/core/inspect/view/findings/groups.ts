@@ -23,6 +23,7 @@ const FINDINGS = {
     kind: 'service',
     severity: 'WARN',
     check: 'leader',
+    alert: { runbook: 'A misconfigured sequencer' },
     explanation: {
       meaning: "A lane's move cannot finish, because the new group lacks its child process or its backup.",
       causes: ['a process of the new group was started without `--apply` or `--backup`', 'its backup is failing'],

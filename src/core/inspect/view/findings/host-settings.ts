@@ -22,6 +22,7 @@ const FINDINGS = {
   BACKUP_DROPPED: {
     ...SERVICE,
     check: 'lag',
+    alert: { runbook: 'A misconfigured sequencer' },
     explanation: {
       meaning: 'A lane was backed up by a sequencer, and no sequencer backs it up now.',
       causes: ['the backup host was restarted without `--backup`, left the lane, or has been down for an hour'],
@@ -31,6 +32,7 @@ const FINDINGS = {
   CHILD_MISSING: {
     ...SERVICE,
     impact: 'callers',
+    alert: { runbook: 'A misconfigured sequencer' },
     explanation: {
       meaning: 'A sequencer lacks the child process of its lanes, and leads them without results or rejects queries.',
       causes: ['it was started without `--apply -- CMD`'],
@@ -40,6 +42,7 @@ const FINDINGS = {
   ADDRESS_LOST: {
     ...SERVICE,
     impact: 'callers',
+    alert: { runbook: 'A misconfigured sequencer' },
     explanation: {
       meaning: 'A leader, or a process of a fleet, no longer listens at the address that callers used.',
       causes: ['it was restarted without `--http`'],
@@ -48,6 +51,7 @@ const FINDINGS = {
   },
   GROUP_MEMBER_LOST: {
     ...SERVICE,
+    alert: { runbook: 'A misconfigured sequencer' },
     explanation: {
       meaning: 'A process has left a group that has lanes, and runs in another group.',
       causes: ['`--group` was mistyped'],
@@ -57,6 +61,7 @@ const FINDINGS = {
   RELAY_FAILING: {
     ...SERVICE,
     impact: 'callers',
+    alert: { runbook: 'Callers have an outage' },
     explanation: {
       meaning: "A process reaches no process of another group, so it fails the requests for that group's lanes.",
       causes: ['`--http`, `--advertise` or `--http-ca` is wrong', 'a firewall blocks it'],

@@ -86,13 +86,14 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'WARN',
     check: 'nodes',
-    alert: { next: seq('config show') },
+    alert: { runbook: 'The wrong servers', next: seq('config show') },
     explanation: {
       meaning: 'A node reports that it belongs to another cluster or has another id.',
       causes: [
         'an address is wrong',
         'the addresses of two nodes were swapped',
         'the server was made a replica of another node',
+        'the node was away during a manual recovery, so it needs another `seq cluster recover`',
       ],
       todo: [
         'run `seq config show --origin` to see where the address comes from',
@@ -106,7 +107,7 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'WARN',
     check: 'nodes',
-    alert: { next: seq('config show') },
+    alert: { runbook: 'The wrong servers', next: seq('config show') },
     explanation: {
       meaning:
         'A node given in --node, SEQ_NODE or the context is not a member of the cluster. The membership ' +

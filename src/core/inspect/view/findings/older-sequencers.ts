@@ -5,7 +5,13 @@ import { isRunning, type SequencerRow } from '../sequencers/presence.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
-  OLDER_SEQUENCER: { kind: 'service', severity: 'WARN', check: 'leader', explanation: 'shared' },
+  OLDER_SEQUENCER: {
+    kind: 'service',
+    severity: 'WARN',
+    check: 'leader',
+    alert: { runbook: 'A misconfigured sequencer' },
+    explanation: 'shared',
+  },
 } satisfies Declarations;
 
 export const OLDER_SEQUENCERS: Topic<typeof FINDINGS> = {

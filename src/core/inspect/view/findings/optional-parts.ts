@@ -9,6 +9,7 @@ const FINDINGS = {
     kind: 'service',
     severity: 'WARN',
     check: 'leader',
+    alert: { runbook: 'A misconfigured sequencer' },
     explanation: {
       meaning:
         'A sequencer has had no response for 3 s from its backup, its snapshot folder, a secret file, its log ' +

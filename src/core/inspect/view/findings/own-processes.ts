@@ -8,6 +8,7 @@ const FINDINGS = {
     kind: 'service',
     severity: 'WARN',
     check: 'leader',
+    alert: { runbook: 'A misconfigured sequencer' },
     explanation: {
       meaning:
         "In the last minute, a sequencer's child, backup or I/O process failed while its limit of tasks had no room " +
@@ -20,6 +21,7 @@ const FINDINGS = {
     kind: 'service',
     severity: 'WARN',
     check: 'leader',
+    alert: { runbook: 'A misconfigured sequencer' },
     explanation: {
       meaning:
         'The files from which a sequencer was started were replaced or removed. It keeps running, but what it ' +

@@ -14,7 +14,7 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'UNKNOWN',
     check: 'quorum',
-    alert: {},
+    alert: { runbook: 'No quorum' },
     explanation: {
       meaning:
         'This process reaches fewer than a majority of the nodes, but the leader still works or the servers are ' +

@@ -27,7 +27,9 @@ const FINDINGS = {
     ...SLOW,
     check: 'leader',
     explanation: {
-      meaning: "A sequencer's event loop is repeatedly blocked, which delays everything that the process does.",
+      meaning:
+        "A sequencer's event loop is repeatedly blocked, which delays everything that the process does. " +
+        'The threshold is 250 ms.',
       causes: [
         "other processes use the host's CPUs, or the container has reached its CPU limit",
         'the host is swapping, or the process is repeatedly paused',
@@ -42,7 +44,8 @@ const FINDINGS = {
     explanation: {
       meaning:
         "Syncs of a sequencer's store are persistently slow. Every receipt waits for a sync on the leader, so a " +
-        'standby with a slow disk would be a slow leader.',
+        'standby with a slow disk would be a slow leader. The threshold is 250 ms, or a quarter of a fixed ' +
+        '--block-time if that is longer.',
       causes: ['another process saturates the disk', 'the volume has reached its IOPS limit', 'the disk is failing'],
       todo: [HAND_OVER, 'examine the disk with `iostat -x 1` and `dmesg`'],
     },
@@ -53,7 +56,7 @@ const FINDINGS = {
     explanation: {
       meaning:
         "One or more nodes are persistently slow to accept the leader's blocks. Receipts are late as soon as the " +
-        'other nodes are not a quorum.',
+        'other nodes are not a quorum. The threshold is a third of --node-timeout, and at least 250 ms.',
       causes: [
         'the network between the leader and the nodes is slow or congested',
         'the Redis servers are overloaded, or wait for their disks (appendfsync always)',
@@ -68,7 +71,9 @@ const FINDINGS = {
     ...SLOW,
     check: 'lag',
     explanation: {
-      meaning: "The leader's child process is persistently slow to produce or apply blocks, and callers wait for it.",
+      meaning:
+        "The leader's child process is persistently slow to produce or apply blocks, and callers wait for it. " +
+        'The threshold is 250 ms, or three quarters of a fixed --block-time if that is longer.',
       causes: ['some items are expensive', 'a service that the child process calls is slow', 'its host is overloaded'],
       todo: ['profile the child process', "if only the leader's host is affected, run `seq stepdown`"],
     },
@@ -79,7 +84,7 @@ const FINDINGS = {
     explanation: {
       meaning:
         "Items wait in the leader's queue, because more were submitted than the blocks can take. Callers get late " +
-        'receipts, and eventually BUSY or OUTCOME_UNKNOWN.',
+        'receipts, and eventually BUSY or OUTCOME_UNKNOWN. The threshold is a wait of 1 s, plus a fixed --block-time.',
       causes: [
         'a burst or a bulk import',
         'the blocks are full, and a fixed pace (--block-time or --producer exec) allows only one per block time',
@@ -111,7 +116,8 @@ const FINDINGS = {
     explanation: {
       meaning:
         'A follower can no longer forward submissions to the leader, or takes much longer for them ' +
-        'than the leader does.',
+        "than the leader does. Either two probes in a row have failed, or its median exceeds the leader's p99 by " +
+        'half and by 500 ms.',
       causes: [
         'the network or a proxy between the sequencers is slow or broken',
         'a token or certificate was changed on only one of the sequencers',

@@ -22,7 +22,7 @@ const FINDINGS = {
     kind: 'service',
     severity: 'WARN',
     check: 'leader',
-    alert: { next: seq('explain', 'STORE_FOREIGN') },
+    alert: { runbook: 'The wrong servers', next: seq('explain', 'STORE_FOREIGN') },
     explanation: 'shared',
   },
   START_BLOCKED: {

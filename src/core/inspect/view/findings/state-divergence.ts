@@ -14,7 +14,7 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'WARN',
     check: 'stream',
-    alert: { perSeverity: true },
+    alert: { runbook: 'A child process fails', perSeverity: true },
     explanation: {
       meaning:
         'The child processes of two sequencers reported different state digests (hashes of the ' +

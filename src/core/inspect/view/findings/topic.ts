@@ -34,9 +34,9 @@ interface Fault extends Explained {
   impact?: Impact;
   /** The row of `check all` that reports it. `thresholds`: the checks evaluate it by the operator's own limits. */
   check: CheckName | 'thresholds';
-  alert?: {
-    /** A heading of docs/RUNBOOKS.md. */
-    runbook?: string;
+  alert: {
+    /** A heading of docs/RUNBOOKS.md, whose section names the code. */
+    runbook: string;
     /** The command to begin with. The default is `seq status`. */
     next?: SeqStep;
     /** The rule reports both WARN and CRIT, and each gets an alert. */

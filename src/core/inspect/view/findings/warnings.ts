@@ -53,7 +53,7 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'WARN',
     check: 'leader',
-    alert: { next: seq('status', { o: 'wide' }) },
+    alert: { runbook: 'A misconfigured sequencer', next: seq('status', { o: 'wide' }) },
     doctor: { check: 'sequencers', replaces: true },
     explanation: {
       meaning: 'Sequencers of one cluster run with different lists of nodes, or with different producers (--producer).',
@@ -69,7 +69,7 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'WARN',
     check: 'leader',
-    alert: { next: seq('status', { o: 'wide' }) },
+    alert: { runbook: 'A misconfigured sequencer', next: seq('status', { o: 'wide' }) },
     explanation: {
       meaning: 'Several sequencers advertise the same address, so forwarded requests may reach the wrong one.',
       causes: ['--advertise was copied from another host', '--advertise is the address of a load balancer'],
@@ -84,7 +84,7 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'WARN',
     check: 'leader',
-    alert: { next: seq('status', { o: 'wide' }) },
+    alert: { runbook: 'Callers have an outage', next: seq('status', { o: 'wide' }) },
     explanation: {
       meaning: 'A follower has never reached the leader at its advertised address, so it cannot forward submissions.',
       causes: [
@@ -101,7 +101,7 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'WARN',
     check: 'nodes',
-    alert: { next: seq('doctor') },
+    alert: { runbook: 'The wrong servers', next: seq('doctor') },
     doctor: { check: 'eviction', replaces: true },
     explanation: 'shared',
   },
@@ -140,7 +140,7 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'WARN',
     check: 'lag',
-    alert: { next: seq('status', { o: 'wide' }) },
+    alert: { runbook: 'No standby', next: seq('status', { o: 'wide' }) },
     explanation: {
       meaning: 'A follower is so far behind that the nodes will soon have trimmed the blocks it needs next.',
       causes: [
@@ -159,7 +159,7 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'WARN',
     check: 'lag',
-    alert: { next: seq('status', { o: 'wide' }) },
+    alert: { runbook: 'No standby', next: seq('status', { o: 'wide' }) },
     explanation: {
       meaning:
         "The nodes have trimmed blocks that a follower's store lacks. The follower fetches them from another " +
@@ -185,7 +185,13 @@ const FINDINGS = {
       ],
     },
   },
-  BACKUP_BEHIND: { kind: 'availability', severity: 'WARN', check: 'lag', explanation: 'shared' },
+  BACKUP_BEHIND: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'lag',
+    alert: { runbook: 'The backup is behind' },
+    explanation: 'shared',
+  },
   STORE_OVER_BOUND: {
     kind: 'availability',
     severity: 'WARN',
@@ -197,7 +203,7 @@ const FINDINGS = {
     kind: 'availability',
     severity: 'WARN',
     check: 'stream',
-    alert: { next: seq('doctor') },
+    alert: { runbook: 'A failing disk', next: seq('doctor') },
     explanation: 'shared',
   },
 } satisfies Declarations;
