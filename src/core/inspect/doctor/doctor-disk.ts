@@ -32,6 +32,9 @@ const DAY_MS = 24 * HOUR_MS;
 const MIB = 1024 * 1024;
 /** Beyond this, a date would mean nothing. */
 const FAR_MS = 100 * 365 * DAY_MS;
+/** What a store measurably grows by for each empty block. */
+const EMPTY_BLOCK_BYTES = 136;
+const MAX_BLOCK_OVERHEAD_BYTES = 512;
 
 function ofDisks(nodes: readonly CheckedNode[]): Found[] {
   const sequencers = heartbeatsOf(nodes);
@@ -95,11 +98,13 @@ function diskAdvice({ isShort, stops, keep, isLimitKnown, lacksBackup }: DiskSta
   return `--keep ${keep} may not trim the store before the disk is full, so lower it, or ${makeSpace}${caution}`;
 }
 
-/** Bytes a day. Each block needs at least a page and an index entry. */
+/** Bytes a day. Besides its header, a block takes a share of partly filled pages, which grows with its size. */
 function paceOf(leader: Presence | undefined): number | undefined {
   const size = factOf(leader, 'blockBytes');
   const everyMs = factOf(leader, 'blockEveryMs');
-  return size === undefined || !everyMs ? undefined : ((size + 512) / everyMs) * DAY_MS;
+  if (size === undefined || !everyMs) return undefined;
+  const overhead = Math.min(EMPTY_BLOCK_BYTES + size / 4, MAX_BLOCK_OVERHEAD_BYTES);
+  return ((size + overhead) / everyMs) * DAY_MS;
 }
 
 function growthText(perDay: number | undefined): string {

@@ -1,9 +1,11 @@
 // @module-tag slow
 // seq doctor: what is wrong with real servers, each finding with the command that mends it; and the pure part row by
 // row.
+import { readFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { describe, expect, it, test } from 'vitest';
 import { stepTexts } from '../../../../src/core/errors/step-lines.js';
+import { encodeItems } from '../../../../src/core/format/chain/items.js';
 import { diagnose } from '../../../../src/core/inspect/doctor/doctor.js';
 import type { CheckedNode } from '../../../../src/core/inspect/doctor/doctor-finding.js';
 import type { NodeCheckup } from '../../../../src/core/ports/ports.js';
@@ -84,6 +86,16 @@ const wrongClock = (id: string, clockOffMs: string): Presence => heartbeat(id, {
 const writing = (blockBytes: string): Presence => ({
   ...heartbeat('a', { storeFreeBytes: '100e9', blockBytes, blockEveryMs: '1000' }),
   role: 'leader',
+});
+
+test('doctor: an idle lane before its store has measured its growth → the year of docs/DISK.md', () => {
+  const page = readFileSync(new URL('../../../../docs/DISK.md', import.meta.url), 'utf8');
+  const yearBytes = Number(/idle year therefore takes about \*\*([\d.]+) GB/.exec(page)![1]) * 1e9;
+  const leader = writing(String(encodeItems([]).length));
+  const sequencers = [{ ...leader, extra: { ...leader.extra, storeBytes: '1' } }];
+  const found = JSON.stringify(diagnose([checked('r1', { view: { sequencers } })], OPTIONS));
+  const dayBytes = Number(/grows by ([\d.]+) ?MiB a day/.exec(found)![1]) * 1024 ** 2;
+  expect((365 * dayBytes) / yearBytes).toBeCloseTo(1, 1);
 });
 
 describe('doctor: what was read → findings', () => {
