@@ -124,7 +124,9 @@ test.each([
     const [[received], [response]] = await Promise.all([once(target, 'request'), once(sent, 'response')]);
     const valuesOf = (names: string[]) => names.map((name) => received.headers[name]);
     expect(valuesOf(['via', 'expect'])).toEqual(['1.0 front, 1.1 seq', expectation]);
-    expect([...valuesOf(['connection', 'x-hop', 'te']), response.headers['x-hop']].filter(Boolean)).toEqual([]);
+    // The relay states the options of its own connection, not those of its caller's.
+    expect(received.headers.connection).toBe('keep-alive');
+    expect([...valuesOf(['x-hop', 'te']), response.headers['x-hop']].filter(Boolean)).toEqual([]);
   },
 );
 
