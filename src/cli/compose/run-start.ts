@@ -3,6 +3,7 @@ import type { HostLog } from '../../core/ports/log.js';
 import { readStoreAddresses } from '../../core/host/start/copied-store.js';
 import type { StartPorts } from '../../core/host/start/ports.js';
 import { movedMembers } from '../../core/host/start/remembered-cluster.js';
+import { ownAddresses, resolveHost } from '../../core/net/host-names.js';
 import { AddressScope } from '../../core/nodes/discovery/address-scope.js';
 import { askStoreStatus } from '../../core/sequencer-api/sequencer-client.js';
 import { addressOf } from '../cluster/address.js';
@@ -76,6 +77,7 @@ export async function startPorts(
       return cluster;
     },
     readStore,
+    hostNames: { resolve: resolveHost, ownAddresses },
     askPeer(url, limitMs, onHang) {
       const { token, outgoing: tls } = files;
       return askStoreStatus(url, { ...(token !== undefined && { token }), tls, onHang }, limitMs);

@@ -1,6 +1,7 @@
 // What the start of a host is given: its settings, and its ways to the nodes, to stores and to peers.
 import type { Clock, Random } from '../../ports/ports.js';
 import type { StoreFolder, StoreReadOptions } from '../../ports/store-folder.js';
+import type { HostNames } from '../../nodes/discovery/address-aliases.js';
 import type { AddressScope } from '../../nodes/discovery/address-scope.js';
 import type { askStatus } from '../../sequencer-api/sequencer-client.js';
 import type { Member } from '../../protocol/configuration.js';
@@ -55,6 +56,7 @@ export interface StartPorts<Cluster extends FoundCluster = FoundCluster> {
   random: Random;
   log: HostLog;
   scope: Pick<AddressScope, 'listed' | 'allows'>;
+  hostNames: HostNames;
   /** Called at each attempt that ends in a wait. */
   onWait(obstacle: StartObstacle): void;
   /** Opens the listed nodes, or else the members of the remembered cluster under its name. */

@@ -6,6 +6,7 @@ import { advice, seq } from '../../errors/steps.js';
 import { clusterIdOf } from '../../format/chain/generation.js';
 import { reportName, reportsIn } from '../../format/node-records/start-report.js';
 import { askAll } from '../../nodes/ask-all.js';
+import { mayBeSameServers } from '../../nodes/discovery/address-aliases.js';
 import { laneOf, readViews, withLanePorts, type LaneNodes } from '../../nodes/discovery/mistaken-init.js';
 import { areSameServers, lineageOf } from '../../nodes/records/lineage.js';
 import type { StoreFolder } from '../../ports/store-folder.js';
@@ -18,9 +19,11 @@ interface FormerChain {
   /** Without a generation. */
   cluster: string;
   height: number;
+  /** Where it ran, as a phrase. */
+  servers: string;
 }
 
-type StorePorts = Pick<StartPorts, 'readStore' | 'scope'>;
+type StorePorts = Pick<StartPorts, 'readStore' | 'scope' | 'hostNames'>;
 
 const USE_NEW_STORE = advice(
   'only to give up that chain and start an empty one, name a new directory with --store, or archive that store',
@@ -62,8 +65,9 @@ async function readFormerChain(dir: string, at: LaneNodes, ports: StorePorts): P
     for (const lane of new Set([laneOf(at), ...folder.lanes])) {
       const chain = folder.chainOf(lane);
       const height = chain?.head().height ?? 0;
-      if (chain && height > 0 && ranOn(folder, chain.config, [ports.scope.listed, at.nodes.map(({ url }) => url)]))
-        return { lane, cluster: clusterIdOf(chain.cluster), height };
+      if (!chain || height === 0) continue;
+      const servers = await matchServers(folder, chain.config, at, ports);
+      if (servers !== undefined) return { lane, cluster: clusterIdOf(chain.cluster), height, servers };
     }
     return undefined;
   } finally {
@@ -71,10 +75,23 @@ async function readFormerChain(dir: string, at: LaneNodes, ports: StorePorts): P
   }
 }
 
-/** A node list may name only some members, or spell their addresses differently, so both are compared. */
-function ranOn({ nodeList }: StoreFolder, config: string | undefined, now: readonly (readonly string[])[]): boolean {
+/**
+ * Describes the servers of a chain, unless they are certainly other ones. A node list may name only some members, or
+ * spell their addresses differently, so both the list and the members are compared.
+ */
+async function matchServers(
+  { nodeList }: StoreFolder,
+  config: string | undefined,
+  at: LaneNodes,
+  { scope, hostNames }: StorePorts,
+): Promise<string | undefined> {
   const before = [nodeList?.urls ?? [], lineageOf({ config: config ?? '' })?.urls ?? []];
-  return before.some((urls) => now.some((others) => areSameServers(urls, others)));
+  const now = [scope.listed, at.nodes.map(({ url }) => url)];
+  const pairs = before.flatMap((urls) => now.map((others) => [urls, others] as const));
+  if (pairs.some(([urls, others]) => areSameServers(urls, others))) return 'these nodes';
+  const matches = await Promise.all(pairs.map(([urls, others]) => mayBeSameServers(urls, others, hostNames)));
+  const [urls] = pairs[matches.indexOf(true)] ?? [];
+  return urls && `${urls.join(', ')} (possibly other names of these nodes)`;
 }
 
 /** A lane of `cluster init --lane` is a cluster of its own, so its chain may be alive beside this one. */
@@ -86,11 +103,11 @@ async function isSuperseded({ lane, cluster }: FormerChain, at: LaneNodes): Prom
   return views.length > 0 && !views.some((view) => clusterIdOf(view.cluster) === cluster);
 }
 
-function secondChain(dir: string, { cluster, height }: FormerChain): SeqError {
+function secondChain(dir: string, { cluster, height, servers }: FormerChain): SeqError {
   return new SeqError({
     code: 'CHAIN_EXISTS',
     message:
-      `the store ${dir} holds ${height} blocks of cluster ${cluster}, which ran on these nodes, ` +
+      `the store ${dir} holds ${height} blocks of cluster ${cluster}, which ran on ${servers}, ` +
       'so a sequencer without --store would start a second chain',
     why: 'the nodes have lost that chain, and each new cluster gets a new default store',
     changed: 'nothing',

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { afterTest, client, endAllAfterEach, flagsOf, redis } from '../../../support/live-sequencers.js';
 import { eventually } from '../../../support/patience.js';
 import { startSequencer } from '../../../support/sequencer-process.js';
-import { newHome } from '../../../support/spawn-seq.js';
+import { newHome, runSeq } from '../../../support/spawn-seq.js';
 import { ALL, done, LONG_MS, seq, type Nodes } from '../../../support/stories/fleet-operator.js';
 
 endAllAfterEach();
@@ -52,6 +52,26 @@ test.each([
     expect(await refused.ended).toBe(76);
     await refused.line(/--store would start a second chain.*CHAIN_EXISTS/);
     await commit(start(home, nodes, ['--id', id, ...laterFlags, '--store', join(home, 'new')]), path);
+  },
+  LONG_MS,
+);
+
+test(
+  'provisioned again under another name of the server → a default store is refused',
+  async () => {
+    const home = newHome();
+    const nodes = { r1: await redis() };
+    await provision(nodes, ONE_LANE.setUp);
+    const before = start(home, nodes, ['--id', 'a']);
+    await commit(before, ONE_LANE.path);
+    await before.stop();
+    await client(nodes.r1).flushall();
+    const respelled = flagsOf(nodes).map((word) => word.replace('127.0.0.1', 'localhost'));
+    expect((await runSeq(home, ['cluster', 'init', '--yes', ...respelled])).code).toBe(0);
+    const refused = startSequencer(home, ['--id', 'a', '--http', '127.0.0.1:0', ...respelled]);
+    afterTest(() => refused.child.kill('SIGKILL'));
+    expect(await refused.ended).toBe(76);
+    await refused.line(/other names of these nodes.*CHAIN_EXISTS/);
   },
   LONG_MS,
 );
