@@ -1,7 +1,9 @@
 // The bytes of a job's input, which are examined before they are submitted. A file is simply read again. Of a pipe,
 // the part that was examined is kept in memory.
+import { fstatSync } from 'node:fs';
 import { settledWithin } from '../../core/base/pause.js';
 import { systemClock } from '../../core/base/system-clock.js';
+import { SeqError } from '../../core/errors/errors.js';
 import { readSource, type SourceIdentity } from '../../core/submit/source.js';
 import { asLines } from '../../core/submit/text-form.js';
 
@@ -16,11 +18,9 @@ export interface JobInput {
   read: () => AsyncIterable<Buffer>;
 }
 
-export function openInput(source: SourceIdentity, text: boolean, signal: AbortSignal): JobInput {
-  const open = (): AsyncIterable<Buffer> => {
-    const chunks = source.path === '' ? (process.stdin as AsyncIterable<Buffer>) : readSource(source);
-    return text ? asLines(chunks) : chunks;
-  };
+export function openInput(source: SourceIdentity, signal: AbortSignal): JobInput {
+  const open = (): AsyncIterable<Buffer> =>
+    source.path === '' ? (process.stdin as AsyncIterable<Buffer>) : readSource(source);
   if (source.size === null) return previewable(open, signal);
   return {
     read: open,
@@ -31,6 +31,27 @@ export function openInput(source: SourceIdentity, text: boolean, signal: AbortSi
       }
     },
   };
+}
+
+/** The same input as --text reads it. */
+export function convertToLines(raw: JobInput): JobInput {
+  return {
+    read: () => asLines(raw.read()),
+    async *preview(): AsyncGenerator<Buffer> {
+      try {
+        yield* asLines(raw.preview());
+      } catch (error) {
+        // The preview of a pipe may end inside a character. `read` reports text that is really invalid.
+        if (!(error instanceof SeqError && error.code === 'NOT_TEXT')) throw error;
+      }
+    },
+  };
+}
+
+/** True for `< FILE`. A here-document may be a file too, but it has no name. */
+export function isStdinNamedFile(): boolean {
+  const stats = fstatSync(0);
+  return stats.isFile() && stats.nlink > 0;
 }
 
 function previewable(open: () => AsyncIterable<Buffer>, signal: AbortSignal): JobInput {

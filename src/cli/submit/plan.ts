@@ -1,7 +1,7 @@
 // What does `seq submit` read, under which keys, and from which position? Decided once the cluster is known, because a
 // run on one cluster says nothing about another. Keeps the state file that --resume continues from.
 import { dirname } from 'node:path';
-import { advice, blank, seq } from '../../core/errors/steps.js';
+import { advice, blank, seq, type NextStep } from '../../core/errors/steps.js';
 import { duration } from '../../core/text/duration.js';
 import { amended, SeqError } from '../../core/errors/errors.js';
 import { keyProblem } from '../../core/format/chain/items.js';
@@ -9,9 +9,10 @@ import { stateHome } from '../../core/base/home.js';
 import { isRecorded, withAttempt, type Attempt } from '../../core/submit/attempts.js';
 import { NOTHING_DONE, inputChanged, type Checkpoint } from '../../core/submit/checkpoint.js';
 import type { FoundChain, SubmitPlan } from '../../core/submit/submit.js';
-import { identifySource, keyPrefixOf, type SourceIdentity } from '../../core/submit/source.js';
+import { identifySource, type SourceIdentity } from '../../core/submit/source.js';
 import {
   prepareState,
+  pruneStates,
   readState,
   readStates,
   statePath,
@@ -22,10 +23,11 @@ import { cautionOf, reportingForms, requireText } from '../../core/submit/text-f
 import { usageError } from '../support/terminal/failure.js';
 import type { Outgoing, Settled } from '../../core/submit/call.js';
 import { acrossRecovery, earlierRun, isEarlier } from './earlier-run.js';
-import { openInput, type JobInput } from './job-input.js';
+import { findBegun, findRepeat, ownPrefix } from './find-repeat.js';
+import { convertToLines, isStdinNamedFile, openInput, type JobInput } from './job-input.js';
 import { inheritAttempts, type OlderRunInput } from './older-run.js';
-import { repeatRefusal, type RepeatFlags } from './repeat-refusal.js';
-import { areKeysRemembered, findCorrected, findPrefixes, itemDigest, SAMPLE_ITEMS } from './repeated-lines.js';
+import { repeatRefusal, resumeStep, type RepeatFlags } from './repeat-refusal.js';
+import { areKeysRemembered, itemDigest, SAMPLE_ITEMS } from './repeated-lines.js';
 
 export interface SubmitInput {
   /** undefined or `-`: stdin. */
@@ -57,7 +59,7 @@ export interface SubmitJob {
   checkpoint(checkpoint: Checkpoint): void;
   /** Call it before the checkpoint that covers these items. */
   recordOutcomes(items: readonly Outgoing[], outcomes: readonly Settled[]): void;
-  /** Call it when the run fails. Only then is the state of a pipe without a --key-prefix worth keeping. */
+  /** Call it when the run fails. The state of a pipe without a --key-prefix is then kept for --resume. */
   recordFailure(): void;
   /** Call it before items are sent, because the process may be killed before their receipts arrive. */
   recordSending(lastItem: number): void;
@@ -100,11 +102,17 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
   let inherited: readonly Attempt[] = [];
   let attempts: readonly Attempt[] = [];
   /** A repetition of a run must not make its state forget lines that are committed. */
-  let repeated = NOTHING_DONE;
+  let repeated: Checkpoint & Pick<ResumeState, 'sample'> = NOTHING_DONE;
   let sample: string[] = [];
   let hasRefusals = false;
   let isSaving = !isUnnamedPipe;
-  const bytes = openInput(source, input.text, input.signal);
+  let isDisposable = isUnnamedPipe;
+  // A script may pipe the same few lines on purpose, so a short pipe leaves no state.
+  const minSavedItems = source.path === '' && isStdinNamedFile() ? 2 : SAMPLE_ITEMS;
+  const file = source.size === null ? undefined : input.file;
+  const raw = openInput(source, input.signal);
+  const [bytes, otherBytes] = input.text ? [convertToLines(raw), raw] : [raw, convertToLines(raw)];
+  const reading = { ...input, source, bytes };
   const job: SubmitJob = {
     source,
     keyPrefix: '',
@@ -120,11 +128,13 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       // A run that has begun may finish, because its lines cannot be submitted in any other way.
       if (!input.binary && !found?.items) await requireText(bytes.preview());
       // A key prefix that no earlier run has used says that the items are meant to be new.
-      const states = (await readStates(dirname(path)))
-        .flatMap((file) => file.state ?? [])
+      const files = await readStates(dirname(path));
+      if (isUnnamedPipe) await pruneStates(files);
+      const states = files
+        .flatMap((one) => one.state ?? [])
         .filter((one) => isEarlier(one, run) && one.binary === input.binary)
         .filter((one) => keyPrefix === undefined || one.keyPrefix === keyPrefix);
-      const begun = await findBegun(states, source, bytes, input);
+      const begun = await findBegun(states, reading);
       // The input was copied or renamed, or a run under another name got further.
       const [longest] = begun;
       if (input.resume && longest && (!found || isOvertaken(found, longest, begun)))
@@ -142,23 +152,20 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       job.keyPrefix = found?.keyPrefix ?? keyPrefix ?? randomPrefix ?? (await ownPrefix(source, input));
       const earlier = found ?? (own.state?.keyPrefix === job.keyPrefix ? own.state : undefined);
       if (!found) {
-        const underOwnPath = states.filter((one) => one.path === source.path && !begun.includes(one));
-        const corrected = await findCorrected(underOwnPath, () => bytes.preview());
         const hasSameKeys = (one: ResumeState): boolean => one.keyPrefix === job.keyPrefix;
-        const repeats = [...begun, ...corrected];
-        const safe = repeats.filter((one) => hasSameKeys(one) && areKeysRemembered(one, dedupWindow, Date.now()));
-        const unsafe = repeats.find((one) => !safe.some(({ items }) => items >= one.items));
+        const isProtected = (one: ResumeState): boolean =>
+          hasSameKeys(one) && areKeysRemembered(one, dedupWindow, Date.now());
+        const unsafe = await findRepeat({ states, begun, reading, otherBytes, isProtected });
         if (unsafe) {
-          const isOwn = unsafe.keyPrefix === own.state?.keyPrefix;
+          const { keyPrefix: earlierPrefix } = unsafe.earlier;
           const repeat = {
-            earlier: unsafe,
-            hasSameKeys: hasSameKeys(unsafe),
-            isCorrected: corrected.includes(unsafe),
-            resumePrefix: isOwn ? keyPrefix : unsafe.keyPrefix,
+            ...unsafe,
+            hasSameKeys: hasSameKeys(unsafe.earlier),
+            resumePrefix: earlierPrefix === own.state?.keyPrefix ? keyPrefix : earlierPrefix,
           };
           // This run has sent nothing, so no advice may name its keys.
           job.keyPrefix = '';
-          throw repeatRefusal(repeat, source.size === null ? undefined : input.file, input.flags);
+          throw repeatRefusal(repeat, file, input.flags);
         }
         if (earlier && begun.some((one) => hasSameKeys(one) && one.sha256 === earlier.sha256)) repeated = earlier;
       }
@@ -203,8 +210,9 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       }
     },
     recordFailure() {
-      if (isSaving || saved.items === 0) return;
+      if (!isDisposable || saved.items === 0) return;
       isSaving = true;
+      isDisposable = false;
       job.checkpoint(saved);
     },
     recordSending(lastItem) {
@@ -225,18 +233,27 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       const isOpen = ({ lastItem }: Attempt): boolean => lastItem > checkpoint.items;
       inherited = inherited.filter(isOpen);
       attempts = attempts.filter(isOpen);
+      isSaving ||= checkpoint.items >= minSavedItems;
       if (!state || !isSaving) return;
       const unconfirmed = attempts.reduce((all, attempt) => withAttempt(all, attempt), inherited);
       try {
-        const furthest = checkpoint.items < repeated.items ? repeated : checkpoint;
-        writeState(path, { ...furthest, ...state, unconfirmed, sample, hasRefusals });
+        const furthest = checkpoint.items < repeated.items ? repeated : { ...checkpoint, sample };
+        writeState(path, { ...furthest, ...state, unconfirmed, hasRefusals, isDisposable });
       } catch (error) {
         state = undefined;
         input.warning(`progress is no longer saved for --resume: ${(error as Error).message}`);
       }
     },
     withKeyAdvice(error) {
-      if (randomPrefix === undefined || !(error instanceof SeqError)) return error;
+      if (!(error instanceof SeqError)) return error;
+      if (error.code === 'ITEM_TOO_LARGE') {
+        const retry: NextStep =
+          saved.items === 0
+            ? advice('then run the same command again, without --resume')
+            : resumeStep(file, file === undefined ? job.keyPrefix : keyPrefix, input.flags);
+        return amended(error, { next: [...error.steps, retry] });
+      }
+      if (randomPrefix === undefined) return error;
       if (job.keyPrefix === '' && !error.retryable) return error;
       const keys = advice(
         'piped input gets new keys on every run; to send the same input again without duplicates, also add ' +
@@ -248,41 +265,12 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
   return job;
 }
 
-/** The runs that have or may have committed the beginning of the input, the furthest first. */
-async function findBegun(
-  states: readonly ResumeState[],
-  source: SourceIdentity,
-  bytes: JobInput,
-  input: SubmitInput,
-): Promise<ResumeState[]> {
-  const hasSent = ({ items, unconfirmed }: ResumeState): boolean => items > 0 || unconfirmed.length > 0;
-  const isNamed = input.keyPrefix !== undefined;
-  // The key prefix is all that identifies a pipe.
-  if (isNamed && source.size === null) return states.filter(hasSent).sort((a, b) => b.items - a.items);
-  // Different files often have the same header line.
-  const candidates = states.filter(({ items, path }) => items > 1 || isNamed || (path !== '' && path === source.path));
-  const begun = await findPrefixes(candidates, () => bytes.preview());
-  for (const state of states) {
-    const { items, path, size, keyPrefix } = state;
-    if (items > 0 || !hasSent(state) || path !== source.path || !size || size > (source.size ?? 0)) continue;
-    // Without a receipt, only the keys say what the input was.
-    if (isNamed || keyPrefix === (await ownPrefix({ ...source, size }, input))) begun.push(state);
-  }
-  return begun;
-}
-
 /** Whether `longest` is a better place to resume than the state of the run with the same path and flags. */
 function isOvertaken(own: ResumeState, longest: ResumeState, begun: readonly ResumeState[]): boolean {
   // After a recovery, the state of the new generation is right even if an older one got further.
   if (longest.keyPrefix === own.keyPrefix && (longest.path === own.path || longest.cluster !== own.cluster))
     return false;
   return longest.items > own.items || !begun.some(({ sha256 }) => sha256 === own.sha256);
-}
-
-/** Other items are made of the same file with --text: they have keys of their own. */
-async function ownPrefix(source: SourceIdentity, { text, signal }: SubmitInput): Promise<string> {
-  const prefix = await keyPrefixOf(source, signal);
-  return text ? `t-${prefix}` : prefix;
 }
 
 /** A file is looked through first, so that its form is reported before its first item. A pipe can be read only once. */

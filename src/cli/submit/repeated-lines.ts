@@ -1,20 +1,23 @@
 // Finds the earlier runs whose committed lines an input repeats. The keys of an input change with its content and are
 // forgotten in time, so only the state files show that a corrected, grown or old input would be committed twice.
 import { createHash } from 'node:crypto';
+import { SeqError } from '../../core/errors/errors.js';
 import { readItems } from '../../core/submit/item-reader.js';
 import type { ResumeState } from '../../core/submit/state-files.js';
 import type { FoundChain } from '../../core/submit/submit.js';
 
 type Chunks = AsyncIterable<Buffer>;
 
-/** How many accepted items a state records, to recognise the input after its refused lines were corrected. */
+/** How many accepted items a state records, to recognise the input after some of its lines were changed. */
 export const SAMPLE_ITEMS = 16;
 const SAMPLE_SEARCH_ITEMS = 10_000;
 const SAMPLE_SEARCH_BYTES = 64 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
+/** A byte-order mark and a CR at the end do not count, because converting a file does not make its lines new. */
 export function itemDigest(data: Buffer): string {
-  return createHash('sha256').update(data).digest('hex').slice(0, 16);
+  const text = data.toString('latin1').replace(/^\xef\xbb\xbf|\r$/g, '');
+  return createHash('sha256').update(text, 'latin1').digest('hex').slice(0, 16);
 }
 
 /** The states with whose committed bytes the input begins, the longest first. */
@@ -63,6 +66,50 @@ export async function findCorrected(states: readonly ResumeState[], input: () =>
     if (items.at(-1)!.number >= SAMPLE_SEARCH_ITEMS) break;
   }
   return searches.flatMap(({ state, missing }) => (missing.length === 0 ? state : []));
+}
+
+/** Whether the last line that the run committed had no newline, and is longer in the input. */
+export async function hasLastLineGrown({ terminated, bytes }: ResumeState, input: () => Chunks): Promise<boolean> {
+  if (terminated) return false;
+  let offset = 0;
+  for await (const chunk of input()) {
+    if (bytes < offset + chunk.length) return chunk[bytes - offset] !== NEWLINE;
+    offset += chunk.length;
+  }
+  return false;
+}
+
+/**
+ * The states of runs that share a substantial beginning with the input, and how many items they are known to share.
+ * That is the whole sample, most of the run, or all of the input. One line is never enough, because it may be a header.
+ */
+export async function findCommonStarts(
+  states: readonly ResumeState[],
+  input: () => Chunks,
+  binary: boolean,
+): Promise<Map<ResumeState, number>> {
+  let matching = states.filter(({ items }) => items > 1);
+  const found = new Map<ResumeState, number>();
+  if (matching.length === 0) return found;
+  let count = 0;
+  const start = firstBytes(input(), SAMPLE_SEARCH_BYTES);
+  try {
+    for await (const items of readItems(start, { binary, firstNumber: 1, limitOf: () => Infinity })) {
+      for (const { data, number } of items) {
+        const digest = itemDigest(data);
+        matching = matching.filter(({ sample }) => sample?.[number - 1] === digest);
+        count = number;
+        for (const state of matching)
+          if (count === SAMPLE_ITEMS || (count > 1 && 2 * count > state.items)) found.set(state, count);
+        if (matching.length === 0 || count === SAMPLE_ITEMS) return found;
+      }
+    }
+  } catch (error) {
+    // The preview may end inside a frame.
+    if (!(error instanceof SeqError && error.code === 'FRAME_TRUNCATED')) throw error;
+  }
+  if (count > 1) for (const state of matching) found.set(state, count);
+  return found;
 }
 
 async function* firstBytes(chunks: Chunks, maxBytes: number): AsyncGenerator<Buffer> {

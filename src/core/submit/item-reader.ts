@@ -2,7 +2,7 @@
 // newline. A last line without a newline counts, and so does an empty line. It never holds more than one item and one
 // chunk. An item over the limit, or a frame that is cut short, ends the reading with its number, before it is read
 // whole. All earlier items are handed over first.
-import { advice, blank, seq } from '../errors/steps.js';
+import { advice } from '../errors/steps.js';
 import { RAISE_BLOCK_LIMIT } from '../errors/remedies.js';
 import { SeqError } from '../errors/errors.js';
 import { LineSplitter } from '../text/line-splitter.js';
@@ -33,7 +33,6 @@ function tooLarge(number: number, { binary, firstNumber }: ReadOptions, bytes: s
     next: [
       advice(`split ${what} ${number}, or ${RAISE_BLOCK_LIMIT}`),
       ...(binary && number === 1 ? [advice('omit --binary if the items are lines of text')] : []),
-      seq('submit', blank('FILE'), { resume: true }),
     ],
   });
 }

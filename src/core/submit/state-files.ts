@@ -1,13 +1,15 @@
 // The files from which `seq submit --resume` goes on. A file's name comes from cluster, lane, path and flags. It says
 // how far the run got, and under which keys. A file of a newer version is neither read nor overwritten.
 import { createHash } from 'node:crypto';
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { makeFolder } from '../base/home.js';
 import { replaceFile } from '../base/replace-file.js';
 import { parseObject } from '../net/http-answer.js';
 import { UNKNOWN_LAST_ITEM, type Attempt } from './attempts.js';
 import type { Checkpoint } from './checkpoint.js';
+
+const MAX_DISPOSABLE_STATES = 100;
 
 /** What tells one submission from another. `keyPrefix` is the one that was given. */
 export interface Run {
@@ -37,6 +39,8 @@ export interface ResumeState extends Checkpoint {
   sample?: readonly string[];
   /** The application refused some of the items that the checkpoint counts. */
   hasRefusals?: boolean;
+  /** The run had random keys and did not fail, so the state only serves to recognise its input. */
+  isDisposable?: boolean;
 }
 
 /** With neither `state` nor `problem`, there is no such file. */
@@ -44,6 +48,7 @@ export interface StateFile {
   path: string;
   state?: ResumeState;
   problem?: 'newer' | 'damaged';
+  writtenAtMs?: number;
   /** The input and the chain that the file is about, where that can be read. */
   names?: Pick<Run, 'cluster' | 'lane' | 'path'>;
 }
@@ -75,7 +80,7 @@ export async function readState(path: string): Promise<StateFile> {
   if (typeof version === 'number' && version > 1) return { ...file, problem: 'newer' };
   if (!fields || !isSound(fields)) return { ...file, problem: 'damaged' };
   const unconfirmed = [{ lastItem: UNKNOWN_LAST_ITEM, sentAtWallMs: writtenAtMs }];
-  return { ...file, state: { unconfirmed, ...fields } as unknown as ResumeState };
+  return { ...file, writtenAtMs, state: { unconfirmed, ...fields } as unknown as ResumeState };
 }
 
 export async function readStates(folder: string): Promise<StateFile[]> {
@@ -83,6 +88,13 @@ export async function readStates(folder: string): Promise<StateFile[]> {
   const files: StateFile[] = [];
   for (const name of names) if (name.endsWith('.json')) files.push(await readState(join(folder, name)));
   return files;
+}
+
+/** Each pipe has a state file of its own, so only the newest are kept. One that cannot be deleted does no harm. */
+export async function pruneStates(files: readonly StateFile[]): Promise<void> {
+  const disposable = files.filter(({ state }) => state?.isDisposable);
+  disposable.sort((a, b) => b.writtenAtMs! - a.writtenAtMs!);
+  await Promise.allSettled(disposable.slice(MAX_DISPOSABLE_STATES).map(({ path }) => rm(path)));
 }
 
 function isSound({

@@ -7,8 +7,14 @@ import { FakeSequencer } from '../../../support/memory/fake-sequencer.js';
 import { startHttpServer } from '../../../support/network/http-server.js';
 import { newHome, runSeq } from '../../../support/spawn-seq.js';
 
-/** A file name or `|`, one character for each line, further flags, and the exit code. `L` is a line that is too long. */
-type Run = [input: string, lines: string, flags: string, exit: number];
+/**
+ * A file name or `|`, one character for each line, further flags, the exit code, and what the error says. `L` is a line
+ * that is too long, `P` is the line `p` without its newline, and `G` is that line when it has grown. A name that ends
+ * with `.dos` has CR LF endings. The flags `NEXT` stand for the command that the previous run has printed.
+ */
+type Run = [input: string, lines: string, flags: string, exit: number, says?: RegExp];
+
+const LONG = 'abcdefghijklmnopqrst';
 
 test.concurrent.for<[string, Run[], string]>([
   [
@@ -81,6 +87,83 @@ test.concurrent.for<[string, Run[], string]>([
     ],
     'hhahb',
   ],
+  [
+    '--text added',
+    [
+      ['f.dos', 'a', '', 0],
+      ['f.dos', 'a', '--text', 76, /without --text/],
+    ],
+    'a\r',
+  ],
+  [
+    '--text added after a failure',
+    [
+      ['f.dos', 'abL', '', 65],
+      ['f.dos', 'abc', '--text', 76],
+      ['f.dos', 'abc', 'NEXT', 0],
+    ],
+    'a\rb\rc\r',
+  ],
+  [
+    '--text dropped',
+    [
+      ['f.dos', 'ab', '--text', 0],
+      ['f.dos', 'abc', '', 76],
+      ['f.dos', 'abc', 'NEXT', 0],
+    ],
+    'abc',
+  ],
+  [
+    'a converted copy',
+    [
+      ['f.dos', 'ab', '', 0],
+      ['g', 'ab', '', 76],
+    ],
+    'a\rb\r',
+  ],
+  [
+    'an edited or shortened file',
+    [
+      ['f', LONG, '', 0],
+      ['f', LONG.replace('t', 'z'), '', 76, /at least the first 16 lines/],
+      ['f', 'abc', '', 76],
+      ['f', 'abz', '', 0],
+    ],
+    `${LONG}abz`,
+  ],
+  [
+    'an edited short file',
+    [
+      ['f', 'abc', '', 0],
+      ['f', 'abz', '', 76],
+    ],
+    'abc',
+  ],
+  [
+    'a long pipe',
+    [
+      ['|', LONG, '', 0],
+      ['|', LONG, '', 76],
+      ['|', `${LONG}u`, '--resume --key-prefix KEYS', 0],
+    ],
+    `${LONG}u`,
+  ],
+  [
+    'a partial last line',
+    [
+      ['f', 'abP', '', 0],
+      ['f', 'abG', '', 76, /first 2 lines[^]*tail -n \+3/],
+    ],
+    'abp',
+  ],
+  [
+    'a long line under a key prefix',
+    [
+      ['f', 'aL', '--key-prefix job', 65],
+      ['f', 'ab', 'NEXT', 0],
+    ],
+    'ab',
+  ],
 ])('submit: %s', { timeout: 120_000 }, async ([, runs, chain], { onTestFinished }) => {
   const home = newHome();
   const api = new FakeSequencer();
@@ -94,16 +177,24 @@ test.concurrent.for<[string, Run[], string]>([
     await server.close();
     rmSync(home, { recursive: true, force: true });
   });
-  for (const [name, lines, flags, exit] of runs) {
-    const input = lines.replace(/./g, '$&\n').replace('L', 'x'.repeat(2000));
+  let printed: string[] = [];
+  for (const [name, lines, flags, exit, says] of runs) {
+    const input = lines
+      .replace(/./g, name.endsWith('.dos') ? '$&\r\n' : '$&\n')
+      .replace('L', 'x'.repeat(2000))
+      .replace('P\n', 'p')
+      .replace('G', 'pq');
     const args = flags
       .replace('KEYS', api.items[0]?.key?.split(':')[0] ?? '')
       .split(' ')
       .filter(Boolean);
     if (name !== '|') writeFileSync(join(home, name), input);
     const file = name === '|' ? '-' : join(home, name);
-    const { code, stderr } = await runSeq(home, ['submit', file, '--http', server.url, ...args], { input });
+    const argv = flags === 'NEXT' ? printed : ['submit', file, '--http', server.url, ...args];
+    const { code, stderr } = await runSeq(home, argv, { input });
+    printed = /seq (submit .*)/.exec(stderr)?.[1]!.split(' ') ?? [];
     expect(code, stderr).toBe(exit);
+    if (says) expect(stderr).toMatch(says);
     if (exit === 76) expect(stderr).toMatch(/ALREADY_SUBMITTED[^]*--resume[^]*--key-prefix/);
   }
   expect(api.items.map(({ text }) => text).join('')).toBe(chain);

@@ -250,7 +250,8 @@ describe('seq submit', () => {
   test('submit: CR alone, and a blank line far into a file → said; --text cuts at CR', async () => {
     const path = file('mac.txt', 'a\rb\r');
     expect((await submit([path])).stderr).toContain('CR line endings without LF');
-    await submit([path, '--text']);
+    expect((await submit([path, '--text'])).code).toBe(76);
+    await submit([path, '--text', '--key-prefix', 'converted']);
     expect(texts()).toEqual(['a\rb\r', 'a', 'b']);
     api.intercept = (items) => items.map(() => ({ outcome: 'refused', reason: 'key-conflict', why: 'ends the run' }));
     const long = await submit([file('long.txt', `${`${'x'.repeat(9999)}\n`.repeat(1000)}\n`)]);
@@ -291,6 +292,23 @@ describe('seq submit', () => {
     server = await start({ maxBlockBytes: 1024 });
     const ran = await submit([file('in.txt', `a\n${'x'.repeat(2000)}\nb\n`)]);
     expect([ran.code, /ITEM_TOO_LARGE: line 2/.test(ran.stderr), texts()]).toEqual([65, true, ['a']]);
+  });
+
+  test('submit: a file on stdin, twice → 76; old states of pipes are deleted', async () => {
+    const path = file('in.txt', 'a\nb\n');
+    const redirected = async (): Promise<unknown> => {
+      const input = openSync(path, 'r');
+      const env = { PATH: process.env.PATH, HOME: home, XDG_STATE_HOME: join(home, 'state') };
+      const argv = ['bin/run.js', 'submit', '--http', server.url];
+      const child = spawn(process.execPath, argv, { env, stdio: [input, 'ignore', 'ignore'] });
+      closeSync(input);
+      return (await once(child, 'exit'))[0];
+    };
+    expect(await redirected()).toBe(0);
+    const folder = join(home, 'state', 'seq', 'submit');
+    const state = readFileSync(join(folder, readdirSync(folder)[0]!));
+    for (let copy = 0; copy < 110; copy += 1) writeFileSync(join(folder, `${copy}.json`), state);
+    expect([await redirected(), texts(), readdirSync(folder).length]).toEqual([76, ['a', 'b'], 100]);
   });
 
   test('submit: a token is asked for → 77; given by file → 0', async () => {
