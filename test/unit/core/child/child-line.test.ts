@@ -85,6 +85,12 @@ test.each([
   [['-c', 'exec app --pin "open sesame"'], 'app: open sesame is wrong', 'app: *** is wrong'],
   [['-c', 'cd d;PIN=sesame app'], 'PIN is sesame', 'PIN is ***'],
   [['ses"ame'], '["ses\\"ame"]', '["***"]'],
+  [[`SEKRETb'"q`], String.raw`Command '['db', 'SEKRETb\'"q']' failed`, `Command '['db', *** failed`],
+  [[`a'b"c!d`], String.raw`bad 'a\'b"c!d'`, 'bad ***'],
+  [[`a'b!c`], `bad 'a'"'"'b!c'`, 'bad ***'],
+  [['ab+cd/e='], 'GET /?k=ab%2Bcd%2Fe%3D failed', 'GET *** failed'],
+  [['пароль'], String.raw`bad b'\xd0\xbf\xd0\xb0'`, 'bad ***'],
+  [['open,sesame'], 'bad password sesame', 'bad password ***'],
   [['-n', '7'], 'block 7 failed', 'block 7 failed'],
 ])('a child with the arguments %j writes %j → %j leaves the host', (args, text, masked) => {
   expect(argumentMasker(args)(text)).toBe(masked);
