@@ -204,7 +204,17 @@ describe('launcher', () => {
   });
 
   test.each([
-    [['status', '--contxt', 'lab'], 64, 'seq status --context lab'],
+    'submit o.txt --http-token SEKRET',
+    'run --http-token=SEKRET',
+    '--http-token SEKRET submit',
+    '--http-token=SEKRET',
+  ])('typo: seq %s → the value is not repeated', async (line) => {
+    const { code, stdout, stderr } = await runSeq(home, line.split(' '));
+    expect([code, stdout + stderr]).toEqual([64, expect.not.stringContaining('SEKRET')]);
+  });
+
+  test.each([
+    [['status', '--quiett'], 64, 'seq status --quiet'],
     [['wait', 'leader'], 64, 'seq wait --for leader'],
     [['lab', 'kill'], 64, 'seq lab kill leader'],
     [['explain', 'NODE_DWN'], 66, 'seq explain NODE_DOWN'],

@@ -1,17 +1,9 @@
 // Turns the parser's errors into usage errors that say what was probably meant, and show the corrected command.
-import { advice, given, seq, type NextStep } from '../../core/errors/steps.js';
+import { advice, blank, given, seq, type NextStep, type Word } from '../../core/errors/steps.js';
 import type { SeqError } from '../../core/errors/errors.js';
 import { usageError } from '../support/terminal/failure.js';
-import { credentialVariable, equivalentFlags } from '../support/flags/other-tool-hints.js';
-import {
-  flagName,
-  nearFlags,
-  neededFlag,
-  positionals,
-  repeatable,
-  withFlagsRenamed,
-  type KnownFlags,
-} from '../support/flags/meant.js';
+import { credentialVariable, equivalentFlags, longForeignFlag } from '../support/flags/other-tool-hints.js';
+import { flagName, nearFlags, neededFlag, positionals, repeatable, type KnownFlags } from '../support/flags/meant.js';
 import { RUN_GROUPS } from '../support/flags/settings-table.js';
 import { suggest } from '../support/flags/suggest.js';
 
@@ -52,7 +44,16 @@ export async function explainRefusal(thrown: unknown, refused: Refused): Promise
 }
 
 function unknownFlags(typed: readonly string[], { command, flags, argv }: Refused): SeqError {
-  const wrong = [...new Set(typed.map(flagName))].slice(0, MAX_SUGGESTIONS);
+  // The parser takes a value that begins with a dash for one more unknown flag.
+  const isValue = (word: string): boolean => {
+    const before = argv[argv.indexOf(word) - 1] ?? '';
+    return typed.includes(before) && !before.includes('=') && nearFlags(word, flags).length === 0;
+  };
+  // In `-pVALUE`, only the first letter is the flag.
+  const names = typed.flatMap((word) =>
+    isValue(word) ? [] : word.startsWith('--') ? flagName(word) : word.slice(0, 2),
+  );
+  const wrong = [...new Set(names)].slice(0, MAX_SUGGESTIONS);
   const meant = wrong.map((flag) => nearFlags(flag, flags));
   const problem = `seq ${command} has no flag ${wrong.map(repeatable).join(', ')}`;
   if (meant.some((near) => near.length === 0))
@@ -60,11 +61,43 @@ function unknownFlags(typed: readonly string[], { command, flags, argv }: Refuse
   const best = meant.map(([first]) => first!);
   const choices = wrong.length === 1 ? meant[0]!.map((flag) => [flag]) : [best];
   return usageError(`${problem}; did you mean ${best.join(', ')}?`, [
-    ...choices.map((right) =>
-      corrected(command, withFlagsRenamed(argv, new Map(wrong.map((flag, at) => [flag, right[at]!])))),
-    ),
+    ...choices.map((right) => {
+      const renamed = new Map(wrong.map((flag, at) => [flag, right[at]!]));
+      return given(command, ...correctFlags(argv, renamed, flags, isValue));
+    }),
     helpOn(command),
   ]);
+}
+
+/**
+ * Renames the unknown flags, and puts a blank in place of their values. What such a value is can only be guessed, and
+ * it may be a secret, as in `--http-token` for `--http-token-file`. The flag of another tool has a known meaning.
+ */
+function correctFlags(
+  argv: readonly string[],
+  renamed: ReadonlyMap<string, string>,
+  flags: KnownFlags,
+  isDashedValue: (word: string) => boolean,
+): Word[] {
+  const words: Word[] = [];
+  const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
+  for (let at = 0; at < argv.length; at += 1) {
+    const word = argv[at]!;
+    const name = word.startsWith('--') ? flagName(word) : word.slice(0, 2);
+    const right = at < end ? renamed.get(name) : undefined;
+    if (right === undefined) words.push(repeatable(word));
+    else if (equivalentFlags(longForeignFlag(name).slice(2)).length > 0)
+      words.push(repeatable(right + word.slice(name.length).replace(/^(?=[^=])/, '=')));
+    else {
+      const next = argv[at + 1];
+      const hasValueNext = word === name && next !== undefined && (!next.startsWith('-') || isDashedValue(next));
+      if (hasValueNext) at += 1;
+      // After a switch, that word is probably an argument of the command.
+      const needsBlank = hasValueNext || flags[right.slice(2)]?.type === 'option';
+      words.push(right, ...(needsBlank ? [blank('VALUE')] : []));
+    }
+  }
+  return words;
 }
 
 /** Advice for a flag that has no equivalent on this command. */

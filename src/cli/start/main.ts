@@ -61,7 +61,7 @@ async function start(argv: string[], root: string): Promise<void> {
   const { id, rest } = identify(words, config.commandIDs);
   const command = id === '' ? undefined : config.findCommand(id);
   if (!asksHelp && command) {
-    refuseMisplaced(id, rest, config.commandIDs);
+    refuseMisplaced(id, rest, config);
     // `seq check` runs by itself, but a word after it is a mistyped check, as under any other topic.
     if (id === 'check' && rest[0]?.startsWith('-') === false) throw unknownCommand(id, rest, config, true);
     await config.runCommand(id, argv.slice(argv.length - (rest.length + argv.length - own.length)), command);
@@ -89,7 +89,7 @@ async function start(argv: string[], root: string): Promise<void> {
     process.exitCode = sendToStderr ? EXIT.no : EXIT.ok;
     return;
   }
-  if (!asksHelp) refuseMisplaced(id, rest, config.commandIDs);
+  if (!asksHelp) refuseMisplaced(id, rest, config);
   throw unknownCommand(id, rest, config, topic && !asksHelp);
 }
 

@@ -7,7 +7,14 @@ import type { SeqError } from '../../core/errors/errors.js';
 import { usageError } from '../support/terminal/failure.js';
 import { GLOBAL_FLAGS } from '../support/flags/flags.js';
 import { equivalentCommand } from '../support/flags/other-tool-hints.js';
-import { commandFirst, positionals, repeatable, scopeFlags, withGlobalFlagsCorrected } from '../support/flags/meant.js';
+import {
+  commandFirst,
+  flagName,
+  positionals,
+  repeatable,
+  scopeFlags,
+  withGlobalFlagsCorrected,
+} from '../support/flags/meant.js';
 import { suggest } from '../support/flags/suggest.js';
 
 type Commands = Pick<Config, 'commands'>;
@@ -16,9 +23,10 @@ type Commands = Pick<Config, 'commands'>;
 const NEED_FLAGS = ['run', 'submit', 'cluster resize', 'cluster set'];
 
 /** Throws for a command whose words are not together, or come after a flag. */
-export function refuseMisplaced(id: string, rest: string[], ids: readonly string[]): void {
+export function refuseMisplaced(id: string, rest: string[], config: Commands & Pick<Config, 'commandIDs'>): void {
+  const ids = config.commandIDs;
   if (id !== '' && !ids.some((known) => known.startsWith(`${id}:`))) return;
-  const words = withGlobalFlagsCorrected(rest, GLOBAL_FLAGS);
+  const words = repeatableWords(rest, config);
   // In `seq endpoint status`, the second word is no misplaced command.
   if (id === '' && equivalentCommand(positionals(words, GLOBAL_FLAGS)) !== undefined) return;
   const line = commandFirst(id, words, ids, GLOBAL_FLAGS);
@@ -31,7 +39,7 @@ export function refuseMisplaced(id: string, rest: string[], ids: readonly string
 
 export function unknownCommand(id: string, rest: string[], config: Commands, topic: boolean): SeqError {
   const parents = id === '' ? [] : id.split(':');
-  const argv = withGlobalFlagsCorrected(rest, GLOBAL_FLAGS);
+  const argv = repeatableWords(rest, config);
   const words = positionals(argv, GLOBAL_FLAGS);
   const [word] = words;
   if (word === undefined)
@@ -44,6 +52,23 @@ export function unknownCommand(id: string, rest: string[], config: Commands, top
   if (meant.length === 0) return unknown(problem, [helpOn(parents.join(' '))]);
   const steps = meant.map((command) => runnable(command, scopeFlags(argv), config));
   return unknown(`${problem}; did you mean '${meant[0]}'?`, [...steps, helpOn('')], equivalent?.note);
+}
+
+/** The value of a flag that no command has may be a secret, so `***` replaces it. */
+function repeatableWords(rest: readonly string[], { commands }: Commands): string[] {
+  const argv = withGlobalFlagsCorrected(rest, GLOBAL_FLAGS);
+  const isUnknownFlag = (word = ''): boolean =>
+    /^--./.test(word) &&
+    ![GLOBAL_FLAGS, ...commands.map(({ flags }) => flags)].some((flags) => flagName(word).slice(2) in flags);
+  const isCommandWord = (word: string): boolean => commands.some(({ id }) => id.split(':').includes(word));
+  const hasValueNext = (at: number): boolean => {
+    const next = argv[at + 1] ?? '--';
+    return isUnknownFlag(argv[at]) && !argv[at]!.includes('=') && !next.startsWith('--') && !isCommandWord(next);
+  };
+  return argv.flatMap((word, at) => {
+    if (hasValueNext(at - 1)) return [];
+    return hasValueNext(at) || (isUnknownFlag(word) && word.includes('=')) ? `${flagName(word)}=***` : word;
+  });
 }
 
 function similarCommands(parents: readonly string[], words: readonly string[], config: Commands): string[] {

@@ -49,32 +49,28 @@ class RequiredArgsError extends Error {
 
 describe('meant: what the parser refused', () => {
   test.each([
-    [
-      'wait',
-      '--contxt lab --for leader',
-      new NonExistentFlagsError(['--contxt']),
-      'seq wait --context lab --for leader',
-    ],
-    [
-      'wait',
-      '--contxt=lab --for leader',
-      new NonExistentFlagsError(['--contxt']),
-      'seq wait --context=lab --for leader',
-    ],
+    ['wait', '--quiett --for leader', new NonExistentFlagsError(['--quiett']), 'seq wait --quiet --for leader'],
     ['wait', 'leader -c lab', new UnexpectedArgsError(['leader']), 'seq wait --for leader -c lab'],
     ['wait', '-c lab leader', new UnexpectedArgsError(['leader']), 'seq wait -c lab --for leader'],
-    [
-      'wait',
-      '--contxt=lab --lan a --for leader',
-      new NonExistentFlagsError(['--contxt=lab', '--lan']),
-      'seq wait --context=lab --lane a --for leader',
-    ],
     ['lab kill', '', new RequiredArgsError([{ name: 'name' }]), 'seq lab kill r1'],
   ])('seq %s %s → next: %3$s', async (command, line, thrown, next) => {
     const argv = line.split(' ').filter(Boolean);
     const error = await explainRefusal(thrown, { command, flags: FLAGS, argv, known: async () => ['r1'] });
     expect([error?.exit, error?.next[0]]).toEqual([64, next]);
     expect(lineProblem(next)).toBe(null);
+  });
+
+  test.each([
+    ['--contxt SEKRET --for leader', ['--contxt'], 'seq wait --context VALUE --for leader'],
+    ['--contxt=SEKRET --lan SEKRET', ['--contxt=SEKRET', '--lan'], 'seq wait --context VALUE --lane VALUE'],
+    ['--contxt --SEKRET', ['--contxt', '--SEKRET'], 'seq wait --context VALUE'],
+    ['--quiett=SEKRET', ['--quiett=SEKRET'], 'seq wait --quiet'],
+    ['-zSEKRET', ['-zSEKRET'], 'seq wait --help'],
+  ])('seq wait %s → the value is not repeated', async (line, unknown, suggestion) => {
+    const refused = { command: 'wait', flags: FLAGS, argv: line.split(' '), known: async () => [] };
+    const error = await explainRefusal(new NonExistentFlagsError(unknown), refused);
+    expect(error?.next[0]).toBe(suggestion);
+    expect(JSON.stringify([error?.message, error?.next])).not.toContain('SEKRET');
   });
 
   test.each([
