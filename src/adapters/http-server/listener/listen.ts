@@ -37,6 +37,11 @@ export function parseListen(text: string, flag = '--http'): Listen {
   return { host, port };
 }
 
+/** The form that `parseListen` reads. */
+export function formatListen({ host, port }: Listen): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
+
 /** How a server decides whom it serves. Its own certificate is not among them, because it identifies no caller. */
 export interface Admission {
   hasTokens: boolean;
@@ -51,7 +56,7 @@ export function checkListen(listen: Listen, admission: Admission, flag = '--http
   const exposure = flag === '--http' ? 'put items into the chain and read it' : 'read the names of lanes and callers';
   throw new SeqError({
     code: 'HTTP_NOT_LOOPBACK',
-    message: `${flag} ${listen.host}:${listen.port} is not a loopback address, and callers are not authenticated`,
+    message: `${flag} ${formatListen(listen)} is not a loopback address, and callers are not authenticated`,
     why: `without a token file or a client CA, anyone who reaches this port could ${exposure}, even over TLS`,
     changed: 'nothing',
     next: [
@@ -81,14 +86,17 @@ export function readCaFile(path: string, files: SecretFiles = directFiles): stri
 /** Turns an error of listening into an error for the operator. */
 export function listenError(listen: Listen, error: unknown, flag = '--http'): SeqError {
   const code = (error as { code?: string }).code ?? '';
-  const at = `${listen.host}:${listen.port}`;
+  const at = `${formatListen(listen)}`;
   if (code === 'EADDRINUSE') {
     return new SeqError({
       code: 'PORT_IN_USE',
       message: `${flag} ${at}: the port is in use`,
       why: 'another process listens there',
       changed: 'nothing',
-      next: [program('ss', '-ltnp', `sport = :${listen.port}`), advice(`${flag} ${listen.host}:0 (any free port)`)],
+      next: [
+        program('ss', '-ltnp', `sport = :${listen.port}`),
+        advice(`${flag} ${formatListen({ ...listen, port: 0 })} (any free port)`),
+      ],
       cause: error,
     });
   }

@@ -15,7 +15,7 @@ import { ID_HEADER } from '../../../core/routing/leader-port.js';
 import { jsonLine } from '../json-line.js';
 import { enableLingeringClose } from './lingering-close.js';
 import { isLoopback } from '../../../core/net/loopback.js';
-import { listenError, type Admission, type Listen } from './listen.js';
+import { formatListen, listenError, type Admission, type Listen } from './listen.js';
 import { HEALTH_PROBES, refuseBrowsers, refuseForeignHostHeader } from '../auth/browser-guards.js';
 import { limitPipelining, limitUnsentAnswers } from '../limits/request-throttling.js';
 import { routeAt } from '../route-lookup.js';
@@ -63,8 +63,7 @@ export async function listenOn(
     throw listenError(listen, error, flag);
   }
   const { port } = app.server.address() as AddressInfo;
-  const host = listen.host.includes(':') ? `[${listen.host}]` : listen.host;
-  return `${secure ? 'https' : 'http'}://${host}:${port}`;
+  return `${secure ? 'https' : 'http'}://${formatListen({ ...listen, port })}`;
 }
 
 export async function closeApp(app: FastifyInstance, closing: AbortController, closeMs: number): Promise<void> {

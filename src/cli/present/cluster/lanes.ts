@@ -45,7 +45,7 @@ interface Around {
 
 const PURGE_EFFECTS = [
   "every store deletes the lanes' blocks, keys, history and snapshots",
-  'backups drop the lanes at the next prune; a point-in-time restore loses them, even to a time before the purge',
+  'the writer of each backup deletes the lanes from it; a point-in-time restore loses them, even to a time before the purge',
 ];
 
 export function removeText({ lanes, purge }: RemovePlan): string {
@@ -73,7 +73,7 @@ function purgeFacts(pendingStores: readonly string[]): [string, string][] {
   const pending = `not deleted yet by ${pendingStores.join(', ')}; repeat this command to check again`;
   return [
     ['stores', pendingStores.length === 0 ? 'deleted by every known store (retired ones keep their copies)' : pending],
-    ['backups', 'the next prune drops the lanes'],
+    ['backups', 'the writer of each backup deletes the lanes from it'],
   ];
 }
 

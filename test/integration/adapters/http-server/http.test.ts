@@ -13,7 +13,7 @@ import { httpPeers } from '../../../../src/adapters/peer-client/http-peers.js';
 import { BlockAwaitsSource } from '../../../../src/core/ports/store-backfill.js';
 import { SeqError } from '../../../../src/core/errors/errors.js';
 import type { SubmitOutcome } from '../../../../src/core/ports/ports.js';
-import { parseListen } from '../../../../src/adapters/http-server/listener/listen.js';
+import { formatListen, parseListen } from '../../../../src/adapters/http-server/listener/listen.js';
 import { readTokenFile, TokenFile } from '../../../../src/adapters/http-server/auth/tokens.js';
 import { startHttpServer, type HttpServer, type HttpServerOptions } from '../../../support/network/http-server.js';
 import { makeAuthority } from '../../../support/network/certificates.js';
@@ -1092,7 +1092,7 @@ describe('guarding', () => {
   ])('http: --http %j → %s %i', (text, host, port) => {
     if (host === null)
       expect(() => parseListen(text)).toThrow(expect.objectContaining({ code: 'HTTP_ADDRESS', exit: 78 }));
-    else expect(parseListen(text)).toEqual({ host, port });
+    else for (const form of [text, formatListen(parseListen(text))]) expect(parseListen(form)).toEqual({ host, port });
   });
 
   test('http: beyond loopback without authentication → 78 HTTP_NOT_LOOPBACK before anything is bound', async () => {
