@@ -21,6 +21,7 @@ type Commands = Pick<Config, 'commands'>;
 
 /** Commands that do nothing useful without flags that only the operator knows. */
 const NEED_FLAGS = ['run', 'submit', 'cluster resize', 'cluster set'];
+const MASKED_VALUE = '=***';
 
 /** Throws for a command whose words are not together, or come after a flag. */
 export function refuseMisplaced(id: string, rest: string[], config: Commands & Pick<Config, 'commandIDs'>): void {
@@ -32,7 +33,7 @@ export function refuseMisplaced(id: string, rest: string[], config: Commands & P
   const line = commandFirst(id, words, ids, GLOBAL_FLAGS);
   if (line !== null)
     throw unknown(`the command must come before its flags; did you mean 'seq ${line}'?`, [
-      shellLine(`seq ${line}`),
+      ...(words.some((word) => word.endsWith(MASKED_VALUE)) ? [] : [shellLine(`seq ${line}`)]),
       helpOn(''),
     ]);
 }
@@ -67,7 +68,7 @@ function repeatableWords(rest: readonly string[], { commands }: Commands): strin
   };
   return argv.flatMap((word, at) => {
     if (hasValueNext(at - 1)) return [];
-    return hasValueNext(at) || (isUnknownFlag(word) && word.includes('=')) ? `${flagName(word)}=***` : word;
+    return hasValueNext(at) || (isUnknownFlag(word) && word.includes('=')) ? flagName(word) + MASKED_VALUE : word;
   });
 }
 

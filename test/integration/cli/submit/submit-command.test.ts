@@ -1,6 +1,8 @@
 // @module-tag slow
 // `seq submit` from outside, against sequencers in this process: input, resume, output, exit codes, signals.
-import { readdirSync, readFileSync, rmSync, writeFileSync, appendFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, closeSync, openSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { SubmitOutcome } from '../../../../src/core/ports/ports.js';

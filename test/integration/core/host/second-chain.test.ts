@@ -67,7 +67,7 @@ test(
     await before.stop();
     await client(nodes.r1).flushall();
     const respelled = flagsOf(nodes).map((word) => word.replace('127.0.0.1', 'localhost'));
-    expect((await runSeq(home, ['cluster', 'init', '--yes', ...respelled])).code).toBe(0);
+    expect((await runSeq(home, ['cluster', 'init', ...respelled])).code).toBe(0);
     const refused = startSequencer(home, ['--id', 'a', '--http', '127.0.0.1:0', ...respelled]);
     afterTest(() => refused.child.kill('SIGKILL'));
     expect(await refused.ended).toBe(76);
