@@ -30,7 +30,8 @@ export default class Submit extends SeqCommand<'submit'> {
       'file again within the de-duplication window adds nothing. To add it again on purpose, use a new ' +
       '--key-prefix. Piped input gets new keys on every run, unless you set --key-prefix.',
     'If the input begins with lines that an earlier run on this machine has committed, and their keys have changed ' +
-      'or are forgotten, the command adds nothing and exits with 76. Use --resume to submit the rest.',
+      'or are forgotten, the command adds nothing and exits with 76. That includes an edited file, a change of ' +
+      '--text, and a repeated pipe of 16 or more lines. Use --resume to submit the rest of an unchanged input.',
     'A file in which a committed line was edited counts as new input. If the application refused lines, the ' +
       'corrected input is recognised by the first 16 lines that it accepted. A pipe is compared as far as it ' +
       'arrives within a second, up to 64 MiB. Without --key-prefix, a pipe is remembered only if its run fails.',

@@ -172,7 +172,8 @@ export const CALLERS = {
   ALREADY_SUBMITTED: {
     meaning: 'An earlier run has committed lines of this input, and their keys would not prevent a second copy.',
     causes: [
-      'the file was corrected or has grown, which changes its keys',
+      'the file was corrected or has grown, or --text was added or dropped, which changes its keys',
+      'the same lines were piped again, and a pipe gets new keys on every run',
       'the keys have left the de-duplication window',
     ],
     todo: ['use --resume to submit only the rest', 'or use a new --key-prefix to commit every line again on purpose'],
