@@ -100,7 +100,7 @@ class LockInMemory extends Lock {
 
 interface Inner {
   init(): Promise<void>;
-  withAdvice(result: Promise<unknown>): Promise<unknown>;
+  performAndSync(): Promise<unknown>;
   present(result: unknown): Promise<void>;
   catch(error: unknown): Promise<void>;
 }
@@ -128,8 +128,8 @@ export async function runCommand(commands: Commands, words: readonly string[], o
   }
   // A command that is killed still has to take its listeners off this process.
   const killed = new Promise((resolve) => own.life.onEnd(() => resolve(null)));
-  const withAdvice = inner.withAdvice.bind(command);
-  inner.withAdvice = (result) => Promise.race([withAdvice(result), killed]);
+  const perform = inner.performAndSync.bind(command);
+  inner.performAndSync = () => Promise.race([perform(), killed]);
   try {
     await inner.init();
     await command.run();
