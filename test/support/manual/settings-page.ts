@@ -1,4 +1,5 @@
 // docs/SETTINGS.md, generated from the table of settings. test/unit/cli/support/settings.test.ts keeps the page current.
+import { NODE_VARIABLES } from '../../../src/cli/config/variables.js';
 import {
   defaultText,
   RULES,
@@ -57,5 +58,39 @@ function combinations(): string {
   return ['## Combinations\n', introduction, '| Combination | Outcome |', '|---|---|', ...rows, ''].join('\n');
 }
 
+/** The meaning of each variable that is no flag, and the key of a context that does the same. */
+const CREDENTIALS: Record<string, [meaning: string, key: string]> = {
+  SEQ_USERNAME: ['Redis user', 'username'],
+  SEQ_PASSWORD: ['Redis password; the key names a variable that holds it', 'passwordEnv'],
+  SEQ_PASSWORD_COMMAND: ['command that prints the password; it runs at most every 5 s', 'passwordCommand'],
+  SEQ_PASSWORD_FILE: ['file with the password; spaces and a byte-order mark count as part of it', 'passwordFile'],
+  SEQ_TLS_CA: ['CA (PEM) that verifies the nodes', 'tls.ca'],
+  SEQ_TLS_CERT: ['client certificate (PEM) for mutual TLS', 'tls.cert'],
+  SEQ_TLS_KEY: ['private key (PEM) of that certificate', 'tls.key'],
+  SEQ_TLS_SERVER_NAME: ['name to verify and to send as SNI (default: the host of the address)', 'tls.serverName'],
+};
+
+function credentials(): string {
+  const rows = NODE_VARIABLES.map((variable) => {
+    const described = CREDENTIALS[variable];
+    if (described === undefined) throw new Error(`${variable} has no description`);
+    return `| ${code(variable)} | ${described[0]} | ${code(described[1])} |`;
+  });
+  return `## Credentials and the cluster id
+
+These variables have no flag. A number after one applies it to one node of \`SEQ_NODE\`, so \`SEQ_PASSWORD_FILE_2\` is for the second node.
+They override the keys of a context, but not those in a node's own entry. Any TLS variable replaces the whole \`tls\` of the context.
+
+| Variable | Meaning | Key in a context |
+|---|---|---|
+${rows.join('\n')}
+
+\`SEQ_CLUSTER_ID\` pins the nodes of \`SEQ_NODE\` to one cluster. Nothing initialises empty nodes then, and another cluster is refused with WRONG_CLUSTER.
+Unlike the \`cluster\` of a context, it accepts every generation. \`SEQ_CONFIG\` names the config file.
+
+An empty variable counts as unset, and an unknown \`SEQ_…\` variable gets a warning.
+`;
+}
+
 export const settingsPage = (): string =>
-  [INTRODUCTION, ...[...new Set(SETTINGS.map(({ group }) => group))].map(section), combinations()].join('\n');
+  [INTRODUCTION, ...[...new Set(SETTINGS.map(({ group }) => group))].map(section), credentials(), combinations()].join('\n');
