@@ -160,7 +160,6 @@ const LONG_TEST_TOOLS = {
   'prometheus-alertmanager': 'prometheus-alertmanager',
   'systemd-notify': 'systemd',
   'systemd-nspawn': 'systemd-container',
-  runsvdir: 'runit',
   strace: 'strace',
   jq: 'jq',
   haproxy: 'haproxy',

@@ -9,6 +9,8 @@ export default class Cordon extends CordonCommand {
       '--undo, also after a restart, it leads only when no other sequencer can.',
     'The command returns when the successors have committed. It refuses if a lane has no successor. If several ' +
       'processes have this id, --lane selects the one that runs that lane.',
+    'You can also cordon a stopped sequencer. While its host is down, seq status does not advise starting it or ' +
+      'forgetting its store. stepdown, lane move and lane pin refuse a cordoned target.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> cordon seq-a --yes --reason "kernel update"',

@@ -27,6 +27,18 @@ export default class Run extends SeqCommand<'run'> {
     'Logs go to stdout, as text on a terminal and as JSON lines otherwise. The last line gives the reason for the ' +
       'exit. On SIGTERM or SIGINT the sequencer releases the lease, finishes its --backup and exits with 0. ' +
       'It exits with 74 if the backup then lacks items that no other store has.',
+    '--again does not repeat one-time flags such as --bootstrap, and ignores variables and the config file with ' +
+      'a warning. It uses the current members and the settings that the cluster has agreed on. An empty flag ' +
+      'also drops the settings that need it. An empty token file, certificate, key or CA drops nothing, because ' +
+      'it may come from a blank variable, so start without --again to remove one.',
+    'The record is last-run.json in the store, and is in no backup or bundle. It has the command line of the ' +
+      'child, but no password or S3 key that came from a variable or a command, so supply those again. --again ' +
+      'refuses a store that is a copy, or that last ran on another host or as another user, so that a drill ' +
+      'cannot inherit the peers and the backup of production.',
+    'A lane keeps its chain when you switch between --lane and --lanes. Without --store, each form has its own ' +
+      'directory, and a lane copies the blocks that only the other one has, unless they are from before a ' +
+      'recovery.',
+    'SIGHUP reloads tokens, certificates and passwords, and reconnects to nodes whose names have moved.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> run -c prod --id seq-a --store /var/lib/seq/a --http 127.0.0.1:7070',

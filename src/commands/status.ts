@@ -25,6 +25,15 @@ export default class Status extends SeqCommand<'status'> {
       'lanes, groups and sequencers instead.',
     'Exits with 0 whenever at least one node responds, even if the verdict is CRIT, and with 69 otherwise. Use ' +
       '`seq check` for exit codes that follow the verdict.',
+    'The line `copies` shows the running stores, the backup, and any extra blocks that the nodes hold until ' +
+      'they have a second copy. For a fleet it shows the worst lane. If the screen is too small, routine lines ' +
+      'and the last tables are left out. -o wide and JSON have everything.',
+    'In JSON, report.findings is ordered by severity and then by harm to callers, report.unfinished lists ' +
+      'unfinished work, and recent lists up to 20 incidents. If the leader can use a node that this command ' +
+      'cannot, the margin is `unknown from here`, and JSON and restart-safe count only the verified nodes.',
+    'Lanes of seq cluster init --lane are looked for among the first 100,000 keys of each server. After the ' +
+      'warning `lane scan incomplete`, check each with --lane. A Redis user that is confined to one lane needs ' +
+      'the keys seq:_fleet:* to see the sequencers of a fleet.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> status -c lab',

@@ -70,6 +70,12 @@ export default class Watch extends SeqCommand<'status'> {
       '`seq status --watch -o ndjson`.',
     '--lanes shows a map of all matching lanes, the number of lanes per leader, and the lanes with problems. ' +
       'Enter opens one lane. This is the default view if the default lane takes no items.',
+    'The charts cover up to 15 minutes, and each column shows the peak of its period. A leader measures latency ' +
+      'only within its own term, so outages have their own chart, `no commits`. Each reading of a fleet asks ' +
+      'every node about every lane, so the default interval is 2 ms per lane, and at least 1 s.',
+    'The key y copies the next step with OSC 52, which a terminal may silently refuse. The screen is ASCII if ' +
+      'the locale is not UTF-8, or with SEQ_ASCII=1. With TERM=dumb or INK_SCREEN_READER=true, the command prints ' +
+      'one plain line per change.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> watch -c lab',

@@ -33,14 +33,7 @@ const RUN_BY: [test: string, runs: (block: Block) => boolean][] = [
   ['long/kubernetes', script('docs/KUBERNETES.md')],
   ['long/own-servers', script('docs/DEPLOYING.md', 'A cluster under systemd')],
   ['long/systemd', script('docs/DEPLOYING.md', 'systemd')],
-  [
-    'long/deploying',
-    script(
-      'docs/DEBIAN.md',
-      'From a bare Debian host to a member of a TLS cluster',
-      'Move a sequencer to another host',
-    ),
-  ],
+  ['long/deploying', script('docs/DEPLOYING.md', 'A TLS cluster on Debian')],
   ['long/deploying', script('docs/SECURITY.md', 'The password of the nodes')],
 ];
 

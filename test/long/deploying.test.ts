@@ -1,5 +1,5 @@
-// docs/DEBIAN.md and SECURITY.md, as an operator runs them: the lines are read from the pages and run on hosts of
-// their own, with TLS. What came out is asked from outside.
+// The TLS cluster of docs/DEPLOYING.md and the rotations of SECURITY.md, on bare Debian hosts with networks of their own.
+// These hosts have no systemd, so `seq run` is started directly. lifecycle.test.ts runs the same steps under the unit.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -17,7 +17,7 @@ interface Block {
 
 /** The blocks of a section, in order, each with the host that it is for. */
 function blocksOf(title: string): Block[] {
-  const page = ['DEBIAN.md', 'SECURITY.md'].flatMap((file) =>
+  const page = ['DEPLOYING.md', 'SECURITY.md'].flatMap((file) =>
     readFileSync(join(root, 'docs', file), 'utf8').split(/^##+ /m),
   );
   const section = page.find((one) => one.startsWith(`${title}\n`))!;
@@ -28,19 +28,20 @@ function blocksOf(title: string): Block[] {
     },
   );
 }
-const commandsOf = ({ text }: Block): number => text.split('\n').length;
 
 const NODES = ['redis1', 'redis2', 'redis3'];
 const SEQUENCERS = ['old', 'second'];
 /** The last part of each host's address. */
-const NUMBERS = { redis1: 1, redis2: 2, redis3: 3, old: 11, second: 12, new: 13 };
+const NUMBERS = { redis1: 1, redis2: 2, redis3: 3, old: 11, second: 12 };
 // A busy test machine must not make nodes appear dead.
 const PATIENT = { SEQ_NODE_TIMEOUT: '2s', SEQ_TTL: '8s' };
 const home = newHome();
 const local = { ...environment(home), ...PATIENT };
-const bare = 'From a bare Debian host to a member of a TLS cluster';
+const CONFIG = 'export SEQ_CONFIG=/etc/seq/config.yaml';
+const START = `${CONFIG}; seq run --store /var/lib/seq > /var/log/seq.log 2>&1 & echo $! > /run/seq.pid`;
+const RELOAD = 'kill -HUP $(cat /run/seq.pid)';
 
-describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and SECURITY.md', () => {
+describe.skipIf(!mayDeploy)('the runbooks of DEPLOYING.md and SECURITY.md', () => {
   let hosts: DebianHosts;
   const files = join(home, 'seq-files');
   const secret = (name: string) => readFileSync(join(files, name), 'utf8').trim();
@@ -98,8 +99,8 @@ describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and SECURITY.md', () => {
     copyFolders();
   }
   async function on(names: string[], block: Block | undefined): Promise<void> {
-    for (const name of names)
-      await hosts.run(name, block!.text, { ...PATIENT, REDISCLI_AUTH: secret('admin-password') });
+    const lines = block!.text.replace('systemctl reload seq-prod', () => RELOAD);
+    for (const name of names) await hosts.run(name, lines, { ...PATIENT, REDISCLI_AUTH: secret('admin-password') });
   }
   async function expectUndisturbed(): Promise<void> {
     await more();
@@ -122,24 +123,20 @@ describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and SECURITY.md', () => {
     await hosts?.close();
   }, 120_000);
 
-  test('from bare hosts: at most six commands each → a TLS cluster that takes items', async () => {
-    const [prepare, redis, sequencer, first] = blocksOf(bare) as [Block, Block, Block, Block];
-    expect([prepare, redis, sequencer, first].map(({ where }) => where)).toEqual([
+  test('from bare hosts → a TLS cluster that takes items', async () => {
+    const [prepare, redis, sequencer] = blocksOf('A TLS cluster on Debian') as [Block, Block, Block];
+    expect([prepare, redis, sequencer].map(({ where }) => where)).toEqual([
       'your own machine',
       'each Redis host',
       'each sequencer host',
-      'one sequencer host',
     ]);
-    expect([redis, sequencer].map(commandsOf)).toEqual([4, 6]);
-    // The new host of the last section is prepared with the others, and joins there.
-    const own = prepare.text.replaceAll('10.0.0.12', '10.0.0.12 10.0.0.13').replaceAll('10.0.0.13:', '10.0.0.12:');
     const seq = `seq() { ${process.execPath} ${bin} "$@"; }`;
-    await output('bash', ['-ec', `cd ${home}\n${seq}\n${hosts.located(own)}`], local);
+    await output('bash', ['-ec', `cd ${home}\n${seq}\n${hosts.located(prepare.text)}`], local);
     copyFolders();
-    for (const name of [...SEQUENCERS, 'new']) hosts.startRunit(name, PATIENT);
     await on(NODES, redis);
     await on(SEQUENCERS, sequencer);
-    expect(await hosts.run('old', first.text, PATIENT)).toMatch(/initialised[\s\S]*SEQUENCED/);
+    expect(await hosts.run('old', `${CONFIG}; seq cluster init`, PATIENT)).toMatch(/initialised/);
+    for (const name of SEQUENCERS) await hosts.run(name, START, PATIENT);
 
     // From outside: TLS alone, a user of its own, and no way in without a secret.
     const redisUrl = hosts.located('10.0.0.1');
@@ -149,11 +146,8 @@ describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and SECURITY.md', () => {
     expect(
       await output('bash', ['-c', `${cli} --user seq --pass ${secret('redis-password')} config get dir`], local),
     ).toMatch(/NOPERM/);
-    expect(await hosts.run('old', 'ps -o user= -C node | sort -u')).toBe('seq\n');
-    await eventually(async () => expect(await hosts.run('old', 'cat /var/log/seq/*')).toMatch(/started as old in/));
-    // runit looks for new services only every five seconds, and the page waits for just one sequencer.
     for (const name of SEQUENCERS)
-      await eventually(async () => expect(await hosts.run(name, 'cat /var/log/seq/*')).toContain('listening on'));
+      await eventually(async () => expect(await hosts.run(name, 'cat /var/log/seq.log')).toContain('listening on'));
     targets = [urlOf(11), urlOf(12)];
     client.token = secret('token');
     agents = new ConnectionPool({ ca: readFileSync(nodeCa) });
@@ -212,28 +206,13 @@ describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and SECURITY.md', () => {
     await expectUndisturbed();
   });
 
-  test('Redis servers upgraded one by one → no request fails', async () => {
-    const [restart] = blocksOf('Upgrade the Redis servers one by one');
+  test('Redis servers restarted one by one → no request fails', async () => {
     for (const name of NODES) {
-      await on([name], restart);
+      await hosts.run(name, 'service redis-server restart');
       await hosts.run('old', 'SEQ_CONFIG=/etc/seq/config.yaml seq wait --for restart-safe --timeout 1m', PATIENT);
       const log = await hosts.run(name, 'cat /var/log/redis/redis-server.log');
       expect([log.includes('loaded from append only file'), log.includes('NOPERM')]).toEqual([true, false]);
     }
     await expectUndisturbed();
-  });
-
-  test('a sequencer moves → the new host leads, and has the chain from its first item', async () => {
-    const { id } = (await statusData())['leader'] as { id: string };
-    if (id !== 'old') await hosts.run('old', 'SEQ_CONFIG=/etc/seq/config.yaml seq stepdown --to old --yes', PATIENT);
-    await on(['new'], blocksOf(bare)[2]);
-    targets = [urlOf(12)];
-    await more();
-    await on(['old'], blocksOf('Move a sequencer to another host')[0]);
-    await more();
-    expect(failures).toEqual([]);
-    expect(await statusData()).toMatchObject({ leader: { id: 'new' } });
-    const items = 'SEQ_CONFIG=/etc/seq/config.yaml seq stream tail --from 1 --items';
-    expect(await hosts.run('new', items, PATIENT)).toContain('first item');
   });
 });

@@ -22,7 +22,7 @@ const ADDRESSES: Record<string, string> = {
   'seq-c': '10.0.0.13',
 };
 const PROGRAM = '/usr/local/lib/seqctl';
-/** What DEBIAN.md creates, with a folder for each address. Every host sees it. */
+/** What DEPLOYING.md creates for a TLS cluster, with a folder for each address. Every host sees it. */
 const FILES = '/mnt/seq-files';
 const CHILD = 'node /opt/app/current/app.mjs';
 
@@ -148,11 +148,7 @@ const startRedis = (name: string) =>
 
 const sign = (addresses: string[]) => `
 cd ${FILES}
-${/for ip in [^\n]*; do\n {2}mkdir.*?done/s.exec(bodiesOf('DEBIAN.md', 'From a bare Debian host to a member of a TLS cluster')[0]!)![0].replace(/in [^;]*/, `in ${addresses.join(' ')}`)}`;
-
-/** The changes that SECURITY.md prescribes for systemd. */
-const underSystemd = (lines: string) =>
-  `${lines.replace('sv hup seq\n', '').replace('-g seq -m 0640', '-m 0600')}systemctl reload seq-prod`;
+${/for ip in [^\n]*; do\n {2}mkdir.*?done/s.exec(bodiesOf('DEPLOYING.md', 'A TLS cluster on Debian')[0]!)![0].replace(/in [^;]*/, `in ${addresses.join(' ')}`)}`;
 
 describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
   let hasFailed = false;
@@ -207,7 +203,7 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
   });
 
   test('set-up with 0.9.0 → a leader and a standby, with TLS and a child', async () => {
-    await on('r1', bodiesOf('DEBIAN.md', 'From a bare Debian host to a member of a TLS cluster')[0]!);
+    await on('r1', bodiesOf('DEPLOYING.md', 'A TLS cluster on Debian')[0]!);
     for (const name of NODES) {
       await on(name, 'mkdir /var/lib/node; install -t /etc/redis ca.pem tls.crt tls.key seq.conf users.acl');
       await startRedis(name);
@@ -261,7 +257,7 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
       const [add, change, remove, wait] = bodiesOf('SECURITY.md', 'The password of the nodes');
       await renew('redis-password');
       await onEach(NODES, add!);
-      await onEach(sequencers, underSystemd(change!));
+      await onEach(sequencers, change!);
       for (const name of NODES) {
         await on(name, remove!);
         await operator(wait!);
@@ -277,9 +273,9 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
         ${sign(Object.values(ADDRESSES))}
         for dir in 10.* ../client; do cat old-ca.pem ca.pem > both; mv both $dir/ca.pem; done`,
       );
-      await onEach(sequencers, underSystemd(trust!));
+      await onEach(sequencers, trust!);
       await onEach(NODES, ofRedis!);
-      await onEach(sequencers, underSystemd(ofSequencer!));
+      await onEach(sequencers, ofSequencer!);
       for (const name of [...NODES, ...sequencers]) {
         const server = `${ADDRESSES[name]}:${NODES.includes(name) ? 6379 : 7070}`;
         await eventually(() => on(name, `openssl s_client -verify_return_error -CAfile ../ca.pem -connect ${server}`));
@@ -302,11 +298,11 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
             .join('\n'),
         );
       await renew('token');
-      await onEach(sequencers, underSystemd(accept!));
+      await onEach(sequencers, accept!);
       await untilAnswered('token.new', '200');
-      await onEach(sequencers, underSystemd(present!));
+      await onEach(sequencers, present!);
       await operator('cp token.new /mnt/client/next; mv /mnt/client/{next,token}');
-      await onEach(sequencers, underSystemd(remove!));
+      await onEach(sequencers, remove!);
       await untilAnswered('token.old', '401');
     });
   });

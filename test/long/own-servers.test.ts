@@ -50,11 +50,11 @@ describe.skipIf(!mayBoot || weed === null)('DEPLOYING: a cluster under systemd',
   afterAll(() => Promise.all([a?.close(), b?.close()]));
 
   test('the printed steps → a standby, and a limit on each store', async () => {
-    for (const host of [a, b]) await host.run(printed('seq context set'));
+    for (const host of [a, b]) await host.run(printed('backupKeep=all'));
     await a.run(printed('seq cluster init'));
     await a.run(printed('EnvironmentFile'));
     await b.run(printed('EnvironmentFile').replace('10.0.0.11', '10.0.0.12'));
-    const output = await b.run(printed('seq doctor'));
+    const output = await b.run(printed('first item'));
     expect(output).toContain('SEQUENCED');
     expect(output.match(/--keep 75GiB limits the store/g)).toHaveLength(2);
   });

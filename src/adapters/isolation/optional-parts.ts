@@ -49,7 +49,7 @@ export class OptionalParts {
   private readonly health = new PartHealth();
   /**
    * A file or name that hangs must leave threads for the others of its kind, but every thread counts against the limit
-   * of tasks (docs/OPERATING.md, "Sizing"). Lookups may use only half of a pool, rounded up.
+   * of tasks (docs/OPERATING.md, "Processes and tasks"). Lookups may use only half of a pool, rounded up.
    */
   private readonly processes = {
     secrets: new IoProcess('secrets', 6),

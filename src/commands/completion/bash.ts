@@ -5,6 +5,12 @@ import { SELF } from '../../lab/plan.js';
 
 export default class CompletionBash extends SeqCommand<'completion'> {
   static override summary = 'Print the completion script for bash';
+  static override description = [
+    'Tab completes commands, flags, paths and contexts, and the nodes, sequencers, lanes and groups of the ' +
+      'cluster that the command line selects. A lookup only reads, gives up silently within a second, and skips ' +
+      'nodes that need passwordCommand. SEQ_CONFIG and other variables count only if they are exported.',
+    'The scripts for zsh and fish work in the same way. In fish, only flags to the left of the cursor count.',
+  ].join('\n');
   static override examples = ['<%= config.bin %> completion bash > /etc/bash_completion.d/seq'];
   static override needsConfig = false;
   protected readonly kind = 'completion';

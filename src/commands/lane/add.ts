@@ -22,6 +22,11 @@ export default class LaneAdd extends ChangeCommand<'lane.add'> {
       'was removed.',
     'If the nodes have lost a registered lane, restore it with seq cluster recover --store DIR. Only if no ' +
       'store has it, use --anew to start a new, empty chain with the same name and its own cluster id.',
+    'With groups, a new lane goes to the running, matching group with the fewest lanes per unit of --capacity. ' +
+      'Groups with a standby, and with the child and the backup that the others have, come first.',
+    'After the registry was once lost, each new lane gets a cluster id of its own, ID_anew_XXXXXXXX, so that no ' +
+      'store or cursor of an earlier lane with that name matches it. A context that sets cluster must use that ' +
+      'id for the lane.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lane add tile-1 tile-2 tile-3',

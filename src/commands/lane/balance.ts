@@ -20,6 +20,8 @@ export default class LaneBalance extends SteerCommand<'lane.balance'> {
       'their capacity. Lanes never change their group automatically.',
     'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) ' +
       'expires first, the command exits and the sequencers keep moving the lanes.',
+    'A group that was emptied with --empty gets no new lanes for a day, or until it restarts or you balance ' +
+      'without --empty. A move does not check that both groups run the same child program.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lane balance',

@@ -16,6 +16,9 @@ export default class LaneDrain extends SteerCommand<'lane.drain'> {
       "It warns if the process's store has the only known copy of some blocks.",
     'After --timeout (60s), the command exits and lists the lanes that are blocking the drain. The drain ' +
       'continues until it completes or is cancelled with --undo.',
+    'From the start of the drain, /readyz returns 503. A request for a lane that has moved gets 307 LANE_MOVED, ' +
+      "or 421 if the new leader has no --http. An open feed ends with a line `moved`, which has the new leader's " +
+      'URL and the next height. --undo cannot cancel a drain that a signal started.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lane drain seq-a --wait --yes --reason "kernel update"',

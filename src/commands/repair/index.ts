@@ -13,6 +13,11 @@ export default class Repair extends RepairLanesCommand<'repair'> {
       'releases the lease.',
     'It covers every lane unless --lane or --lanes selects some. One confirmation covers them all, and --timeout applies to each. A lane that cannot ' +
       'be repaired does not stop the others.',
+    'The digest of many lanes changes with the steps of a lane or the restart of a node, but not with new ' +
+      'blocks or another leader. Each lane is planned again before its first write, and is left alone if its plan ' +
+      'has changed (PLAN_STALE). After 32 failed plans, the remaining lanes are not tried. If some lanes were ' +
+      'changed and others failed, the command exits with 1. --choose-block, --expect-leader and --expect-epoch ' +
+      'need a single lane.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> repair -c lab',

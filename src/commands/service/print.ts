@@ -45,6 +45,21 @@ export default class ServicePrint extends SeqCommand<'service.print'> {
       '(--producer exec), or applies their items if --apply is given.',
     'A systemd unit is specific to the host on which it is printed, and warnings name what it could not use there. ' +
       'Every definition begins with the command that prints it again. See docs/DEPLOYING.md and docs/KUBERNETES.md.',
+    'Under a unit, the service reads only what all users may read. /home and /root are hidden unless the unit ' +
+      'names a path there. It writes only to its state directory (its HOME), its cache directory, a private /tmp ' +
+      'and its backup directory. It has no ports below 1024, devices, setuid programs, raw sockets or new ' +
+      'namespaces, and at most 8,192 open files. Root creates the backup directory at each start, so mount its ' +
+      'disk first, and restart the service if you replace the directory.',
+    "A unit's child gets no variables from your shell, and its relative paths start in the directory of the " +
+      'print. A link in that path is followed at each start. sudo hides such a link, so write sudo env PWD="$PWD" ' +
+      'before the command. Use systemctl reload for secrets, because systemctl kill -s HUP renews no copy, and ' +
+      'also signals the child.',
+    'In Kubernetes, a StatefulSet runs the sequencers on different hosts, and in different zones where ' +
+      'possible. A failing /livez restarts a pod, and a failing /readyz takes it out of the Service. A disruption ' +
+      'budget lets one of up to three pods go at a time, and keeps two of more.',
+    'With --redis-image, a second StatefulSet runs the Redis servers on volumes of 5Gi. A Redis pod is ready ' +
+      'only while its node is admitted. With --lanes, its probe checks the default lane and then waits a minute ' +
+      'for the others. One of three or five Redis pods may be evicted at a time, and two of seven.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> service print systemd -c prod --http-token-file /etc/seq/token --http 10.0.0.11:7070',

@@ -1,4 +1,4 @@
-// Decides which process should lead a lane, which is next, and when the lane may be moved (docs/LANES.md). Every
+// Decides which process should lead a lane, which is next, and when the lane may be moved (docs/PROTOCOL.md). Every
 // process ranks the others for itself, by weighted rendezvous hashing: there is no coordinator, and a process that
 // joins or leaves moves only its own share. When two processes disagree about who is running, a takeover may wait a
 // turn, but safety is not affected. Pure.

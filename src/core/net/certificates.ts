@@ -24,7 +24,7 @@ export interface Validity {
 }
 
 export interface CertificateSource {
-  /** The label `use` of the metrics (docs/SECURITY.md). */
+  /** The label `use` of the metrics (docs/MONITORING.md). */
   use: 'node' | 'node-client' | 'sentinel' | 'http' | 'http-ca' | 'http-client-ca' | 'backup';
   /** The node, the server or the file that has the certificates. */
   source: string;

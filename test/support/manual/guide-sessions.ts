@@ -63,7 +63,6 @@ export const SESSIONS: Session[] = [
       wait('healthy', '-c lab'),
       { page: 'README.md', block: "echo 'buy 3'", skip: /^(npm|alias) /, prints: /1 item is sequenced/ },
       'seq context use lab',
-      { page: 'docs/OPERATING.md', block: '$ seq status' },
       { page: 'docs/SCRIPTING.md', block: '$ seq submit' },
       { page: 'docs/SCRIPTING.md', block: '$ seq stream tail', prints: /0 +first\n.*1 +second\n.*2 +third/ },
       heightOfLastItem(),
@@ -133,9 +132,9 @@ export const SESSIONS: Session[] = [
       { page: 'docs/LANES.md', block: 'seq lane ls' },
       'seq stream export --lane tile-0001 --file saved.bundle',
       {
-        page: 'docs/WATCH.md',
+        page: 'docs/MONITORING.md',
         block: 'seq watch --interval',
-        replace: { 'orders,payments': 'tile-0001,tile-0002', FILE: 'saved.bundle' },
+        replace: { FILE: 'saved.bundle' },
       },
       {
         page: 'docs/LANES.md',
@@ -157,7 +156,7 @@ export const SESSIONS: Session[] = [
     steps: [
       {
         page: 'docs/DEPLOYING.md',
-        block: 'seq context set',
+        block: 'backupKeep=all',
         replace: {
           '10.0.0.1': '$R1',
           '10.0.0.2': '$R2',

@@ -93,4 +93,6 @@ An empty variable counts as unset, and an unknown \`SEQ_…\` variable gets a wa
 }
 
 export const settingsPage = (): string =>
-  [INTRODUCTION, ...[...new Set(SETTINGS.map(({ group }) => group))].map(section), credentials(), combinations()].join('\n');
+  [INTRODUCTION, ...[...new Set(SETTINGS.map(({ group }) => group))].map(section), credentials(), combinations()].join(
+    '\n',
+  );

@@ -75,11 +75,6 @@ export class DebianHosts {
     return output('nsenter', [...this.inside(name, env), 'bash', '-ec', script]);
   }
 
-  /** Starts what the system's init starts: the services of runit. They end with the host. */
-  startRunit(name: string, env: Record<string, string>): void {
-    spawn('nsenter', [...this.inside(name, env), 'runsvdir', '-P', '/etc/service'], { stdio: 'ignore' });
-  }
-
   private inside(name: string, env: Record<string, string>): string[] {
     const clean = ['env', '-i', `PATH=${PATH}`, 'HOME=/root', ...Object.entries(env).map(([k, v]) => `${k}=${v}`)];
     return ['-t', String(this.pidOf(name)), '-n', '-m', '-u', '-i', '-p', '-r', '-w', ...clean];
@@ -134,5 +129,5 @@ function here(line: string): void {
 
 /** Whether this machine is a Debian that may make such hosts, and has the packages that the page installs. */
 export const mayDeploy =
-  ['/usr/bin/runsvdir', '/etc/init.d/redis-server', '/etc/redis/redis.conf'].every((file) => existsSync(file)) &&
+  ['/etc/init.d/redis-server', '/etc/redis/redis.conf'].every((file) => existsSync(file)) &&
   spawnSync('unshare', [...NAMESPACES, '--fork', 'mount', '-t', 'tmpfs', 'tmpfs', '/mnt']).status === 0;

@@ -157,8 +157,8 @@ describe('acl: exactly the rule that doctor prints', () => {
     for (const admin of admins) expect([await admin.keys('*hold*'), await admin.keys('*extra*')]).toEqual([[], []]);
   });
 
-  it('acl: the default user of DEBIAN.md in an ACL file → a restart loads what scripts have written', async () => {
-    const page = readFileSync(join(root, 'docs/DEBIAN.md'), 'utf8');
+  it('acl: the default user of DEPLOYING.md in an ACL file → a restart loads what scripts have written', async () => {
+    const page = readFileSync(join(root, 'docs/DEPLOYING.md'), 'utf8');
     const file = join(home, 'users.acl');
     writeFileSync(file, `${/'(user default off [^']+)'/.exec(page)![1]}\nuser ${rule.slice(1).join(' ')}\n`);
     const server = await startRedis({ persist: 'always', args: ['--aclfile', file] });

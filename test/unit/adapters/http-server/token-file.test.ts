@@ -138,7 +138,9 @@ test("token file: the manual's steps, on files without a final newline → both 
     '## The token',
   )[1]!;
   const after = [...section.matchAll(/```sh\n([^`]*)```/g)].map(([, script]) => {
-    spawnSync('sh', ['-ec', script!.replaceAll('/etc/seq/', '')], { cwd: folder });
+    spawnSync('sh', ['-ec', script!.replaceAll('/etc/seq/', '').replace('systemctl reload seq-prod', '')], {
+      cwd: folder,
+    });
     return new TokenFile(join(folder, 'token')).current().map(({ token }) => token.slice(-3));
   });
   expect(after).toEqual([['old', 'new'], ['new', 'old'], ['new']]);

@@ -91,6 +91,5 @@ describe('words: one for one thing', () => {
     const legend = /no block.*- (= )?trimmed.*_ (= )?hole.*! (= )?damaged.*\? (= )?unknown/s;
     for (const file of ['src/cli/present/stream/stream-matrix.ts', 'src/tui/views/help.tsx'])
       expect(legend.test(read(file)), file).toBe(true);
-    expect(read('docs/WATCH.md')).toMatch(/\| `_` \| a hole \|[\s\S]*\| `!` \| a damaged entry \|/);
   });
 });

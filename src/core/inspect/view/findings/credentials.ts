@@ -13,8 +13,12 @@ const FINDINGS = {
     explanation: {
       meaning:
         'A sequencer cannot load its token file. It accepts only the loaded tokens whose lines are ' +
-        'unchanged, and would fail to restart.',
-      causes: ['the file has a bad line, or cannot be read'],
+        'unchanged, and would fail to restart. A token is revoked once its line has been missing for 2 s. Nothing ' +
+        'new is granted, because the first half of a wrapped line would have full access.',
+      causes: [
+        'the file has a bad line, or cannot be read',
+        'a template left scopes without a token, or a variable that was not expanded',
+      ],
       todo: ['correct the file; the sequencer reloads it by itself, or under the printed unit at systemctl reload'],
     },
   },
