@@ -54,7 +54,9 @@ export function createAgent(isSecure: boolean, options: AgentOptions): Agent {
       const socket = tlsContext ? connectTls({ ...target, servername }, tlsContext) : connect(target);
       // A socket whose request was cancelled may finish connecting in the pool.
       socket.once(tlsContext ? 'secureConnect' : 'connect', () => establishedSockets.add(socket));
-      return socket.setNoDelay(true);
+      // node:http writes a head with `Expect` in the socket's default encoding, and every other head in Latin-1. In
+      // UTF-8, an idempotency key would differ between the two, and a retry would be committed again.
+      return socket.setNoDelay(true).setDefaultEncoding('latin1');
     }
 
     override keepSocketAlive(socket: Socket): boolean {
