@@ -1,5 +1,5 @@
 // The form in which findings are declared. A topic is one file with the declarations of its codes and the rule that
-// detects them. registry.ts lists the topics, and CONTRIBUTING.md has the recipe.
+// detects them. registry.ts lists the topics, and docs/DEVELOPING.md has the recipe.
 import type { SeqStep } from '../../../errors/steps.js';
 import type { Impact, Verdict } from '../../../errors/verdicts.js';
 import type { CheckName } from '../check-answer.js';
