@@ -99,7 +99,7 @@ export const VERDICTS = {
     ],
     todo: [
       'to keep the chain, run `seq cluster recover --dry-run`, with --store DIR for each stopped sequencer',
-      'to give it up, stop its sequencers, delete the seq:* keys on the nodes, and use a new --store',
+      'to give it up, stop its sequencers and use a new --store; if `seq cluster init` refuses, follow its steps',
     ],
   },
   NODE_ADDRESS: {
