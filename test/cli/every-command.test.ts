@@ -268,7 +268,11 @@ describe('a cluster that cannot be asked', () => {
     expect(
       faults(answers, (answer) => {
         const id = ASKING[answers.indexOf(answer)] as string;
-        const { error } = JSON.parse(answer.stdout) as Envelope;
+        const { data, error } = JSON.parse(answer.stdout) as Envelope;
+        if (id === 'verify') {
+          const isUnknown = answer.code === 3 && (data as { verdict: string }).verdict === 'UNKNOWN';
+          return [...problems(answer), ...(isUnknown ? [] : ['UNKNOWN and 3 were expected'])];
+        }
         if (isCheck(id)) return [...problems(answer), ...([2, 3].includes(answer.code) ? [] : ['a check says 2 or 3'])];
         if (id === 'wait') return [...problems(answer), ...(answer.code === 1 ? [] : ['not yet is 1'])];
         if (id === 'doctor')

@@ -178,7 +178,7 @@ export const SESSIONS: Session[] = [
       {
         page: 'docs/LANES.md',
         block: '--from-file',
-        replace: { ...TOKEN, '10.0.0.11:7070': '127.0.0.1:0 --store a' },
+        replace: { ...TOKEN, '10.0.0.11:7070': '127.0.0.1:0 --store a --intended lanes' },
       },
       STOP_JOBS,
     ],
@@ -192,7 +192,7 @@ export const SESSIONS: Session[] = [
       'seq lane add book tile-1',
       `seq run --id seq-a --store a ${ANY_PORT} --apply -- node sum.mjs`,
       `echo 5 | seq submit --results && ${STOP_JOBS}`,
-      `seq run --id seq-a --store a ${ANY_PORT} --eager --lanes 'tile-*' -- node examples/world.mjs tiles`,
+      `seq run --id seq-a --store a ${ANY_PORT} --lanes 'tile-*' --intended lanes -- node examples/world.mjs tiles`,
       `echo 'A enter' | seq submit --lane tile-1 && ${STOP_JOBS}`,
       {
         page: 'docs/EXEC.md',
