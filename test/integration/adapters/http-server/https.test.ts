@@ -27,7 +27,8 @@ beforeAll(async () => {
   makeCertificate(directory, 'foreign', { authority: 'other' });
   server = await startRedis();
   node = ['--node', `r1=${server.url}`];
-  expect((await runSeq(home, ['cluster', 'init', ...node])).code).toBe(0);
+  // Each test has new stores, which could not join the roster of the killed ones.
+  expect((await runSeq(home, ['cluster', 'init', '--no-auto-recover', ...node])).code).toBe(0);
 });
 afterEach(async () => {
   for (const one of running) one.child.kill('SIGKILL');

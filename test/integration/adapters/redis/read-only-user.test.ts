@@ -47,7 +47,7 @@ beforeAll(async () => {
     sequencers.push(startSequencer(home, [...flags, ...own, '--lanes', '*', '--ttl', '10s']));
     await asWriter('wait --for leader --lanes * --timeout 100s');
     // A fleet starts the default lane later than the others.
-    await asWriter('wait --for height=1 --timeout 100s');
+    await asWriter('wait --for height=1 --lane _default --timeout 100s');
   }
   await asWriter('wait --for healthy --lanes * --timeout 100s');
 });
