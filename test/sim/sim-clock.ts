@@ -15,6 +15,8 @@ interface Timer {
 const TURN = 4096;
 /** Queues a microtask without the async resource that `queueMicrotask` makes. */
 const RESOLVED = Promise.resolve();
+/** The rehearsal replaces `process.nextTick` with a function that sets a timer. */
+const nextTick = process.nextTick.bind(process);
 
 /**
  * The wall clock of nodes and processes at the start of a run, ms. It is large enough that a clock can be a day behind,
@@ -52,7 +54,7 @@ export class SimClock implements Clock {
   runUntil(end: number, stop?: () => boolean): Promise<void> {
     return new Promise((resolve) => {
       let turn = 0;
-      const settled = () => process.nextTick(step); // queued as a microtask: runs when all other microtasks are done
+      const settled = () => nextTick(step); // queued as a microtask: runs when all other microtasks are done
       const step = (): void => {
         if (stop?.()) return resolve();
         for (;;) {

@@ -10,6 +10,7 @@ import { systemClock, systemRandom } from '../../../src/core/base/system-clock.j
 import type { SimClock } from '../../sim/sim-clock.js';
 
 const WALL_START = Date.UTC(2030, 0, 1);
+const nextTick = process.nextTick.bind(process);
 
 /** One process of a story. Nothing of it runs after its end. */
 export class Life implements Clock {
@@ -93,6 +94,11 @@ export function useVirtualTime(clock: Clock, random: Random): void {
     clearTimeout: clear,
     clearInterval: clear,
   });
+  // The streams of node:http advance by ticks. An empty timer keeps the time still until each has run.
+  process.nextTick = (run, ...args: unknown[]) => {
+    clock.after(0, () => undefined);
+    nextTick(run, ...args);
+  };
   // The real event loop gets a turn only after thousands of timers, which may be a minute of a story.
   const later = (ms: number, value?: unknown) => new Promise((resolve) => clock.after(ms, () => resolve(value)));
   Object.assign(timers, { setTimeout: later, setImmediate: (value?: unknown) => later(0, value) });

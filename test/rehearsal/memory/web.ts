@@ -1,8 +1,8 @@
 // HTTP between the machines of a story. The shipped callers ask, and the routes that they read are answered here from
 // the lanes of the shipped host. No request leaves this process.
-import { EventEmitter } from 'node:events';
 import { syncBuiltinESMExports } from 'node:module';
 import net from 'node:net';
+import { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { FastifyRequest } from 'fastify';
 import { envelope, failureFrom, unavailable } from '../../../src/core/routing/envelope.js';
@@ -44,24 +44,35 @@ export class Web {
     return listener?.life.isOver ? undefined : listener;
   }
 
-  /** A socket that carries one request. */
-  private connect(address: string): EventEmitter {
-    const socket = new EventEmitter();
-    const fail = (message: string) => socket.emit('error', new Error(message));
-    const write = async (request: Buffer): Promise<void> => {
-      const { life, lanes } = this.at(address)!;
-      const forget = life.onEnd(() => fail('read ECONNRESET'));
-      const [method, path] = request.toString().split(' ');
+  /** A socket that carries one request. No route reads a body, so the first chunk is enough to answer. */
+  private connect(address: string): Duplex {
+    let onRequest: (head: Buffer) => void;
+    const request = new Promise<Buffer>((resolve) => (onRequest = resolve));
+    const socket = new Duplex({
+      read: () => undefined,
+      write: (chunk: Buffer, _, done) => {
+        onRequest(chunk);
+        done();
+      },
+    });
+    const fail = (syscall: string, code: string) =>
+      socket.destroy(Object.assign(new Error(`${syscall} ${code} ${address}`), { code }));
+    const serve = async ({ life, lanes }: Listener): Promise<void> => {
+      const forget = life.onEnd(() => fail('read', 'ECONNRESET'));
+      socket.emit('connect');
+      const [method, path] = (await request).toString().split(' ');
       const { statusCode, body } = await answer(lanes, method!, new URL(`http://${address}${path}`));
       forget();
-      socket.emit('data', Buffer.concat([Buffer.from(`HTTP/1.1 ${statusCode} \r\n\r\n`), body]));
-      socket.emit('end');
+      socket.push(`HTTP/1.1 ${statusCode} \r\nconnection: close\r\ncontent-length: ${body.length}\r\n\r\n`);
+      socket.push(body);
+      socket.push(null);
     };
-    this.clock.after(LATENCY_MS, () =>
-      this.at(address) ? socket.emit('connect') : fail(`connect ECONNREFUSED ${address}`),
-    );
-    const ignore = (): void => undefined;
-    return Object.assign(socket, { write, setNoDelay: ignore, pause: ignore, resume: ignore, destroy: ignore });
+    this.clock.after(LATENCY_MS, () => {
+      const listener = this.at(address);
+      if (listener === undefined) fail('connect', 'ECONNREFUSED');
+      else if (!socket.destroyed) void serve(listener);
+    });
+    return Object.assign(socket, { setNoDelay: () => socket });
   }
 }
 
