@@ -64,7 +64,7 @@ async function againstEtcd(on: Measuring): Promise<void> {
 
 export const bench: Bench = {
   title: 'through the client library, against JetStream, etcd and Redis Streams',
-  limitS: 700,
+  limitS: 1000,
   fullLimitS: 3000,
   async run(on) {
     const parts = [...separateRows(on), () => againstJetStream(on), () => againstEtcd(on)];

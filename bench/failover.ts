@@ -145,7 +145,14 @@ export const bench: Bench = {
   async run(on) {
     const count = on.pick(100, 20);
     const ttlMs = on.pick(1000, 500);
-    const cluster = await PrivateCluster.start({ nodes: 3, sequencers: 2, ttlMs, blockTimeMs: BLOCK_MS, eager: true });
+    const cluster = await PrivateCluster.start({
+      nodes: 3,
+      sequencers: 2,
+      ttlMs,
+      blockTimeMs: BLOCK_MS,
+      eager: true,
+      autoRecover: true,
+    });
     const ports = cluster.nodes.map((node) => node.port);
     const clients = ports.map((port) => new Redis(port, '127.0.0.1', { protocol: 2 }));
     const watch = new CommitWatch(ports);

@@ -35,11 +35,12 @@ const CASES: Record<string, (on: Measuring, fleet: RunningFleet) => Promise<void
 
 export const bench: Bench = {
   title: 'many lanes in three processes: at rest, at work, and when a process or a server goes',
-  limitS: 180,
+  limitS: 300,
   async run(on) {
     const wanted = Object.entries(CASES).filter(([name]) => on.wants(name));
     if (wanted.length > 0)
       await withFleet(on, on.pick(1000, 100), async (fleet) => {
+        on.figure({ what: 'lanes', value: fleet.lanes.length, unit: '' });
         for (const [, measure] of wanted) {
           for (const id of IDS) if (!fleet.processes.has(id)) await fleet.run(id);
           await fleet.balanced();
@@ -132,7 +133,7 @@ async function oneBusy(on: Measuring, fleet: RunningFleet): Promise<void> {
 
 async function throughput(on: Measuring, fleet: RunningFleet): Promise<void> {
   const hundred = fleet.lanes.slice(0, 100);
-  for (const items of on.pick([1, 100, 1000], [1, 100])) {
+  for (const items of [1, 100, 1000]) {
     const clients = (lanesOf: (client: number) => string[]) =>
       Array.from({ length: CLIENTS }, (_, at) => clientOf(fleet, lanesOf(at), items));
     const sides = [

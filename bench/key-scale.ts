@@ -1,12 +1,13 @@
-// What does the key index cost with ten million keys? The previous release runs on the same store, as the reference.
+// What does the key index cost with ten million keys, or with a million in the short form? The previous release runs on
+// the same store, as the reference.
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { waitUntil } from '../src/lab/processes.js';
-import { DATA, nextKey, sharingSide, using, windowKeys } from './client/product.js';
+import { DATA, nextKey, sharingSide, using } from './client/product.js';
 import { buildPreviousRelease } from './harness/previous-release.js';
 import { timed } from './harness/rounds.js';
 import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';
-import { startBuild, type Build } from './journal/build.js';
+import { startBuild, type Build } from './support/build.js';
 import { counterKeys, startWithWindow } from './keys/builds.js';
 import { load, submitClient, type Client } from './support/load.js';
 import { SEQ } from './support/program.js';
@@ -41,23 +42,25 @@ async function measureRestart(build: Build, bin: string, lanes: number): Promise
   return { ms, mb: readAnonymousMb(build.leaderPid) };
 }
 
-async function compareWithDefaultWindow(on: Measuring, large: Build): Promise<void> {
-  await using(startWithWindow('default window', resolve(), windowKeys(on), { processes: 1 }), async (small) => {
-    await small.fill(windowKeys(on), nextKey, TINY_ITEM);
+async function compareWithSmallerWindow(on: Measuring, large: Build, keys: number): Promise<void> {
+  await using(startWithWindow('smaller window', resolve(), keys, { processes: 1 }), async (small) => {
+    await small.fill(keys, nextKey, TINY_ITEM);
     const sides = [small, large].map((build) => sharingSide(build, 1024));
     const { ratio } = await load(sides, { rounds: on.pick(6, 2), windowMs: 1000, say: on.say });
     const { value } = ratio(small.name, large.name);
-    on.figure({ what: 'one lane: rate over that with the default window', value, unit: '×', goal: atLeast(0.8) });
+    on.figure({ what: 'one lane: rate over that with a tenth of the keys', value, unit: '×', goal: atLeast(0.8) });
   });
 }
 
 async function measureLargeWindow(on: Measuring, previous: Previous, what: string, lanes: number): Promise<void> {
-  const keys = 10 * windowKeys(on);
+  const keys = on.pick(10_000_000, 1_000_000);
+  on.figure({ what: `${what}: keys`, value: keys, unit: '' });
+  if (lanes > 0) on.figure({ what: `${what}: lanes`, value: lanes, unit: '' });
   const options = { processes: 1, lanes, ...(lanes > 0 && FLEET_TIMING) };
   await using(startWithWindow(what, resolve(), keys, options), async (build) => {
     on.say(`${what}: putting in ${keys.toLocaleString('en-US')} keys`);
     await build.fill(keys, counterKeys(), TINY_ITEM);
-    if (lanes === 0) await compareWithDefaultWindow(on, build);
+    if (lanes === 0) await compareWithSmallerWindow(on, build, keys / 10);
     const current = await measureRestart(build, SEQ, lanes);
     await build.stopSequencer(0, 'SIGTERM');
     await startAllLanes(build, previous.bin, lanes);
@@ -111,7 +114,7 @@ async function compareFloor(on: Measuring, previous: Previous, what: string, dat
 }
 
 export const bench: Bench = {
-  title: 'ten million keys',
+  title: 'memory and restarts with many keys',
   limitS: 600,
   fullLimitS: 4400,
   async run(on) {
@@ -122,6 +125,6 @@ export const bench: Bench = {
       if (on.wants(what)) await compareFloor(on, previous, what, data);
     }
     if (on.wants('one lane')) await measureLargeWindow(on, previous, 'one lane', 0);
-    if (on.wants('many lanes')) await measureLargeWindow(on, previous, 'many lanes', on.pick(1000, 10));
+    if (on.wants('many lanes')) await measureLargeWindow(on, previous, 'many lanes', on.pick(1000, 100));
   },
 };

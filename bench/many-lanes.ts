@@ -123,6 +123,7 @@ export const bench: Bench = {
   fullLimitS: 600,
   async run(on) {
     const lanes = Number(process.env['BENCH_LANES'] ?? on.pick(1000, 200));
+    on.figure({ what: 'lanes', value: lanes, unit: '' });
     const { path, why } = findProgram('nats-server', 'nats-server');
     if (path === null) on.skip(`JetStream: ${why}`);
     await using(startFleet(), (fleet) =>

@@ -16,7 +16,7 @@ export const bench: Bench = {
       for (const persist of ['none', 'always'] as const) {
         const name = `${size}, persistence ${persist}`;
         if (!on.wants(name)) continue;
-        const options = { ...SEQ_SETTINGS, ...lanes, persist, autoRecover: true };
+        const options = { ...SEQ_SETTINGS, ...lanes, persist };
         const { backMs } = await withLab(options, (lab) => powerCuts(lab, on.pick(9, 3)));
         on.figure({ what: `${name}: median`, value: median(backMs), unit: 'ms' });
         on.figure({ what: `${name}: longest`, value: Math.max(...backMs), unit: 'ms' });

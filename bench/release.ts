@@ -6,7 +6,7 @@ import { warmAll } from './client/rows.js';
 import { buildPreviousRelease } from './harness/previous-release.js';
 import { digits } from './harness/report.js';
 import { atLeast, type Bench, type Measuring } from './harness/words.js';
-import { startBuild, type Build } from './journal/build.js';
+import { startBuild, type Build } from './support/build.js';
 import { load } from './support/load.js';
 import { peakMb } from './support/process.js';
 import { runNode } from './support/program.js';

@@ -159,7 +159,13 @@ export const bench: Bench = {
   async run(on) {
     if (on.wants('release')) await besideRelease(on);
     if (on.wants('start') || on.wants('idle')) {
-      const cluster = await PrivateCluster.start({ nodes: 3, sequencers: 2, ttlMs: 3000, blockTimeMs: 1000 });
+      const cluster = await PrivateCluster.start({
+        nodes: 3,
+        sequencers: 2,
+        ttlMs: 3000,
+        blockTimeMs: 1000,
+        autoRecover: true,
+      });
       try {
         if (on.wants('start')) await starts(on, cluster.nodeFlags);
         if (on.wants('idle')) await idle(on, cluster);

@@ -57,6 +57,7 @@ async function overLinks(on: Measuring, roundTripMs: number): Promise<void> {
     ttlMs: TTL_MS,
     blockTimeMs: BLOCK_MS,
     eager: true,
+    autoRecover: true,
     proxies: true,
     runArgs: ['--node-timeout', '600ms'],
   });

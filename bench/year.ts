@@ -1,15 +1,16 @@
-// The operations of `history` and `standby` on the blocks of a whole year, with this build alone. It needs 10 GB of disk.
+// Is an old cluster quick to operate? The full form has the blocks of a whole year, and needs 10 GB of disk.
 import { AgedCluster } from '../test/support/states/aged-cluster.js';
 import { atMost, type Bench } from './harness/words.js';
 import { measureCopy, reportCopy } from './history/new-standby.js';
 import { backUp, recover, reportCost, restart, STALE_NODE } from './history/operations.js';
 
 export const bench: Bench = {
-  title: 'restart, backup, recovery and a new standby with 31 million blocks',
-  limitS: 600,
+  title: 'restart, backup, recovery and a new standby with a long chain',
+  limitS: 900,
   fullLimitS: 14_400,
   async run(on) {
-    const blocks = on.pick(31_000_000, 31_000);
+    const blocks = on.pick(31_000_000, 1_000_000);
+    on.figure({ what: 'blocks', value: blocks, unit: '' });
     on.say(`generating ${blocks} blocks`);
     const cluster = await AgedCluster.create({ blocks, keys: 'uuid', ...STALE_NODE });
     try {

@@ -13,7 +13,7 @@ import { encodeItems } from '../../src/core/format/chain/items.js';
 import { openStore } from '../../test/support/store/open-store.js';
 import { interleave } from '../harness/rounds.js';
 import { atMost, type Measuring } from '../harness/words.js';
-import { Servers } from '../support/lane.js';
+import { Servers } from '../support/servers.js';
 import { DATA, nextKey, type Product } from './product.js';
 import { warmAll } from './rows.js';
 

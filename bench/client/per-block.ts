@@ -11,7 +11,7 @@ import { mayHang as mayTrace } from '../../src/lab/chaos/faults/hung-disk.js';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { waitUntil } from '../../src/lab/processes.js';
 import type { Measuring, Unit } from '../harness/words.js';
-import { Servers } from '../support/lane.js';
+import { Servers } from '../support/servers.js';
 import { WARM_CALLS } from './product.js';
 import { SEQ_SETTINGS } from './seq.js';
 

@@ -14,7 +14,7 @@ export function* newItems(count: number, key = nextKey, data: Buffer = DATA): Ge
 }
 
 /** The keys in a full de-duplication window. The full form uses the default of `--dedup-items`. */
-export const windowKeys = (on: Measuring): number => on.pick(1_000_000, 20_000);
+const windowKeys = (on: Measuring): number => on.pick(1_000_000, 20_000);
 
 /** Gives each product that de-duplicates a window of keys, as it has after a while in production. */
 export async function fillWindows(on: Measuring, products: readonly Product[]): Promise<void> {

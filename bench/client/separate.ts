@@ -2,7 +2,7 @@
 // connection to its leader, so no library can merge their calls. They do run in one process, on every side.
 import { resolve } from 'node:path';
 import { atLeast, type Measuring } from '../harness/words.js';
-import { startBuild } from '../journal/build.js';
+import { startBuild } from '../support/build.js';
 import { findEtcd } from '../support/etcd.js';
 import { load, type LoadSide } from '../support/load.js';
 import { findProgram } from '../support/peer.js';

@@ -1,7 +1,7 @@
 // seq as a product: three Redis servers, two sequencers with --eager, and one client that all callers share.
 import { SequencerClient } from '../../src/index.js';
 import { PrivateCluster } from '../../src/lab/private-cluster.js';
-import type { Persistence } from '../support/lane.js';
+import type { Persistence } from '../support/servers.js';
 import { DATA, newItems, nextKey, type Log } from './product.js';
 
 export interface Seq extends Log {
@@ -9,7 +9,7 @@ export interface Seq extends Log {
   urls: string[];
 }
 
-export const SEQ_SETTINGS = { nodes: 3, sequencers: 2, ttlMs: 3000, blockTimeMs: 1000, eager: true };
+export const SEQ_SETTINGS = { nodes: 3, sequencers: 2, ttlMs: 3000, blockTimeMs: 1000, eager: true, autoRecover: true };
 
 export async function startSeq(persist: Persistence): Promise<Seq> {
   const cluster = await PrivateCluster.start({ ...SEQ_SETTINGS, persist });

@@ -1,7 +1,7 @@
 // Redis Streams as a peer: one primary and two replicas. It has no keys, so nothing is de-duplicated.
 import { Redis } from 'ioredis';
 import { startRedis } from '../../test/support/servers/redis-server.js';
-import type { Persistence } from '../support/lane.js';
+import type { Persistence } from '../support/servers.js';
 import { DATA, type Product } from './product.js';
 
 /** Pipelined XADDs, then WAIT for one replica. That makes two copies of three, like a quorum. */

@@ -18,39 +18,20 @@ import type { Bench, Outcome, Ratio } from './words.js';
 const ORDER = [
   'client',
   'release',
-  'keys',
   'key-scale',
-  'applications',
-  'overload',
-  'forwarding',
-  'monitoring',
   'scale-out',
-  'commit',
-  'scan',
-  'etcd',
-  'items',
-  'leadership',
   'failover',
   'power-cuts',
   'wan',
-  'disk',
-  'history',
-  'isolation',
-  'readmission',
-  'copies',
-  'standby',
   'year',
-  'data',
   'startup',
-  'lanes',
   'fleet',
-  'repair-fleet',
   'verify',
   'many-lanes',
 ];
 const CHECK_LIMIT_S = 3000;
 /** The other cases of these benches give no ratio, so a check leaves them out, unless it writes its results. */
-const CHECKED_CASES: Record<string, string[]> = { items: ['reading'], disk: ['commit'], startup: ['start'] };
+const CHECKED_CASES: Record<string, string[]> = { startup: ['start'] };
 const BASELINE = 'bench/baseline.json';
 const LATEST = 'bench/latest.json';
 const USAGE = `usage: npm run bench -- [NAME …] [--check] [--short] [--only TEXT] [--json] [--write]
@@ -58,7 +39,7 @@ const USAGE = `usage: npm run bench -- [NAME …] [--check] [--short] [--only TE
   --check   the short form of the benches in ${BASELINE}, each also with the previous release;
             exits 1 when a ratio is worse than its budget
   --short   the short form without the verdict
-  --only    only cases with TEXT in their name (repeatable), e.g. 'npm run bench -- commit --only "n3 none"'
+  --only    only cases with TEXT in their name (repeatable), e.g. 'npm run bench -- wan --only "50 ms"'
   --json    one JSON document on stdout (npm writes there, too: npm run -s bench -- --json)
   --write   puts the results into ${LATEST} and the manual, and new ratios into ${BASELINE};
             other benches keep their results, unless Node.js, a server's version or the memory differs

@@ -8,7 +8,7 @@ import { usage } from '../support/process.js';
 
 const CALL_INTERVAL_MS = 50;
 
-export const FIGURES = {
+const FIGURES = {
   takeoverS: { what: 'until it can take over', unit: 's' },
   readyS: { what: 'until it is ready', unit: 's' },
   cpuS: { what: 'CPU time of both sides', unit: 's' },
@@ -16,7 +16,7 @@ export const FIGURES = {
   p99Ms: { what: "the leader's p99", unit: 'ms' },
 } as const;
 
-export type Copy = Record<keyof typeof FIGURES, number>;
+type Copy = Record<keyof typeof FIGURES, number>;
 
 /** Of the whole machine, so it includes the commits and the heartbeats during the copy. */
 const readLoopbackMb = (): number => Number(readFileSync('/sys/class/net/lo/statistics/tx_bytes', 'utf8')) / 1e6;

@@ -1,5 +1,4 @@
 // The operations that are timed on an aged store. Each leaves no sequencer running.
-import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { AgedCluster } from '../../test/support/states/aged-cluster.js';
 import type { Goal, Measuring } from '../harness/words.js';
@@ -10,7 +9,7 @@ const TIMEOUT_MS = 7_200_000;
 /** What `recover` needs of its cluster. */
 export const STALE_NODE = { staleNodeAt: 200, autoRecover: 'off' } as const;
 
-export interface Cost {
+interface Cost {
   seconds: number;
   cpuS: number;
   peakMb: number;
@@ -26,14 +25,6 @@ async function measureCommand({ bin, env }: AgedCluster, args: string[]): Promis
 
 export function backUp(cluster: AgedCluster): Promise<Cost> {
   return measureCommand(cluster, ['backup', 'create', join(cluster.home, 'backup'), '--store', cluster.storeOf('a')]);
-}
-
-export async function restore(cluster: AgedCluster): Promise<Cost> {
-  await backUp(cluster);
-  const store = cluster.storeOf('restored');
-  const cost = await measureCommand(cluster, ['backup', 'restore', join(cluster.home, 'backup'), '--store', store]);
-  rmSync(store, { recursive: true });
-  return cost;
 }
 
 /** From the start of the process until it leads, after a clean stop. */

@@ -1,6 +1,6 @@
 // The clusters of the key benches.
 import { join } from 'node:path';
-import { startBuild, type Build, type BuildOptions } from '../journal/build.js';
+import { startBuild, type Build, type BuildOptions } from '../support/build.js';
 
 /** Runs the program and the client library in `folder`, with a window of this many keys in each lane. */
 export function startWithWindow(

@@ -17,7 +17,14 @@ export interface Fleet extends Omit<Log, 'fill'> {
 export async function startFleet(): Promise<Fleet> {
   // All seven servers share this machine.
   const timing = { ttlMs: 15_000, blockTimeMs: 5000, runArgs: ['--node-timeout', '2s'] };
-  const cluster = await PrivateCluster.start({ sequencers: 4, groups: 2, lanes: 1, eager: true, ...timing });
+  const cluster = await PrivateCluster.start({
+    sequencers: 4,
+    groups: 2,
+    lanes: 1,
+    eager: true,
+    autoRecover: true,
+    ...timing,
+  });
   const urls = cluster.sequencers.map(({ name }) => cluster.url(name));
   const client = new SequencerClient({ urls, giveUpMs: TIMEOUT_MS });
   const isReady = async (): Promise<true | undefined> =>

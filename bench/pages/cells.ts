@@ -34,7 +34,7 @@ function findByLabel<T>(items: readonly T[], labelOf: (item: T) => string, patte
 
 /** The results of one bench. A result that the recording lacks becomes NOT_MEASURED. */
 export class Cells {
-  private readonly outcome: Pick<Outcome, 'tables' | 'ratios' | 'figures'> & { build?: string };
+  private readonly outcome: Pick<Outcome, 'tables' | 'ratios' | 'figures'>;
 
   constructor(
     { outcomes }: Recording,
@@ -43,27 +43,9 @@ export class Cells {
     this.outcome = outcomes.find(({ name }) => name === bench) ?? { tables: [], ratios: [], figures: [] };
   }
 
-  /** The release that was measured, such as `0.9.0`. */
-  get release(): string {
-    return this.outcome.build?.split(' ')[0] ?? NOT_MEASURED;
-  }
-
   figure(pattern: string): string {
     const figure = findByLabel(this.outcome.figures, ({ what }) => what, pattern);
     return formatValue(figure?.value, figure?.unit);
-  }
-
-  /** The spread of the rounds, for a figure that has it in its label. */
-  figureSpread(pattern: string): string {
-    const label = findByLabel(this.outcome.figures, ({ what }) => what, pattern)?.what ?? '';
-    const bounds = /([\d.]+) … ([\d.]+)/.exec(label)?.slice(1);
-    return bounds?.map((bound) => formatValue(Number(bound), '×')).join(' to ') ?? NOT_MEASURED;
-  }
-
-  /** Such as `0.8.0 ÷ 0.7.0`. Both come from the recording, because a later release has another previous release. */
-  comparedReleases(pattern: string): string {
-    const label = findByLabel(this.outcome.figures, ({ what }) => what, pattern)?.what;
-    return [this.outcome.build, label].map((text) => /\d+\.\d+\.\d+/.exec(text ?? '')?.[0] ?? NOT_MEASURED).join(' ÷ ');
   }
 
   /** `id` is without the name of the bench. */

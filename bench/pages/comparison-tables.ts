@@ -1,4 +1,4 @@
-// The tables that compare seq with other products, with a bare leader and with the previous release.
+// The tables that compare seq with other products and with a bare leader.
 import { boldIfLoss, fromBench, type Cells, type ResultTable } from './cells.js';
 
 const PEER_IDS = { JetStream: 'jetstream', etcd: 'etcd', 'Redis Streams': 'streams' };
@@ -97,22 +97,14 @@ export const COMPARISON_TABLES: Record<string, ResultTable> = {
     ];
   }),
 
-  release: fromBench('release', (bench) => [
-    ['workload', `rate, ${bench.comparedReleases('1 caller: items/s')}`, '10th to 90th percentile of the rounds'],
-    ...['1 caller', SEPARATE, '64 callers, shared client', '1,024 callers, shared client'].map((workload) => [
-      workload,
-      boldIfLoss(bench.figure(`${workload}: items/s`)),
-      bench.figureSpread(`${workload}: items/s`),
-    ]),
-  ]),
-
   'one client': fromBench('many-lanes', (bench) => {
     const sides = (cell: (side: string) => string): string[] => ['seq', 'JetStream'].map(cell);
     const liveDelay = (side: string): string =>
       ['p50', 'p99'].map((quantile) => bench.figure(`live delay*${side}, ${quantile}`)).join(', ');
+    const lanes = `${bench.figure('lanes')} lanes`;
     return [
-      ['1,000 lanes', '`seq`', 'JetStream'],
-      ['Reading 100 items of each, items/s', ...sides((side) => bench.rate('catching up on 1,000', side))],
+      [lanes, '`seq`', 'JetStream'],
+      ['Reading 100 items of each, items/s', ...sides((side) => bench.rate(`catching up on ${lanes}`, side))],
       ['To a live consumer at 50 items/s, p50 and p99', ...sides(liveDelay)],
       ['64 callers with a lane each, items/s', ...sides((side) => bench.rate('64 callers', side))],
     ];

@@ -16,8 +16,8 @@ export const COST_TABLES: Record<string, ResultTable> = {
   fleet: fromBench('fleet', (bench) => {
     const list = (...patterns: string[]): string => patterns.map((pattern) => bench.figure(pattern)).join(', ');
     return [
-      ['1,000 lanes', 'measured'],
-      ['Memory of an idle process', list('1000 idle lanes: memory')],
+      [`${bench.figure('lanes')} lanes`, 'measured'],
+      ['Memory of an idle process', list('* idle lanes: memory')],
       [
         'CPU of an idle process, and of an idle Redis server',
         list('*processor of a process', '*processor of a server'),
@@ -35,14 +35,14 @@ export const COST_TABLES: Record<string, ResultTable> = {
     ];
   }),
 
-  'ten million keys': fromBench('key-scale', (bench) => [
-    ['with ten million keys', 'one lane', '1,000 lanes'],
+  keys: fromBench('key-scale', (bench) => [
+    [`with ${bench.figure('one lane: keys')} keys`, 'one lane', `${bench.figure('many lanes: lanes')} lanes`],
     ['Anonymous memory', ...KEY_LAYOUTS.map((layout) => bench.figure(`${layout}: memory, this build`))],
     ['Restart after `kill -9`', ...KEY_LAYOUTS.map((layout) => bench.figure(`${layout}: restart, this build`))],
   ]),
 
   year: fromBench('year', (bench) => [
-    ['with 31 million blocks', 'time'],
+    [`with ${bench.figure('blocks')} blocks`, 'time'],
     ['A sequencer restarts and leads', bench.figure('restart: time')],
     ['A standby with an empty store can take over', bench.figure('new standby: until it can take over')],
     ['That standby has every block', bench.figure('new standby: until it is ready')],

@@ -1,4 +1,4 @@
-// The figures of the README. They come from several benches, so each one names its own release.
+// The figures of the README.
 import type { Recording } from '../harness/recording.js';
 import { CRASH } from './availability-tables.js';
 import { boldIfLoss, Cells } from './cells.js';
@@ -10,22 +10,19 @@ export function buildHeadlineRates(recording: Recording): string[][] {
     label,
     boldIfLoss(client.ratio(`${jetStreamId}.jetstream`)),
     boldIfLoss(client.ratio(`${etcdId}.etcd`)),
-    client.release,
   ];
   return [
     [
       'items a second; losses are bold',
       '`seq` ÷ JetStream, which syncs nothing',
       '`seq` with `appendfsync always` ÷ etcd',
-      'release',
     ],
     clientRow('64 callers that share a client and a lane', '64-callers', 'synced-64'),
     clientRow('1 caller', 'one-caller', 'synced-one'),
     [
-      '64 callers with a lane each, among 1,000 new lanes (the worst loss)',
+      `64 callers with a lane each, among ${manyLanes.figure('lanes')} new lanes (the worst loss)`,
       boldIfLoss(manyLanes.figure('64 callers*items/s over JetStream')),
       '',
-      manyLanes.release,
     ],
   ];
 }
@@ -34,7 +31,7 @@ export function describeHeadlineFailover(recording: Recording): string {
   const failover = new Cells(recording, 'failover');
   const [, table, side] = CRASH;
   return (
-    `In release ${failover.release}, the first commit after \`kill -9\` of the leader came ` +
+    `The first commit after \`kill -9\` of the leader came ` +
     `${failover.latency(table, side)} after the end of its lease (p99 ${failover.latency(table, side, 'p99')}).`
   );
 }

@@ -1,8 +1,6 @@
 // A fleet of up to three groups of two processes, behind a real HAProxy with the configuration of docs/HTTP.md.
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { join } from 'node:path';
 import { freePort } from '../../src/lab/free-port.js';
 import { laneNames } from '../../src/lab/plan.js';
@@ -16,11 +14,6 @@ export interface BalancedFleet {
   /** Of the balancer. */
   url: string;
   running(): string[];
-  /** Starts the processes of the first `groups` groups, and waits until the balancer uses all of them. */
-  growTo(groups: number): Promise<void>;
-  /** Takes the process out of the balancer, and then stops it. */
-  retire(name: string): Promise<void>;
-  command(...args: string[]): Promise<unknown>;
   stop(): Promise<void>;
 }
 
@@ -40,17 +33,14 @@ export async function startBalancedFleet(haproxy: string, groups: number, child:
   const file = join(cluster.directory, 'haproxy.cfg');
   const recipe = /^```haproxy\n(.*?)^ {2}server /ms.exec(readFileSync('docs/HTTP.md', 'utf8'))![1]!;
   const servers = cluster.sequencers.map(({ name, port }) => `  server ${name} 127.0.0.1:${port}\n`);
-  const socket = join(cluster.directory, 'haproxy.sock');
-  const global = `global\n  stats socket ${socket} level admin\n`;
-  writeFileSync(file, global + recipe.replace(/bind \S+/, `bind ${new URL(url).host}`) + servers.join(''));
+  writeFileSync(file, recipe.replace(/bind \S+/, `bind ${new URL(url).host}`) + servers.join(''));
   const balancer = spawn(haproxy, ['-db', '-f', file], { env: { METRICS_TOKEN: 'unused' }, stdio: 'ignore' });
   process.once('exit', () => balancer.kill('SIGKILL'));
 
   const running = (): string[] =>
     cluster.sequencers.map(({ name }) => name).filter((name) => cluster.state(name) === 'running');
   const command = (...args: string[]): Promise<unknown> => cluster.ask([...args, '--node-timeout', '2s'], TIMEOUT_MS);
-  const growTo = async (count: number): Promise<void> => {
-    for (const { name } of cluster.sequencers.slice(running().length, 2 * count)) await cluster.startProcess(name);
+  const waitForBalancer = async (): Promise<void> => {
     const unseen = new Set(running());
     const seesAll = async (): Promise<true | undefined> => {
       const { ok, headers } = await fetch(`${url}/readyz`, { method: 'HEAD' });
@@ -60,20 +50,17 @@ export async function startBalancedFleet(haproxy: string, groups: number, child:
     await cluster.waitFor('every process in the balancer', TIMEOUT_MS, seesAll, 50);
   };
   await command('cluster', 'init');
-  await growTo(groups);
+  for (const { name } of cluster.sequencers.slice(0, 2 * groups)) await cluster.startProcess(name);
+  await waitForBalancer();
   await command('lane', 'add', ...LANES);
   for (const lane of LANES)
     await cluster.waitFor(lane, TIMEOUT_MS, async () => (await submit(url, lane, 'first', 'x')) === '' || undefined);
-  await growTo(groups);
-  const retire = async (name: string): Promise<void> => {
-    await once(connect(socket).end(`disable server seq/${name}\n`).resume(), 'close');
-    await command('lane', 'drain', name, '--yes');
-  };
+  await waitForBalancer();
   const stop = (): Promise<void> => {
     balancer.kill('SIGKILL');
     return cluster.close();
   };
-  return { cluster, url, running, growTo, retire, command, stop };
+  return { cluster, url, running, stop };
 }
 
 /** One request without retries. Resolves with '' if the item has its result, and otherwise with what went wrong. */

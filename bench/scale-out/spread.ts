@@ -5,7 +5,7 @@ import { fillWindows, using, WARM_CALLS, type Connectable } from '../client/prod
 import { CALLERS, FLEET_TIMING } from '../client/separate.js';
 import { digits } from '../harness/report.js';
 import { atLeast, type Goal, type Measuring } from '../harness/words.js';
-import { startBuild } from '../journal/build.js';
+import { startBuild } from '../support/build.js';
 import { load, type LoadSide } from '../support/load.js';
 import { findProgram } from '../support/peer.js';
 import { SEQ } from '../support/program.js';

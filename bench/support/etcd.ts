@@ -1,5 +1,4 @@
 // etcd, for comparison only: three members on this machine. It syncs every write, and has no other way.
-import type { Client } from './load.js';
 import { findProgram, startMembers, type Found } from './peer.js';
 
 export const findEtcd = (): Found => findProgram('etcd', 'etcd-server');
@@ -37,40 +36,4 @@ export async function startEtcd(program: string): Promise<EtcdCluster> {
     },
   });
   return { hosts: [at(ready.clientPort)], stop };
-}
-
-/** One gRPC channel carries several clients at once. */
-const CHANNELS = 8;
-
-/**
- * Clients that put `bytes` under keys of their own. `guarded`: only if the key does not exist yet (compare and put in
- * one transaction).
- */
-export async function etcdClients(
-  cluster: EtcdCluster,
-  count: number,
-  bytes: number,
-  guarded: boolean,
-): Promise<Client[]> {
-  const { Etcd3 } = await import('etcd3');
-  const channels = Array.from({ length: Math.min(count, CHANNELS) }, () => new Etcd3({ hosts: cluster.hosts }));
-  const value = Buffer.alloc(bytes, 7);
-  let next = 0;
-  const run = `${process.pid}.${Date.now()}`;
-  return Array.from({ length: count }, (_, at) => {
-    const client = channels[at % channels.length]!;
-    return {
-      send: async () => {
-        next += 1;
-        const key = `bench/${run}/${next}`;
-        if (!guarded) await client.put(key).value(value);
-        else if (!(await client.if(key, 'Create', '==', 0).then(client.put(key).value(value)).commit()).succeeded)
-          throw new Error(`etcd: ${key} is there already`);
-        return 1;
-      },
-      close: () => {
-        if (at < channels.length) client.close();
-      },
-    };
-  });
 }

@@ -29,16 +29,6 @@ test('a recording without results → every file says so', () => {
 });
 
 test.each([
-  ['0.8.0 (commit e89fb7e7)', 'rate over 0.7.0 (rounds: 0.973 … 1.15)', '0.8.0 ÷ 0.7.0'],
-  ['0.9.0 (commit 01234567)', 'rate over release 0.8.0', '0.9.0 ÷ 0.8.0'],
-  ['0.9.0 (commit 01234567)', 'rate over the previous release', `0.9.0 ÷ ${NOT_MEASURED}`],
-])('the build %s with the figure %s → the heading %s', (build, what, expected) => {
-  const figures = [{ what, value: 1, unit: '×' as const, goal: null }];
-  const outcomes = [{ ...recording.outcomes[0]!, name: 'a', build, figures }];
-  expect(new Cells({ ...recording, outcomes }, 'a').comparedReleases('rate')).toBe(expected);
-});
-
-test.each([
   ['copy', '1 s'],
   ['copy*p99', '3 s'],
   ['copy, p', NOT_MEASURED],

@@ -1,7 +1,7 @@
 // Any build of seq as a product: three servers, two sequencers with --eager, and by default today's client.
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -12,8 +12,8 @@ import * as currentLibrary from '../../src/index.js';
 import { freePorts } from '../../src/lab/free-port.js';
 import { waitUntil } from '../../src/lab/processes.js';
 import { DATA, newItems, nextKey, type Connectable } from '../client/product.js';
-import { Servers, type Persistence } from '../support/lane.js';
-import { submitClient, type Client } from '../support/load.js';
+import { Servers, type Persistence } from './servers.js';
+import { submitClient, type Client } from './load.js';
 
 export interface Build extends Connectable {
   /** As `connect`, with minimal HTTP on a socket instead of the client library. */
@@ -23,14 +23,8 @@ export interface Build extends Connectable {
   pids: number[];
   /** Of the sequencers, the leader first. */
   urls: string[];
-  home: string;
-  /** Runs a command of this build on its cluster. Rejects if the command fails. */
-  command(...args: string[]): Promise<unknown>;
-  /** One for each lane. */
-  clients: currentLibrary.SequencerClient[];
   /** Spreads the items evenly over the lanes. */
   fill(items: number, key?: () => string, data?: Buffer): Promise<void>;
-  storeOf(sequencer: number): string;
   /** Resolves when the process has exited. */
   stopSequencer(sequencer: number, signal: NodeJS.Signals): Promise<void>;
   /** Starts a stopped sequencer, by default with the build's program. Resolves when it is ready. */
@@ -40,8 +34,6 @@ export interface Build extends Connectable {
 export interface BuildOptions {
   name: string;
   bin: string;
-  /** The program that runs the sequencers. */
-  node?: string;
   /** Above 0: a fleet, whose callers take these lanes in turn. */
   lanes?: number;
   /** The default is one for a fleet, and otherwise two. */
@@ -55,8 +47,6 @@ export interface BuildOptions {
   blockTime?: string;
   /** Of `seq cluster init`. */
   initFlags?: string[];
-  /** PEM files with which the sequencers of one lane serve TLS. The benchmark then brings its own callers. */
-  tls?: { ca: string; cert: string; key: string };
 }
 
 /** The leader to which a caller connects. */
@@ -81,8 +71,8 @@ async function waitForPlacement(lanes: string[], urls: string[]): Promise<Target
 }
 
 export async function startBuild(options: BuildOptions): Promise<Build> {
-  const { name, bin, node = process.execPath, lanes = 0, flags = ['--eager', '--ttl', '6s'] } = options;
-  const { processes = lanes > 0 ? 1 : 2, persist = 'none', library, blockTime = '1s', tls } = options;
+  const { name, bin, lanes = 0, flags = ['--eager', '--ttl', '6s'] } = options;
+  const { processes = lanes > 0 ? 1 : 2, persist = 'none', library, blockTime = '1s' } = options;
   const { SequencerClient } =
     library === undefined ? currentLibrary : ((await import(pathToFileURL(library).href)) as typeof currentLibrary);
   const servers = await Servers.start(3, persist);
@@ -101,15 +91,14 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
   const names = Array.from({ length: lanes }, (_, at) => `lane-${at}`);
   await command('cluster', 'init', ...(options.initFlags ?? []));
   if (lanes > 0) await command('lane', 'add', ...names);
-  const urls = (await freePorts(processes)).map((port) => `${tls ? 'https' : 'http'}://127.0.0.1:${port}`);
-  const probe = { tls: tls && { ca: readFileSync(tls.ca) }, limitMs: 5000, connectMs: 5000, maxReplyBytes: 2 ** 20 };
+  const urls = (await freePorts(processes)).map((port) => `http://127.0.0.1:${port}`);
+  const probe = { limitMs: 5000, connectMs: 5000, maxReplyBytes: 2 ** 20 };
   const storeOf = (at: number): string => join(home, `store-${at}`);
   const start = async (at: number, program: string, path: string): Promise<void> => {
     const url = urls[at]!;
     const own = ['--id', `seq-${at}`, '--store', storeOf(at), '--http', new URL(url).host];
     own.push('--block-time', blockTime, ...(lanes > 0 ? ['--lanes', '*'] : []));
-    if (tls) own.push('--http-ca', tls.ca, '--http-cert', tls.cert, '--http-key', tls.key);
-    sequencers[at] = spawn(node, [program, 'run', ...own, ...flags], { env, stdio: 'ignore' });
+    sequencers[at] = spawn(process.execPath, [program, 'run', ...own, ...flags], { env, stdio: 'ignore' });
     const isUp = async () => {
       const { exitCode } = sequencers[at]!;
       if (exitCode !== null) throw new Error(`a sequencer of ${name} exited with ${exitCode}`);
@@ -135,18 +124,14 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
     get pids() {
       return sequencers.map(({ pid }) => pid!);
     },
-    clients,
     async fill(items, key, data) {
       for (const client of clients) await client.submitEach(newItems(Math.ceil(items / clients.length), key, data));
     },
-    storeOf,
     async stopSequencer(at, signal) {
       if (sequencers[at]!.kill(signal)) await once(sequencers[at]!, 'exit');
     },
     startSequencer: (at, program = bin) => start(at, program, '/readyz'),
     urls,
-    home,
-    command,
     caller() {
       const client = clients[callers++ % clients.length]!;
       return () => client.submit({ key: nextKey(), data: DATA });
