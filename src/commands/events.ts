@@ -4,7 +4,7 @@ import { aimAt } from '../cli/cluster/aim.js';
 import { watchedLane } from '../cli/compose/watched-lane.js';
 import { eventLine, eventsResult } from '../cli/present/cluster/events.js';
 import type { ResultOf } from '../cli/present/result.js';
-import { requireDeclaredFields } from '../cli/present/declared-fields.js';
+import { requireDeclaredFields } from '../cli/support/flags/declared-fields.js';
 import { usageError } from '../cli/support/terminal/failure.js';
 import { durationFlag, LANES_FLAG, positiveFlag } from '../cli/support/flags/flags.js';
 import { advice } from '../core/errors/steps.js';

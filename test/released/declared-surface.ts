@@ -35,7 +35,7 @@ interface Schema {
 
 const readJson = <T>(path: string): T => JSON.parse(readFileSync(path, 'utf8')) as T;
 
-export const commandsOf = (program: string): Record<string, Command> =>
+const commandsOf = (program: string): Record<string, Command> =>
   readJson<{ commands: Record<string, Command> }>(join(program, 'oclif.manifest.json')).commands;
 
 export async function declaredSurface(program: string): Promise<Surface> {

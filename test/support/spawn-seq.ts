@@ -1,6 +1,6 @@
 // Runs the built program as a process, with its own home folder, and returns everything that it wrote.
 import { spawn, type ChildProcess } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { canReuseProcess, runInReusedProcess } from './command-pool.js';
@@ -9,7 +9,6 @@ import { STANDSTILL_MS } from './patience.js';
 
 export const root = resolve(import.meta.dirname, '../..');
 export const bin = join(root, 'bin', 'run.js');
-export const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
 
 if (!existsSync(join(root, 'dist', 'cli', 'start', 'main.js'))) throw new Error('dist/ is missing: npm run build');
 

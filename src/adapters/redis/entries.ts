@@ -6,7 +6,7 @@ import { MAX_NUMBER, type DamagedEntry, type EntriesRead, type Entry } from '../
 import { entryFields, list, text, UnreadableReply } from './replies.js';
 
 const ID = /^(0|[1-9]\d{0,19})-(0|[1-9]\d{0,19})$/;
-export const HASH = /^[0-9a-f]{64}$/;
+const HASH = /^[0-9a-f]{64}$/;
 const ZERO = 48;
 const DASH = 45;
 

@@ -1,6 +1,6 @@
 // Checks --fields before a command runs, if its result would come too late for that: after a change, or never.
 import type { Kind } from '../output/outputs.js';
-import { requireDeclaredFields } from '../present/declared-fields.js';
+import { requireDeclaredFields } from '../support/flags/declared-fields.js';
 import type { AnyResult } from '../present/result.js';
 import type { OutputFormat } from '../support/flags/flags.js';
 import { requireKnownFields } from '../support/flags/known-fields.js';

@@ -5,7 +5,7 @@ import { advice } from '../../core/errors/steps.js';
 import { SeqError } from '../../core/errors/errors.js';
 import type { OutputFormat } from '../support/flags/flags.js';
 import { requireKnownFields } from '../support/flags/known-fields.js';
-import { requireDeclaredFields } from '../present/declared-fields.js';
+import { requireDeclaredFields } from '../support/flags/declared-fields.js';
 import { pickFields } from '../present/fields.js';
 import type { Kind, Line } from '../output/outputs.js';
 import { wireLine } from '../present/wire.js';

@@ -1,7 +1,7 @@
 // A file of tokens or client CAs that is invalid grants nothing, but still revokes the entries that it has lost.
 
 /** A file that is rewritten in place is incomplete for a moment, and may only be polled once a second. */
-export const REVOKE_AFTER_MS = 2000;
+const REVOKE_AFTER_MS = 2000;
 
 /** These errors are about the file. Any other, such as EIO, leaves its content unknown. */
 const FILE_ERRORS: readonly unknown[] = ['ENOENT', 'ENOTDIR', 'EISDIR', 'ELOOP', 'EACCES', 'EPERM', 'EFBIG'];

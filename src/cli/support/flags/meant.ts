@@ -58,7 +58,7 @@ export function flagName(word: string): string {
 }
 
 /** Words after `--` belong to a child process, and stay as they are. */
-export function withFlagsRenamed(argv: readonly string[], names: ReadonlyMap<string, string>): string[] {
+function withFlagsRenamed(argv: readonly string[], names: ReadonlyMap<string, string>): string[] {
   const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
   return argv.map((word, at) => {
     const name = flagName(word);

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { checkFieldsEarly } from '../../../../src/cli/command/early-fields.js';
 import type { Kind } from '../../../../src/cli/output/outputs.js';
-import { requireDeclaredFields } from '../../../../src/cli/present/declared-fields.js';
+import { requireDeclaredFields } from '../../../../src/cli/support/flags/declared-fields.js';
 import type { OutputFormat } from '../../../../src/cli/support/flags/flags.js';
 
 function outcomeOf(check: () => unknown): unknown {

@@ -1,8 +1,8 @@
 // Which names --fields may select in the JSON of a kind. The declaration decides, and not the data at hand, so that an
 // empty list does not hide a misspelt name, and an optional field that is absent is not an error.
 import { createRequire } from 'node:module';
-import type { Kind } from '../output/outputs.js';
-import { unknownFieldsError } from '../support/flags/known-fields.js';
+import type { Kind } from '../../output/outputs.js';
+import { unknownFieldsError } from './known-fields.js';
 
 interface Schema {
   type?: string | string[];
