@@ -43,6 +43,8 @@ const wordsIn = (command: SeqStep | GivenStep): string[] => wordsOf(stepLine(com
 /** The printed line also has the lane of the command that printed it. */
 const recoveryIn = ({ text }: Step): string[] => wordsOf(/seq (cluster recover.*)/.exec(text)![1]!);
 
+const runIn = ({ text }: Step): string => text.slice(text.lastIndexOf('seq run '));
+
 export const statusOf = (lane: string): string[] => ['status', ...(lane === '' ? [] : ['--lane', lane])];
 
 export class Operator {
@@ -255,7 +257,7 @@ export class Operator {
       services.filter((service) => lanes.some((lane) => this.site.headOf(service, lane)));
     if (command.kind === 'seq' && command.command === 'run') {
       const { id } = command.flags;
-      if (isBlank(id) && id.blank === 'NEW') return this.command(step.text.replace('NEW', 'seq-new'));
+      if (isBlank(id) && id.blank === 'NEW') return this.command(runIn(step).replace('NEW', 'seq-new'));
       const named = this.named([id]);
       return this.starting(isBlank(id) ? services : named, repairs);
     }

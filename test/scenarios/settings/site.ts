@@ -67,6 +67,7 @@ export class SettingsSite extends ScriptedSite {
       admin: '127.0.0.1:0',
       priority: id === 'a' ? '0' : '1',
       ...ON_EVERY_HOST,
+      ...('lane' in duty && duty.lane !== '' && { lane: duty.lane }),
       ...('lanes' in duty && { lanes: duty.lanes, group: id < 'c' ? 'one' : 'two' }),
       ...((id === 'a' || id === 'c') && { backup: `/mnt/${id}` }),
       ...this.changed.get(id),

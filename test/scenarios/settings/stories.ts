@@ -194,6 +194,22 @@ async function placeAmongUnequalGroups(site: SettingsSite): Promise<void> {
     );
 }
 
+async function addBesideLoneLane(site: SettingsSite): Promise<void> {
+  const patternsFor = async (lane: string, ...view: string[]): Promise<string[]> => {
+    const { steps } = await site.type(['status', ...view]);
+    const starts = steps.flatMap(({ text }) => /seq run .*--lanes (\S+)/.exec(text)?.[1] ?? []);
+    return starts.map((pattern) => (pattern === lane ? 'own' : pattern));
+  };
+  await site.succeed('lane', 'add', 'x');
+  for (const view of [[], ['--lane', 'x']])
+    assert.deepEqual(await patternsFor('x', ...view), ["'_default,*'", "'_default,*'", 'own']);
+  site.start(await site.add({ lane: 'x' }));
+  await site.commit('x');
+  await site.stage.sleep(2000);
+  await site.succeed('lane', 'add', 'y');
+  for (const view of [[], ['--lane', 'y']]) assert.deepEqual(await patternsFor('y', ...view), ['own']);
+}
+
 /** Returns the exit code. */
 export function rehearse(args: string[], commands: Commands): Promise<number> {
   const stories = STORIES.flatMap(([name, play]): ScriptedStory<SettingsSite>[] => [
@@ -202,5 +218,6 @@ export function rehearse(args: string[], commands: Commands): Promise<number> {
   ]);
   stories.push(['groups: no step repeats a mistyped --group', GROUPS, tryMistypedGroup]);
   stories.push(['groups: a move and a new lane warn of what the group lacks', GROUPS, placeAmongUnequalGroups]);
+  stories.push(['one lane: no step for a new lane takes over a lone lane', ONE_LANE, addBesideLoneLane]);
   return playStories(stories, SettingsSite, args, commands);
 }

@@ -273,6 +273,8 @@ export interface SummarizeOptions {
   areGroupsComplete?: boolean;
   /** The running processes of the fleet, if the pattern of none of them matches the lane. */
   unmatching?: readonly { id: string; pattern: string }[];
+  /** Other lanes have sequencers that run with `--lane`. Read only for a lane that no process has run yet. */
+  hasLoneLanes?: boolean;
   /** The cordon marks of the default lane, where a fleet keeps its own. Read only while a process is down. */
   fleetCordons?: CordonMarks;
   /** The sequencers of the default lane, when this is one of many lanes. */

@@ -1,17 +1,26 @@
 // The steps that let a running sequencer serve both the default lane and named lanes. A new process would lack its
 // child, its backup and its guards. Pure.
 import { shellWord } from '../../../errors/step-lines.js';
-import { restartRunning, seq, type NextStep } from '../../../errors/steps.js';
+import { advice, restartRunning, seq, type NextStep } from '../../../errors/steps.js';
 import { withDefaultLane } from '../../../fleet/run-pattern.js';
 import type { SettingsSummary } from '../../../format/node-records/settings-summary.js';
 import type { SummarizeOptions } from '../cluster-view.js';
 import { isFresh } from '../sequencers/summaries.js';
+import { addSequencer, NEW_SEQUENCER, type Intent } from './intents.js';
 
 /** For a lane that no process has run yet. Empty if a fleet exists, or if nobody serves the default lane. */
-export function growIntoFleet({ summaries = [], unmatching }: SummarizeOptions): NextStep[] {
+export function growIntoFleet(lane: string, { summaries = [], unmatching, hasLoneLanes }: SummarizeOptions): Intent[] {
   if (unmatching !== undefined) return [];
-  const servers = summaries.filter((one) => one.isOfDefaultLane && isFresh(one));
-  return servers.map((one, at) => restartWithDefaultLane(one, '*', at === 0 ? '' : 'when that one is ready again, '));
+  const ownProcess = { ...NEW_SEQUENCER, lanes: lane };
+  // With `*`, they would also lead the lanes that have sequencers of their own, and give them the wrong child.
+  if (hasLoneLanes) return [addSequencer(ownProcess)];
+  const [first, ...others] = summaries.filter((one) => one.isOfDefaultLane && isFresh(one));
+  if (first === undefined) return [];
+  return [
+    restartWithDefaultLane(first, '*'),
+    ...others.map((one) => restartWithDefaultLane(one, '*', 'when that one is ready again, ')),
+    advice('to give the lane a process of its own instead', seq('run', ownProcess)),
+  ];
 }
 
 /** `pattern` gives its other lanes. */

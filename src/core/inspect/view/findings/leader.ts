@@ -271,8 +271,10 @@ function startUnknown(facts: Facts, options: SummarizeOptions): Intent[] {
   // Where nobody ever ran the default lane, the lanes of the cluster may be what is used.
   const otherLanes = facts.lane === DEFAULT_LANE ? [seq('lane ls')] : [];
   const http = firstHttpAddress(facts.lane);
-  const growth = facts.lane === DEFAULT_LANE ? [] : growIntoFleet(options);
-  if (!wasRecovered(facts)) return growth.length > 0 ? growth : [addSequencer({ id, http }), ...otherLanes];
+  if (!wasRecovered(facts)) {
+    const growth = facts.lane === DEFAULT_LANE ? [] : growIntoFleet(facts.lane, options);
+    return growth.length > 0 ? growth : [addSequencer({ id, http }), ...otherLanes];
+  }
   // The nodes may have lost every trace of a sequencer. The first block of a new one would end the chain in its store.
   return [
     restart([]),
