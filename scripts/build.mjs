@@ -67,7 +67,11 @@ async function manifest() {
   // One command a line: a diff shows which ones changed.
   const lines = Object.entries(commands)
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([id, command]) => `${JSON.stringify(id)}: ${JSON.stringify(command)}`);
+    .map(([id, command]) => `${JSON.stringify(id)}: ${JSON.stringify(command)}`)
+    // Every command reads the whole file, and Node.js decodes and parses pure ASCII faster.
+    .map((line) =>
+      line.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`),
+    );
   return `{\n"commands": {\n${lines.join(',\n')}\n},\n"version": ${JSON.stringify(version)}\n}\n`;
 }
 

@@ -16,18 +16,24 @@ const SHELL = files([
   'cli/compose/open-cluster',
   'cli/compose/fuel-nodes',
   'cli/support/flags/suggest',
+  'core/base/concurrency',
+  'core/net/base-url',
 ]);
 
 const REDIS = ['adapters/redis/node', 'adapters/redis/follow-name'];
 const SURVEY = [...REDIS, 'core/inspect/survey/scope', 'cli/compose/target'];
 
-/** What the most frequent commands load in an ordinary run. The modules that the same ones reach are a group. */
+/** What `seq status` loads. Its groups are never split, because most commands that ask the nodes need most of each. */
+const STATUS = files(['commands/status', ...SURVEY]);
+
+/** What other frequent commands load in an ordinary run. The further modules that the same ones reach are a group. */
 const STARTS = [
-  REDIS,
-  ['commands/status', ...SURVEY],
   ['commands/check/all', ...SURVEY],
   ['commands/stream/inspect', ...REDIS],
   ['commands/epoch/show', ...REDIS],
+  ['commands/stream/tail', ...REDIS],
+  ['commands/submit'],
+  ['commands/query'],
   ['commands/watch', 'tui/session', ...SURVEY],
   ['commands/run', 'cli/compose/run-host', 'cli/compose/run-machine', 'adapters/log/log', ...REDIS],
 ].map(files);
@@ -71,12 +77,14 @@ export function planChunks(sources) {
     );
 
   const shell = ofRoots(SHELL);
+  const status = ofRoots(STATUS);
   const starts = STARTS.map(ofRoots);
   /** @type {Map<string, string[]>} */
   const byStarts = new Map();
   for (const path of sources.keys()) {
-    const used = starts.map((start) => Number(start.has(path))).join('');
-    if (!used.includes('1') || shell.has(path)) continue;
+    const users = [status, ...starts].map((start) => start.has(path));
+    if (!users.includes(true) || shell.has(path)) continue;
+    const used = status.has(path) ? 'status' : users.join();
     const needs = [...reachedFrom([path])].filter((name) => !shell.has(name));
     const packages = needs.filter((name) => !sources.has(name));
     const areas = LARGE_AREAS.filter((area) => needs.some((name) => name.includes(area)));
@@ -96,7 +104,7 @@ export function planChunks(sources) {
       const isWorthJoining = ({ members, reached }) =>
         members.some((path) => loaded.has(path)) &&
         !members.every((path) => loaded.has(path)) &&
-        reached.reduce((sum, path) => sum + sizeOf(path), 0) <= MAX_EXTRA_BYTES;
+        (status.has(members[0]) || reached.reduce((sum, path) => sum + sizeOf(path), 0) <= MAX_EXTRA_BYTES);
       for (let group; (group = groups.find(isWorthJoining));) {
         companions.push(...group.members.filter((path) => !loaded.has(path)));
         for (const path of group.reached) loaded.add(path);

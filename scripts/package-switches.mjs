@@ -20,9 +20,11 @@ export const SWITCH_CONSTANTS = {
   ...Object.fromEntries(UNSET.map((name) => [`process.env.${name}`, 'undefined'])),
 };
 
-/** These files import `process`, which a constant cannot replace. They read DEV, LOG_STREAM, LOG_TOKENS and a test hook. */
-const WITHOUT_ENVIRONMENT =
-  /node_modules.(ink.build.utils|yaml.dist.(compose.composer|parse.parser)|is-wsl.index)\.js$/;
+/**
+ * These files import `process`, which a constant cannot replace. They read DEV, a test hook and the location of
+ * PowerShell. That import would also make Node.js create every lazy property of `process`, such as stdin.
+ */
+const WITHOUT_ENVIRONMENT = /node_modules.(ink.build.utils|(is-wsl|powershell-utils).index)\.js$/;
 
 /** @type {Record<string, string>} */
 const REPLACEMENTS = {
