@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { CORDON_ARGS, CORDON_FLAGS, CordonCommand } from '../cli/command/cordon-command.js';
 import type { ResultOf } from '../cli/present/result.js';
 

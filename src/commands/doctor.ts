@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { DEFAULT_LANE } from '../core/text/default-lane.js';
 import { distinct, isSeq, type NextStep } from '../core/errors/steps.js';
 import { findOutdatedUnit } from '../cli/deploy/renewal.js';

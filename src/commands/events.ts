@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { aimAt } from '../cli/cluster/aim.js';
 import { watchedLane } from '../cli/compose/watched-lane.js';

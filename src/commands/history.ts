@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { secretsOf } from '../cli/support/process/operator.js';
 import { LANES_FLAG, READ_FLAGS, positiveFlag } from '../cli/support/flags/flags.js';

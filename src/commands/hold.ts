@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { ChangeCommand } from '../cli/command/change-command.js';
 import { advice } from '../core/errors/steps.js';
 import { usageError } from '../cli/support/terminal/failure.js';

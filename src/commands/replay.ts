@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { replayPorts } from '../cli/compose/replay.js';
 import { isInOtherLanes, replayLane, replayLanes, type ReplayRequest } from '../core/replay/replay-lanes.js';

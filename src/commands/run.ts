@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { describeDirectory } from '../core/base/working-directory.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import type { Surroundings } from '../cli/cluster/settings.js';

@@ -1,4 +1,5 @@
-import { Args, Flags } from '@oclif/core';
+import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
 import { ChangeCommand } from '../cli/command/change-command.js';
 import { completes } from '../cli/support/flags/completes.js';
 import { usageError } from '../cli/support/terminal/failure.js';

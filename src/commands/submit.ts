@@ -1,4 +1,5 @@
-import { Args, Flags } from '@oclif/core';
+import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
 import { amended, SeqError } from '../core/errors/errors.js';
 import { isSeq } from '../core/errors/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';

@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { advice, seq } from '../core/errors/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { BUNDLE_FLAG, durationFlag, LANES_FLAG, positiveFlag } from '../cli/support/flags/flags.js';

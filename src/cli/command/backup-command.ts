@@ -1,6 +1,6 @@
 // What the backup commands share: a target as their argument, no cluster, and no time limit unless one is given.
 import { setFlagsFromString } from 'node:v8';
-import { Args } from '@oclif/core';
+import * as Args from '@oclif/core/args';
 import { BackupVanished } from '../../core/backup/errors.js';
 import type { BackupTarget, Watcher } from '../../core/backup/target.js';
 import { openTarget } from '../compose/backups.js';

@@ -1,7 +1,7 @@
 // What the checks share: thresholds, formats, and their own exit codes: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN. A check
 // that cannot judge (bad arguments, no configuration, its own failure) ends with 3, so that a pager never takes it for
 // an answer.
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { advice } from '../../core/errors/steps.js';
 import { EXIT, SeqError } from '../../core/errors/errors.js';
 import { runChecks, type CheckRequest } from '../../core/inspect/report/check-read.js';

@@ -1,5 +1,5 @@
 // What `seq cordon` and its alias `seq uncordon` share.
-import { Args } from '@oclif/core';
+import * as Args from '@oclif/core/args';
 import { setCordon } from '../../core/change/cordon/cordon.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
 import { HangingServers } from '../../core/inspect/survey/hanging.js';

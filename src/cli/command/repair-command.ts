@@ -1,6 +1,6 @@
 // What the commands of `seq repair` share: the stores to ask, the flag that chooses between conflicting blocks, and the
 // sequence plan, show, confirm, apply, verify.
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { hostname } from 'node:os';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { withFlags } from '../../core/errors/given-step.js';

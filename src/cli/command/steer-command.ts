@@ -1,5 +1,5 @@
 // What the commands that steer a fleet share: the way to its lanes and processes, and how long an effect is waited for.
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { fleetOf } from '../../core/fleet/lane-access.js';
 import { parseServices, type Service } from '../../core/format/heartbeat/presence.js';
 import { refuseLaneFlag } from './lane-names.js';

@@ -1,6 +1,6 @@
 // How a command calls the HTTP servers of sequencers: with which token, whom it trusts, and what it shows to a server
 // that asks for a certificate.
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { SeqError } from '../../core/errors/errors.js';
 import type { ClientTls } from '../../core/net/http-call.js';
 import { pemPair, readAuthorities } from '../../adapters/http-server/auth/http-files.js';

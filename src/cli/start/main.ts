@@ -1,6 +1,6 @@
 // Starts a command: finds it, or shows help. An unknown command gets exit code 64, a suggestion and (under -o json) the
 // envelope. Replaces the framework's own runner, whose unknown-command and crash paths print text and exit 2 or 1.
-import { Config } from '@oclif/core';
+import { Config } from '@oclif/core/config';
 import { printableDocument } from '../../core/text/printable.js';
 import { EXIT } from '../../core/errors/errors.js';
 import { askedFormat } from '../command/asked-format.js';
@@ -56,7 +56,8 @@ async function start(argv: string[], root: string): Promise<void> {
   const own = end < 0 ? argv : argv.slice(0, end);
   const asksHelp = own.length === 0 || own[0] === 'help' || own.some((word) => word === '--help' || word === '-h');
   const words = asksHelp ? own.filter((word) => word !== '--help' && word !== '-h' && word !== 'help') : own;
-  const config = await Config.load({ root });
+  // Otherwise oclif would look for plugins in the user's data directory, and load them.
+  const config = await Config.load({ root, userPlugins: false });
   watchStreams();
   const { id, rest } = identify(words, config.commandIDs);
   const command = id === '' ? undefined : config.findCommand(id);

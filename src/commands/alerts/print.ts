@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { allCodes } from '../../cli/codes/codes.js';
 import { alertRules } from '../../cli/deploy/alerts.js';

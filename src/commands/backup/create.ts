@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { BackupCommand, reportFailedRound, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { storeSource } from '../../cli/compose/backups.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';

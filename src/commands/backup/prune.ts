@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { asAge } from '../../cli/support/flags/setting-types.js';
 import { pruneQuestion, presentPruned } from '../../cli/present/backup-prune.js';

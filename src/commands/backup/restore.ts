@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { restoreBackup } from '../../cli/compose/backup-restore.js';
 import { presentRestored } from '../../cli/present/backup.js';

@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { namesText } from '../../core/text/names-text.js';
 import { seq } from '../../core/errors/steps.js';

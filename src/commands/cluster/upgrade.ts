@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { chosenSettings, laneSettingFlags, readGivenAgreedSettings } from '../../cli/run/given-agreed-settings.js';
 import { usageError } from '../../cli/support/terminal/failure.js';
 import { seq } from '../../core/errors/steps.js';

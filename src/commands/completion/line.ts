@@ -1,4 +1,4 @@
-import { Args } from '@oclif/core';
+import * as Args from '@oclif/core/args';
 import { surroundings } from '../../cli/cluster/settings.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import type { ResultOf } from '../../cli/present/result.js';

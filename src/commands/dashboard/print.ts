@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { dashboard } from '../../cli/deploy/dashboard.js';
 import type { ResultOf } from '../../cli/present/result.js';

@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { ChangeCommand, type ChangeFlags } from '../../cli/command/change-command.js';
 import { applyConfirmedPlans, type LaneHooks, type PlannedChange } from '../../cli/command/confirmed-plans.js';
 import { forOneLane } from '../../cli/command/each-lane.js';

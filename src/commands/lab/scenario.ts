@@ -1,4 +1,4 @@
-import { Args } from '@oclif/core';
+import * as Args from '@oclif/core/args';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { connectToLab } from '../../cli/compose/lab.js';
 import { scenarioList, stagedResult } from '../../cli/present/lab.js';

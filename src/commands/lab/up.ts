@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { unconfirmed } from '../../core/errors/given-step.js';
 import { advice, seq, type NextStep } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';

@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { ACROSS_GROUPS_FLAG, groupOptions, STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { balancedResult } from '../../cli/present/cluster/steer.js';

@@ -1,4 +1,5 @@
-import { Args, Flags } from '@oclif/core';
+import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
 import { FreezeCommand } from '../../cli/command/freeze-command.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { completes } from '../../cli/support/flags/completes.js';

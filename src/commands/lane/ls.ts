@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { refuseLaneFlag } from '../../cli/command/lane-names.js';
 import { completes } from '../../cli/support/flags/completes.js';

@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { withFlags } from '../../core/errors/given-step.js';
 import { blank, seq } from '../../core/errors/steps.js';

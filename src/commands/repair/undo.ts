@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
 import { undoneResult } from '../../cli/present/stream/repair.js';
 import type { ResultOf } from '../../cli/present/result.js';

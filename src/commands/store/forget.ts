@@ -1,4 +1,4 @@
-import { Args } from '@oclif/core';
+import * as Args from '@oclif/core/args';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { rosterAt } from '../../core/change/roster/auto-recover.js';

@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { diffResult } from '../../cli/present/stream/stream-diff.js';
 import { advice, seq } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';

@@ -1,6 +1,7 @@
 // The flags that commands share, in groups: cluster and output flags on every command, READ on commands that only read,
 // ACT on commands that change something. Flags that are settings come from settings-table.ts.
-import { Flags, type Interfaces } from '@oclif/core';
+import type { Interfaces } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { settingFlag, settingFlags } from './setting-flags.js';
 import { asList } from './setting-types.js';
 import { OUTPUT_FORMATS, SHARED_GROUPS } from './settings-table.js';

@@ -1,6 +1,7 @@
 // The oclif flags of settings. None has an oclif default or `env`: cli/config/settings.ts resolves the value from
 // flag, SEQ_*, context, config file and default, and keeps its origin.
-import { Flags, type Interfaces } from '@oclif/core';
+import type { Interfaces } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { declarationOf, defaultText, type Merged, type SettingName, type SettingValue } from './settings-table.js';
 import { parseCount } from './units.js';
 
