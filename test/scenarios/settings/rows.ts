@@ -74,7 +74,7 @@ export const ROWS: Record<SettingName, Row[]> = {
   'max-apply-time': [['30s', 'harmless']],
   'snapshot-every': [['never', 'harmless']],
 
-  lanes: [['typo-*', 'NO_STANDBY']],
+  lanes: [['typo-*', 'refused', 'NO_STANDBY']],
   group: [['oen', 'refused', 'GROUP_MEMBER_LOST']],
   capacity: [['3', 'harmless']],
   'drain-timeout': [['1s', 'harmless']],
