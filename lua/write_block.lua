@@ -30,9 +30,8 @@ if not writer_epoch then return bad('epoch') end
 if not ttl or ttl == 0 then return bad('ttl_ms') end
 if mode ~= 'append' and mode ~= 'repair' then return bad('mode') end
 if not height then return bad('height') end
--- One search over all names costs as much as a search over one. Only when it fails, find out which name is bad.
-local names = hash .. parent
-if #hash ~= 64 or #parent ~= 64 or not find(names, '^%x+$') or string.lower(names) ~= names then return bad(is_hash(hash) and 'parent' or 'hash') end
+if not is_hash(hash) then return bad('hash') end
+if not is_hash(parent) then return bad('parent') end
 if not whole(timestamp_text) then return bad('timestamp') end
 if not entry_epoch or entry_epoch > writer_epoch then return bad('entry_epoch') end
 if trim_to_text ~= '' and (not trim_to or trim_to > height - 2 or not is_hash(trim_hash)) then return bad('trim') end
