@@ -168,6 +168,20 @@ test('garbage after a good handshake → unknown with an alarm or a lost connect
   }
 });
 
+test.each([
+  ['a nil without a request', '$-1\r\n'],
+  ['a push without a type', '>1\r\n$-1\r\n'],
+])('%s, on which ioredis throws → the connection ends, and the process goes on', async (_what, garbage) => {
+  let closed: Promise<unknown> | undefined;
+  const port = await listener((socket) => {
+    closed = new Promise((resolve) => socket.once('close', resolve));
+    socket.on('data', (chunk) => socket.write(chunk.includes('ping') ? '+PONG\r\n' : `+OK\r\n${garbage}`));
+  });
+  const node = nodeAt(port);
+  expect(await node.call({ script: 'claim', owner: A, epoch: 1 }, LIMIT)).toMatchObject({ outcome: 'unknown' });
+  await closed;
+});
+
 test('password needed, wrong, right → NOAUTH twice, then accepted; no secret in any answer or url', async () => {
   const server = await redisServer(['--requirepass', 's3cret-pw']);
   for (const [node, outcome] of [
