@@ -23,6 +23,9 @@ if (rule === undefined) {
   process.exit(64);
 }
 if (at >= 0) args.splice(at, 2, ...(rule?.mutant ? ['--mutant', rule.mutant] : []));
+const kind = ['lanes', 'children', 'copies', 'backfills'].find((one) => args.includes(`--${one}`)) ?? '';
+// The seeds in broken.mjs reach their rule with the settings that they draw.
+if (rule && (kind === '' || kind === 'lanes')) args.push('--as-drawn');
 const plugin = {
   name: 'break one rule',
   setup(setup) {
@@ -44,14 +47,7 @@ const plugin = {
 const dir = mkdtempSync(join(tmpdir(), 'seq-sim-'));
 const outfile = join(dir, 'sim.mjs');
 await build({
-  entryPoints: [
-    join(
-      root,
-      'test/sim',
-      ['lanes', 'children', 'copies', 'backfills'].find((kind) => args.includes(`--${kind}`)) ?? '',
-      'run.ts',
-    ),
-  ],
+  entryPoints: [join(root, 'test/sim', kind, 'run.ts')],
   outfile,
   bundle: true,
   platform: 'node',

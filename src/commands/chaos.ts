@@ -10,6 +10,7 @@ import { usageError } from '../cli/support/terminal/failure.js';
 import { countFlag, durationFlag, positiveFlag } from '../cli/support/flags/flags.js';
 import { chaosResult } from '../cli/present/chaos.js';
 import type { ResultOf } from '../cli/present/result.js';
+import { DEFAULT_AUTO_RECOVER } from '../core/timings/config.js';
 import { EXIT } from '../core/errors/errors.js';
 import { defaultFaults, FAULTS } from '../lab/chaos/faults/index.js';
 import { runChaos } from '../lab/chaos/run.js';
@@ -33,8 +34,8 @@ export default class Chaos extends SeqCommand<'chaos'> {
       '--node-timeout defaults to two fifths of --ttl.',
     '',
     'Redis servers lose their data one at a time, so a quorum always keeps its data. A wiped server ' +
-      'counts toward that quorum again only after it is re-admitted. Only the fault power-cut, which ' +
-      'needs --auto-recover, wipes all servers at once.',
+      'counts toward that quorum again only after it is re-admitted. Only the fault power-cut wipes all ' +
+      'servers at once.',
     '',
     'Faults:',
     ...FAULTS.map(({ name, help }) => `  ${name.padEnd(16)} ${help}`),
@@ -43,7 +44,7 @@ export default class Chaos extends SeqCommand<'chaos'> {
     '<%= config.bin %> chaos',
     '<%= config.bin %> chaos --duration 10m --nodes 5 --sequencers 3',
     '<%= config.bin %> chaos --duration 10m --lanes 100',
-    '<%= config.bin %> chaos --duration 10m --auto-recover',
+    '<%= config.bin %> chaos --duration 10m --no-auto-recover',
     '<%= config.bin %> chaos --seed 4711 --faults kill-sequencer,wipe-node --keep',
   ];
   static override flags = {
@@ -74,7 +75,8 @@ export default class Chaos extends SeqCommand<'chaos'> {
       description: 'apply the items in a child process of each sequencer, and check its results',
     }),
     'auto-recover': Flags.boolean({
-      description: 'enable automatic recovery, and inject power cuts as well',
+      allowNo: true,
+      description: 'use automatic recovery, and inject power cuts as well (default: on)',
     }),
     keep: Flags.boolean({ description: 'keep logs, history and stores even if no anomaly was found' }),
   };
@@ -94,7 +96,7 @@ export default class Chaos extends SeqCommand<'chaos'> {
         '--lanes cannot be combined with --producer exec, because the test child process serves only one lane',
         [seq('chaos', { lanes: flags.lanes })],
       );
-    const autoRecover = flags['auto-recover'] === true;
+    const autoRecover = flags['auto-recover'] ?? DEFAULT_AUTO_RECOVER;
     const { groups = 0, sequencers = 2 * groups || 3 } = flags;
     const faults = flags.faults === undefined ? defaultFaults({ autoRecover, groups }) : faultsOf(flags.faults);
     if (sequencers < 2 * groups || (groups === 0 && faults.includes('move-lanes')))
@@ -102,8 +104,8 @@ export default class Chaos extends SeqCommand<'chaos'> {
         seq('chaos', { lanes: flags.lanes ?? 10, groups: groups || 2 }),
       ]);
     if (!autoRecover && faults.includes('power-cut'))
-      throw usageError('the fault power-cut needs --auto-recover; without it the cluster would wait for an operator', [
-        seq('chaos', { 'auto-recover': true, faults: faults.join(',') }),
+      throw usageError('the fault power-cut needs automatic recovery, or the cluster would wait for an operator', [
+        seq('chaos', { faults: faults.join(',') }),
       ]);
     const seed = flags.seed ?? Math.floor(Math.random() * 2 ** 32);
     const ttlMs = flags.ttl ?? (flags.lanes === undefined ? 500 : 3000);

@@ -45,6 +45,7 @@ export function redisConfig(options: { port: number; dataDirectory: string; pers
     'save ""',
     `appendonly ${options.persist === 'none' ? 'no' : 'yes'}`,
     `appendfsync ${options.persist === 'always' ? 'always' : 'everysec'}`,
+    'maxmemory 2gb',
     'maxmemory-policy noeviction',
     'notify-keyspace-events Exg',
     '',

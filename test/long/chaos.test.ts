@@ -9,8 +9,8 @@ const durationOf = (minutes: number): string => `${scaled(60 * minutes, 30)}s`;
 test.each([
   [durationOf(10), '3', []],
   [durationOf(2), '5', ['--tls', '--producer', 'exec', '--ttl', '1s']],
-  [durationOf(5), '3', ['--lanes', '100']],
-  [durationOf(5), '3', ['--lanes', '10', '--groups', '2', '--apply', '--auto-recover']],
+  [durationOf(5), '3', ['--lanes', '100', '--no-auto-recover']],
+  [durationOf(5), '3', ['--lanes', '10', '--groups', '2', '--apply']],
   [durationOf(3), '3', ['--apply', '--ttl', '1s']],
 ])(
   'chaos: %s of every fault, %s nodes %j → no anomaly',

@@ -3,6 +3,7 @@
 import { expect } from 'vitest';
 import { commitSeed } from '../support/commit-seed.js';
 import { check } from './checkers/index.js';
+import { withDefaults } from './defaults.js';
 import type { Anomaly } from './history.js';
 import { minimise } from './minimise.js';
 import { anomalyLines, asTest } from './narrate.js';
@@ -12,17 +13,14 @@ import { run } from './world.js';
 /** Leaves room for the seeds that follow. */
 const firstSeed = (): number => commitSeed() * 4096;
 
-export async function failures(
-  seed: number,
-  memory: boolean,
-  members = false,
-): Promise<{ anomalies: Anomaly[]; simulatedMs: number }> {
-  const { history, simulatedMs } = await run(drawScenario(seed, { memory, members }));
-  return { anomalies: check(history), simulatedMs };
+/** Runs a regression seed as it was drawn. */
+export async function failures(seed: number, memory: boolean, members = false): Promise<{ anomalies: Anomaly[] }> {
+  const { history } = await run(drawScenario(seed, { memory, members }));
+  return { anomalies: check(history) };
 }
 
 async function explain(seed: number, options: PlanOptions, anomalies: Anomaly[]): Promise<string> {
-  const small = await minimise(drawScenario(seed, options), anomalies[0]!.checker, 40);
+  const small = await minimise(withDefaults(drawScenario(seed, options)), anomalies[0]!.checker, 40);
   return [
     `npm run sim -- --seed ${seed}${options.memory ? ' --memory' : ''}${options.members ? ' --members' : ''}`,
     ...anomalyLines(anomalies),
@@ -37,9 +35,10 @@ export async function checkNewSeeds(start: number, end: number): Promise<void> {
   for (let seeds = start; seeds < end; seeds++) {
     const memory = seeds % 2 === 1;
     const members = seeds % 4 < 2;
-    const result = await failures(first + seeds, memory, members);
+    const result = await run(withDefaults(drawScenario(first + seeds, { memory, members })));
+    const anomalies = check(result.history);
     simulatedMs += result.simulatedMs;
-    if (result.anomalies.length > 0) expect.fail(await explain(first + seeds, { memory, members }, result.anomalies));
+    if (anomalies.length > 0) expect.fail(await explain(first + seeds, { memory, members }, anomalies));
   }
   process.stdout.write(
     `simulation: seeds ${first + start} … ${first + end - 1}, ${Math.round(simulatedMs / 1000)} simulated ` +

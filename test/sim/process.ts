@@ -11,6 +11,7 @@ import type { ChainStore, Clock } from '../../src/core/ports/ports.js';
 import { agreedOn, hostSettings, lanePorts, logOfEvents, serverAt } from '../support/memory/host-parts.js';
 import { CLUSTER, IDENTITY } from '../support/memory/virtual-cluster.js';
 import { MemoryStore, type MemoryStoreOptions } from '../support/memory/memory-store.js';
+import { DEFAULT_UNCOPIED } from './defaults.js';
 import { FailingDisk, type WriteError } from './failing-disk.js';
 import { ListedPort } from './listed-port.js';
 import { Prng } from './random.js';
@@ -214,7 +215,18 @@ export class SimProcess {
       store.savedLog = (log) => this.store.savedLog(log);
       store.saveLog = (log, text) => void (life.alive && this.store.saveLog(log, text));
     }
-    const host = new Host(hostSettings({ id, timing, retention: limits, eager, rests, priority, ...this.settings }), {
+    const uncopied = plan.holdsUncopied ? DEFAULT_UNCOPIED : undefined;
+    const settings = hostSettings({
+      id,
+      timing,
+      retention: limits,
+      eager,
+      rests,
+      priority,
+      uncopied,
+      ...this.settings,
+    });
+    const host = new Host(settings, {
       ...lanePorts({
         clock,
         random: new Prng(this.seed, `${id}/${this.lives++}`),

@@ -1,10 +1,11 @@
 // The program behind `npm run sim`. Usage:
 // npm run sim -- --seed S [--seeds N] [--seconds T] [--memory|--memory=mixed] [--members|--members=mixed] [--corrupt]
 // [--write-errors] [--faults A,B] [--narrate|--narrate=all] [--keep-going|--first] [--coverage] [--play NAME]
-// [--freeze]
+// [--freeze] [--as-drawn]
 // It runs the seeds S, S+1, … and prints a line every ten seconds and a sum at the end. It minimises a failing seed and
 // prints it as a scenario.
 import { check } from './checkers/index.js';
+import { withDefaults } from './defaults.js';
 import { withFreeze } from './freeze.js';
 import { minimise } from './minimise.js';
 import { anomalyLines, asTest, narrate } from './narrate.js';
@@ -45,7 +46,8 @@ const mutant: Mutant | undefined = args.has('mutant')
 if (!Number.isSafeInteger(first) || !(seeds > 0) || !(seconds > 0) || only === null) {
   say(
     'usage: npm run sim -- --seed S [--seeds N] [--seconds T] [--memory|--memory=mixed] [--members|--members=mixed] [--faults ' +
-      'A,B] [--narrate|--narrate=all] [--freeze] [--write-errors] [--keep-going] [--mutant NAME,…] [--play NAME]',
+      'A,B] [--narrate|--narrate=all] [--freeze] [--write-errors] [--keep-going] [--mutant NAME,…] [--play NAME]' +
+      ' [--as-drawn]',
   );
   say(`faults: ${FAULT_NAMES.join(', ')}`);
   process.exit(64);
@@ -91,7 +93,8 @@ for (let seed = first; ran < seeds && !stop; seed++) {
           ...(only ? { only } : {}),
           ...(mutant ? { mutant } : {}),
         });
-  const scenario = args.has('freeze') ? withFreeze(drawn) : drawn;
+  const configured = args.has('as-drawn') || play !== undefined ? drawn : withDefaults(drawn);
+  const scenario = args.has('freeze') ? withFreeze(configured) : configured;
   const result = await run(scenario);
   ran++;
   simulatedMs += result.simulatedMs;

@@ -14,6 +14,8 @@ export interface ProcessPlan {
   eager: boolean;
   /** Its lanes rest while they have no work. Not set: one block each block time. */
   rests?: boolean;
+  /** The nodes keep its blocks until they have a second copy. */
+  holdsUncopied?: boolean;
   /** Its list names other addresses than the agreed ones (listed-port.ts). */
   ownAddresses?: boolean;
   priority: number;

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { mayExist } from '../../core/base/missing-file.js';
 import { addLanes } from '../../core/change/lanes/add-lanes.js';
 import { FORMAT_LEVEL } from '../../core/format/versions/level.js';
+import { DEFAULT_AUTO_RECOVER } from '../../core/timings/config.js';
 import { DEFAULT_AGREED } from '../../core/protocol/configuration.js';
 import { bootstrap } from '../../core/change/init/bootstrap.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
@@ -33,7 +34,7 @@ import { surroundings } from '../cluster/settings.js';
  */
 const BEGIN_LIMIT_MS = 2000;
 
-const LAB_AGREED = { ...DEFAULT_AGREED, level: FORMAT_LEVEL, autoRecover: true };
+const LAB_AGREED = { ...DEFAULT_AGREED, level: FORMAT_LEVEL, autoRecover: DEFAULT_AUTO_RECOVER };
 
 /** How the recovery of a kept lab is confirmed. */
 export type LabConfirming = Omit<Asking, 'signal'> &

@@ -131,7 +131,7 @@ function again(report: ChaosReport): NextStep {
     tls: report.tls,
     producer: report.exec && 'exec',
     apply: report.apply,
-    'auto-recover': report.autoRecover,
+    'no-auto-recover': !report.autoRecover,
     faults: faults !== defaultFaults(report).join(',') && (faults || 'none'),
   });
 }

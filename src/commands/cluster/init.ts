@@ -1,4 +1,5 @@
 import { Flags } from '@oclif/core';
+import { DEFAULT_AUTO_RECOVER } from '../../core/timings/config.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { advice } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
@@ -58,7 +59,7 @@ export default class ClusterInit extends SeqCommand<'cluster.init'> {
     const agreed = readGivenAgreedSettings('cluster init', around.sources);
     const found = await this.cluster({ members: 'as-listed' });
     const isDefaultLane = found.identity.lane === DEFAULT_LANE;
-    const autoRecover = flags['auto-recover'] ?? isDefaultLane;
+    const autoRecover = flags['auto-recover'] ?? (isDefaultLane && DEFAULT_AUTO_RECOVER);
     if (autoRecover && !isDefaultLane)
       throw usageError('--auto-recover applies to the whole cluster, so it cannot be combined with --lane', [
         advice('initialise the cluster without --lane, and then add the lane with seq lane add'),

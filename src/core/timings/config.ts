@@ -42,6 +42,8 @@ export const DEFAULT_UNCOPIED_BYTES: Readonly<Record<'withMaxmemory' | 'withoutM
   withMaxmemory: 256 * MIB,
   withoutMaxmemory: 32 * MIB,
 };
+/** Whether a new cluster has automatic recovery. A lane of `cluster init --lane` never has it. */
+export const DEFAULT_AUTO_RECOVER: boolean = true;
 /** The largest block any configuration may allow. */
 export const MAX_BLOCK_BYTES = 16 * MIB;
 

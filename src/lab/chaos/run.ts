@@ -24,6 +24,7 @@ import { readAnswers } from './queries.js';
 import { Recorder } from './recorder.js';
 import { Credentials } from './faults/credentials.js';
 import { LogPipe } from './faults/log-pipe.js';
+import { isEagerByDefault } from '../../core/timings/pace.js';
 import { Power } from './power.js';
 import { Stalls } from './stalls.js';
 import { rounds } from './schedule.js';
@@ -70,6 +71,8 @@ export interface ChaosOptions {
 }
 
 const KEYED_CLIENTS = 3;
+/** The share of the seeds that keep the default of a setting. */
+const DEFAULTS_SHARE = 0.75;
 /**
  * A process that was told to end may still end this much later, when it did not end within the limit. The timeline says
  * so.
@@ -106,7 +109,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
       persist: 'everysec',
       ttlMs,
       blockTimeMs: blockTimeOf(options),
-      eager: new Prng(seed, 'eager').chance(0.5),
+      eager: isEagerIn(options),
       ...(options.lanes > 0 && { lanes: options.lanes }),
       ...(options.groups > 0 && { groups: options.groups }),
       autoRecover: options.autoRecover,
@@ -140,7 +143,13 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
   }
 }
 
-function runArgsOf({ nodeTimeoutMs, producer, apply }: ChaosOptions): string[] {
+/** The pace of `seq run` without flags, and the other one in some seeds. */
+function isEagerIn({ seed, producer }: ChaosOptions): boolean {
+  const byDefault = isEagerByDefault({ child: producer });
+  return new Prng(seed, 'eager').chance(DEFAULTS_SHARE) ? byDefault : !byDefault;
+}
+
+function runArgsOf({ seed, nodeTimeoutMs, producer, apply }: ChaosOptions): string[] {
   return [
     '--node-timeout',
     `${nodeTimeoutMs}ms`,
@@ -148,7 +157,8 @@ function runArgsOf({ nodeTimeoutMs, producer, apply }: ChaosOptions): string[] {
     'debug',
     '--max-block-bytes',
     '5MiB',
-    '--retain-uncopied=0',
+    // Without the holding, a stopped sequencer falls below the nodes' range more often.
+    ...(new Prng(seed, 'uncopied').chance(DEFAULTS_SHARE) ? [] : ['--retain-uncopied=0']),
     '--retain-blocks',
     '150',
     '--retain-bytes',

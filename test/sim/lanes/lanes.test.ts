@@ -12,7 +12,7 @@ import { runFleet } from './world.js';
 // 5007: a lane went and came back between two polls, and was moved without a rest.
 // 9784, 14164: a late presence record replaced a newer one. 11214, 19494: late records looked like a second process.
 test.each([1, 2, 3, 4, 5, 6, 66, 5007, 7260, 9784, 11214, 14164, 19494])(
-  'npm run sim -- --lanes --seed %i → no anomaly',
+  'npm run sim -- --lanes --as-drawn --seed %i → no anomaly',
   async (seed) => {
     const { lanes } = await runFleet(drawFleet(seed));
     expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
@@ -23,7 +23,7 @@ test.each([1, 2, 3, 4, 5, 6, 66, 5007, 7260, 9784, 11214, 14164, 19494])(
 // 700999: the caller's disk is slow, and another store takes the call for over before the caller has its answer.
 // 703022: the stores have opened the default lane, and have neither a block nor the settings of it.
 test.each([3, 5, 5011, 700999, 703022])(
-  'npm run sim -- --lanes --auto-recover --seed %i → the sequencers recover, and no anomaly',
+  'npm run sim -- --lanes --as-drawn --auto-recover --seed %i → the sequencers recover, and no anomaly',
   async (seed) => {
     const { lanes } = await runFleet(drawAutoFleet(seed));
     expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
@@ -39,7 +39,7 @@ test.each([
   [22, 'emptied', 'was not read'],
   [30, 'copied', 'was not read'],
 ])(
-  'npm run sim -- --lanes --auto-recover --seed %i: a store is %s → it is waited for, then "%s"',
+  'npm run sim -- --lanes --as-drawn --auto-recover --seed %i: a store is %s → it is waited for, then "%s"',
   async (seed, how, end) => {
     const { lanes } = await runFleet(drawAutoFleet(seed));
     expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
@@ -49,7 +49,7 @@ test.each([
 );
 
 test.each([0, 1, 2, 3, 4, 5, 6, 7].map((seed) => [seed, seed % 2 === 0 ? '' : ' --auto-recover'] as const))(
-  'npm run sim -- --lanes --groups --seed %i%s → the fault strikes at its step of a move, and no anomaly',
+  'npm run sim -- --lanes --as-drawn --groups --seed %i%s → the fault strikes at its step of a move, and no anomaly',
   async (seed, flag) => {
     const plan = drawGroupFleet(seed, flag !== '');
     const { lanes } = await runFleet(plan);
@@ -61,7 +61,7 @@ test.each([0, 1, 2, 3, 4, 5, 6, 7].map((seed) => [seed, seed % 2 === 0 ? '' : ' 
 
 // 4: a move is reversed before the copy begins, and a later move finds the short store that this left.
 test.each([3, 4])(
-  'npm run sim -- --lanes --differing --seed %i → no state, backup or kept block is lost',
+  'npm run sim -- --lanes --as-drawn --differing --seed %i → no state, backup or kept block is lost',
   async (seed) => {
     const plan = drawDifferingFleet(seed);
     const { lanes } = await runFleet(plan);

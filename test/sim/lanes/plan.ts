@@ -72,6 +72,8 @@ export interface FleetPlan {
   calmMs: number;
   /** No operator helps after a power cut. */
   autoRecover: boolean;
+  /** The nodes keep blocks until they have a second copy. */
+  holdsUncopied?: boolean;
 }
 
 export function drawFleet(seed: number): FleetPlan {

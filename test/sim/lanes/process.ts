@@ -9,11 +9,13 @@ import type { HostLog } from '../../../src/core/ports/log.js';
 import type { ClusterIdentity, NodePort } from '../../../src/core/ports/ports.js';
 import type { Sequencer } from '../../../src/core/lane/sequencer.js';
 import { configurationText, type Configuration } from '../../../src/core/protocol/configuration.js';
+import { isEagerByDefault } from '../../../src/core/timings/pace.js';
 import { agreedOn, hostSettings, lanePorts, logOfEvents, serverAt } from '../../support/memory/host-parts.js';
 import { memoryIdentity } from '../../support/memory/memory-node.js';
 import { MemorySnapshots } from '../../support/memory/memory-snapshots.js';
 import { MemoryStore } from '../../support/memory/memory-store.js';
 import { CLUSTER, IDENTITY } from '../../support/memory/virtual-cluster.js';
+import { DEFAULT_UNCOPIED } from '../defaults.js';
 import { clockIn, HISTORY_EVENTS, OneLife, storeIn, type SeenProcess } from '../process.js';
 import { Prng } from '../random.js';
 import type { SimClock } from '../sim-clock.js';
@@ -155,7 +157,8 @@ export class FleetHost {
       id,
       timing,
       lanes: '*',
-      eager: true,
+      eager: isEagerByDefault({}),
+      uncopied: fleet.plan.holdsUncopied ? DEFAULT_UNCOPIED : undefined,
       rests: true,
       retention: { retainBlocks, retainBytes: 1 << 20 },
       capacity: processes[this.index]!.capacity,

@@ -1,6 +1,7 @@
 // The program behind `npm run sim -- --lanes`. It runs the seeds S, S+1, … The first one that fails is made small,
 // and the story of its lane is told (--all: with every call).
 import { parseArgs } from 'node:util';
+import { withFleetDefaults } from '../defaults.js';
 import { anomalyLines, narrate } from '../narrate.js';
 import { WAITED } from './lost-store.js';
 import { balancedTo } from './moves.js';
@@ -21,6 +22,7 @@ const { values: args } = parseArgs({
     first: flag,
     all: flag,
     'auto-recover': flag,
+    'as-drawn': flag,
   },
 });
 const first = Number(args.seed ?? 1);
@@ -29,7 +31,7 @@ const seeds = Number(args.seeds ?? (seconds === Infinity ? 1 : Infinity));
 if (!Number.isSafeInteger(first) || !(seeds > 0) || !(seconds > 0)) {
   say(
     'usage: npm run sim -- --lanes [--groups|--differing] [--auto-recover] [--seed S] [--seeds N]' +
-      ' [--seconds T] [--keep-going|--first] [--all]',
+      ' [--seconds T] [--keep-going|--first] [--all] [--as-drawn]',
   );
   process.exit(64);
 }
@@ -75,7 +77,8 @@ for (let seed = first; sum.seeds < seeds && !stop && performance.now() < seconds
   if (sum.seeds > 0 && sum.seeds % 500 === 0) tellSum();
   const isAuto = args['auto-recover'] === true;
   const draw = args.differing ? drawDifferingFleet : args.groups ? drawGroupFleet : isAuto ? drawAutoFleet : drawFleet;
-  const plan = draw(seed, isAuto);
+  const drawn = draw(seed, isAuto);
+  const plan = args['as-drawn'] ? drawn : withFleetDefaults(drawn);
   const { lanes, simulatedMs } = await runFleet(plan);
   sum.seeds++;
   sum.lanes += lanes.length;

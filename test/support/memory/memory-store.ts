@@ -1,5 +1,6 @@
 // A chain store without a disk that behaves like the one in src/core/store. Appended blocks can be read at once and are
 // synced later, several in one sync. `crash` loses what was not synced, like a power cut.
+import { DEFAULT_AGREED } from '../../../src/core/protocol/configuration.js';
 import { evictionCause } from '../../../src/core/protocol/key-window.js';
 import { blockHash, genesisHash } from '../../../src/core/format/chain/block.js';
 import { keysOf } from '../../../src/core/format/chain/items.js';
@@ -207,7 +208,7 @@ export class MemoryStore implements ChainStore {
     this.blocks.push(block);
     this.keyed.push(keyed.length);
     this.windowKeyed += keyed.length;
-    const { keepItems = 1_000_000, keepMs = 24 * 3600 * 1000 } = this.options;
+    const { keepItems = DEFAULT_AGREED.dedupItems, keepMs = DEFAULT_AGREED.dedupMs } = this.options;
     for (; this.windowFrom < block.height; this.windowFrom++) {
       const leaving = this.keyed[this.windowFrom - this.firstHeight]!;
       if (leaving === 0) continue;

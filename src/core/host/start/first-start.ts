@@ -7,6 +7,7 @@ import { advice, seq, type NextStep } from '../../errors/steps.js';
 import type { ErrorCode } from '../../errors/error-codes.js';
 import { SeqError } from '../../errors/errors.js';
 import type { ClusterIdentity } from '../../ports/ports.js';
+import { DEFAULT_AUTO_RECOVER } from '../../timings/config.js';
 import { pause } from '../../base/pause.js';
 import { bootstrap } from '../../change/init/bootstrap.js';
 import { firstSettings } from './agreed-settings.js';
@@ -68,7 +69,7 @@ export async function firstBootstrap(
         ...firstSettings(settings.agreed),
         // A fleet only holds the default lane, so its producer is not that lane's.
         ...(onlyHolds(settings.lanes, cluster.identity.lane) && { producer: '' }),
-        ...(cluster.identity.lane === DEFAULT_LANE && { autoRecover: true }),
+        ...(cluster.identity.lane === DEFAULT_LANE && { autoRecover: DEFAULT_AUTO_RECOVER }),
       },
     });
     log.line('info', `created cluster ${result.cluster} from ${result.nodes.length} empty nodes`, {

@@ -6,7 +6,7 @@ import { logLock, revive, type Fault } from './targets.js';
 export const POWER_CUT: Fault = {
   name: 'power-cut',
   help:
-    'with --auto-recover: SIGKILL of every server and sequencer at once; servers return with or ' +
+    'SIGKILL of every server and sequencer at once; servers return with or ' +
     'without their data, and one sequencer may stay down for a while',
   aim: ({ cluster }) => ({
     target: 'everything',
