@@ -3,7 +3,7 @@
 import { keyPrefixOf, type SourceIdentity } from '../../core/submit/source.js';
 import type { ResumeState } from '../../core/submit/state-files.js';
 import type { JobInput } from './job-input.js';
-import { findCommonStarts, findCorrected, findPrefixes, hasLastLineGrown } from './repeated-lines.js';
+import { findCommonStarts, findCorrected, findEdited, findPrefixes, hasLastLineGrown } from './repeated-lines.js';
 
 /** An input, as one set of flags reads it. */
 export interface Reading {
@@ -20,10 +20,11 @@ export interface Repeat {
   /**
    * `prefix`: the input begins with all that the run committed. `other-reading`: it does so if --text is toggled.
    * `grown-line`: it does, but the last of those lines is longer now. `corrected`: lines that the application refused
-   * have changed. `common-start`: the inputs begin alike, and differ later.
+   * have changed. `common-start`: the inputs begin alike, and differ later. `edited`: they differ early, but share
+   * most of their first lines.
    */
-  relation: 'prefix' | 'other-reading' | 'grown-line' | 'corrected' | 'common-start';
-  /** How many items at the start of the input are known to be committed. */
+  relation: 'prefix' | 'other-reading' | 'grown-line' | 'corrected' | 'common-start' | 'edited';
+  /** How many items of the input are known to be committed. */
   items: number;
 }
 
@@ -47,11 +48,13 @@ export async function findRepeat(search: RepeatSearch): Promise<Repeat | undefin
   const underOwnPath = others.filter(({ path }) => path === source.path);
   const corrected = await findCorrected(underOwnPath, bytes.preview);
   const commonStarts = await findCommonStarts(others, bytes.preview, binary);
+  const edited = await findEdited(others, bytes.preview, { path: source.path, binary });
   const repeats = [
     ...begun.map((earlier): Repeat => ({ earlier, relation: 'prefix', items: earlier.items })),
     ...reread.map((earlier): Repeat => ({ earlier, relation: 'other-reading', items: earlier.items })),
     ...corrected.map((earlier): Repeat => ({ earlier, relation: 'corrected', items: earlier.items })),
     ...[...commonStarts].map(([earlier, items]): Repeat => ({ earlier, relation: 'common-start', items })),
+    ...[...edited].map(([earlier, items]): Repeat => ({ earlier, relation: 'edited', items })),
   ];
   const safe = repeats.filter(({ earlier }) => isProtected(earlier));
   const repeat = repeats.find(({ items }) => !safe.some(({ earlier }) => earlier.items >= items));

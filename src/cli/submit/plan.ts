@@ -27,7 +27,7 @@ import { findBegun, findRepeat, ownPrefix } from './find-repeat.js';
 import { convertToLines, isStdinNamedFile, openInput, type JobInput } from './job-input.js';
 import { inheritAttempts, type OlderRunInput } from './older-run.js';
 import { repeatRefusal, resumeStep, type RepeatFlags } from './repeat-refusal.js';
-import { areKeysRemembered, itemDigest, SAMPLE_ITEMS } from './repeated-lines.js';
+import { areKeysRemembered, itemDigest, MIN_COMMON_ITEMS, SAMPLE_ITEMS } from './repeated-lines.js';
 
 export interface SubmitInput {
   /** undefined or `-`: stdin. */
@@ -108,7 +108,7 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
   let isSaving = !isUnnamedPipe;
   let isDisposable = isUnnamedPipe;
   // A script may pipe the same few lines on purpose, so a short pipe leaves no state.
-  const minSavedItems = source.path === '' && isStdinNamedFile() ? 2 : SAMPLE_ITEMS;
+  const minSavedItems = source.path === '' && isStdinNamedFile() ? 2 : MIN_COMMON_ITEMS;
   const file = source.size === null ? undefined : input.file;
   const raw = openInput(source, input.signal);
   const [bytes, otherBytes] = input.text ? [convertToLines(raw), raw] : [raw, convertToLines(raw)];

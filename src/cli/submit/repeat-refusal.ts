@@ -53,6 +53,8 @@ function describeRepeat({ relation, items }: Repeat, { binary, text }: RepeatFla
       return `has committed the ${noun}s of this input that the application did not refuse`;
     case 'common-start':
       return `has committed at least ${first}`;
+    case 'edited':
+      return `has committed at least ${items} ${noun}s of this input`;
   }
 }
 
@@ -72,6 +74,7 @@ function remainderStep(repeat: KeyedRepeat, file: string | undefined, flags: Rep
     case 'corrected':
       return submitOnly(`the corrected ${noun}s`);
     case 'common-start':
+    case 'edited':
       return submitOnly(`the ${noun}s that are changed or new`);
   }
 }

@@ -2,14 +2,18 @@
 // forgotten in time, so only the state files show that a corrected, grown or old input would be committed twice.
 import { createHash } from 'node:crypto';
 import { SeqError } from '../../core/errors/errors.js';
-import { readItems } from '../../core/submit/item-reader.js';
+import { readItems, type RawItem } from '../../core/submit/item-reader.js';
 import type { ResumeState } from '../../core/submit/state-files.js';
 import type { FoundChain } from '../../core/submit/submit.js';
 
 type Chunks = AsyncIterable<Buffer>;
 
 /** How many accepted items a state records, to recognise the input after some of its lines were changed. */
-export const SAMPLE_ITEMS = 16;
+export const SAMPLE_ITEMS = 64;
+/** So many equal items are no coincidence. */
+export const MIN_COMMON_ITEMS = 16;
+/** The sample of an edited input is looked for among its first items, because lines may have been inserted. */
+const EDIT_SEARCH_ITEMS = 4 * SAMPLE_ITEMS;
 const SAMPLE_SEARCH_ITEMS = 10_000;
 const SAMPLE_SEARCH_BYTES = 64 * 1024 * 1024;
 const NEWLINE = 0x0a;
@@ -81,7 +85,7 @@ export async function hasLastLineGrown({ terminated, bytes }: ResumeState, input
 
 /**
  * The states of runs that share a substantial beginning with the input, and how many items they are known to share.
- * That is the whole sample, most of the run, or all of the input. One line is never enough, because it may be a header.
+ * That is MIN_COMMON_ITEMS, most of the run, or all of the input. One line is never enough, because it may be a header.
  */
 export async function findCommonStarts(
   states: readonly ResumeState[],
@@ -92,24 +96,68 @@ export async function findCommonStarts(
   const found = new Map<ResumeState, number>();
   if (matching.length === 0) return found;
   let count = 0;
+  for await (const { data, number } of firstItems(input, binary)) {
+    const digest = itemDigest(data);
+    matching = matching.filter(({ sample }) => sample?.[number - 1] === digest);
+    count = number;
+    for (const state of matching)
+      if (count === MIN_COMMON_ITEMS || (count > 1 && 2 * count > state.items)) found.set(state, count);
+    if (matching.length === 0 || count === MIN_COMMON_ITEMS) return found;
+  }
+  if (count > 1) for (const state of matching) found.set(state, count);
+  return found;
+}
+
+/**
+ * The states of runs of which the input is an edited version, and how many items they are known to share. It has more
+ * than half of the sample, in the same order. Equal lines count once, so that two inputs with few different lines are
+ * not mistaken for each other. Under another path, a few common lines are not enough.
+ */
+export async function findEdited(
+  states: readonly ResumeState[],
+  input: () => Chunks,
+  { path, binary }: Pick<ResumeState, 'path' | 'binary'>,
+): Promise<Map<ResumeState, number>> {
+  const searches = states.flatMap((state) => {
+    const { sample = [] } = state;
+    const minItems = path !== '' && state.path === path ? 2 : MIN_COMMON_ITEMS;
+    const needed = Math.max(minItems, Math.floor(sample.length / 2) + 1);
+    const distinct = [...new Set(sample)];
+    return distinct.length >= needed ? { state, distinct, needed } : [];
+  });
+  const found = new Map<ResumeState, number>();
+  if (searches.length === 0) return found;
+  const digests = new Set<string>();
+  for await (const { data, number } of firstItems(input, binary)) {
+    digests.add(itemDigest(data));
+    if (number === EDIT_SEARCH_ITEMS) break;
+  }
+  const positions = new Map([...digests].map((digest, at) => [digest, at]));
+  for (const { state, distinct, needed } of searches) {
+    const shared = longestRisingLength(distinct.flatMap((digest) => positions.get(digest) ?? []));
+    if (shared >= needed) found.set(state, shared);
+  }
+  return found;
+}
+
+/** The length of the longest increasing subsequence. */
+function longestRisingLength(values: readonly number[]): number {
+  const lowestEnds: number[] = [];
+  for (const value of values) {
+    const at = lowestEnds.findIndex((end) => end >= value);
+    lowestEnds[at < 0 ? lowestEnds.length : at] = value;
+  }
+  return lowestEnds.length;
+}
+
+async function* firstItems(input: () => Chunks, binary: boolean): AsyncGenerator<RawItem> {
   const start = firstBytes(input(), SAMPLE_SEARCH_BYTES);
   try {
-    for await (const items of readItems(start, { binary, firstNumber: 1, limitOf: () => Infinity })) {
-      for (const { data, number } of items) {
-        const digest = itemDigest(data);
-        matching = matching.filter(({ sample }) => sample?.[number - 1] === digest);
-        count = number;
-        for (const state of matching)
-          if (count === SAMPLE_ITEMS || (count > 1 && 2 * count > state.items)) found.set(state, count);
-        if (matching.length === 0 || count === SAMPLE_ITEMS) return found;
-      }
-    }
+    for await (const items of readItems(start, { binary, firstNumber: 1, limitOf: () => Infinity })) yield* items;
   } catch (error) {
     // The preview may end inside a frame.
     if (!(error instanceof SeqError && error.code === 'FRAME_TRUNCATED')) throw error;
   }
-  if (count > 1) for (const state of matching) found.set(state, count);
-  return found;
 }
 
 async function* firstBytes(chunks: Chunks, maxBytes: number): AsyncGenerator<Buffer> {

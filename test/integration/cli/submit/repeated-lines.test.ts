@@ -132,6 +132,34 @@ test.concurrent.for<[string, Run[], string]>([
     `${LONG}abz`,
   ],
   [
+    'a file that was edited near its beginning',
+    [
+      ['f', LONG, '', 0],
+      ['f', LONG.replace('a', 'z'), '', 76, /at least 19 lines/],
+      ['f', `z${LONG}`, '', 76],
+      ['g', LONG.slice(3), '', 76],
+      ['f', 'z', '', 0],
+    ],
+    `${LONG}z`,
+  ],
+  [
+    'a short file with another first line',
+    [
+      ['f', 'abc', '', 0],
+      ['f', 'zbc', '', 76],
+      ['g', 'zbc', '', 0],
+    ],
+    'abczbc',
+  ],
+  [
+    'new files that are made of the same few lines',
+    [
+      ['f', 'abbaab', '', 0],
+      ['f', 'babbab', '', 0],
+    ],
+    'abbaabbabbab',
+  ],
+  [
     'an edited short file',
     [
       ['f', 'abc', '', 0],
