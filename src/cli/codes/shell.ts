@@ -112,7 +112,7 @@ export const SHELL = {
     todo: ['run `seq node list` to see the ids'],
   },
   SECRET_UNREADABLE: {
-    meaning: 'The password could not be read from its file, command or environment variable.',
+    meaning: 'A password or another secret could not be read from its file, command or environment variable.',
     causes: ['the file is not readable', 'the variable is not set'],
     todo: ['check the password file, command or variable mentioned in the error message'],
   },

@@ -1,7 +1,10 @@
 // How a service reaches its nodes: variables, and files that hold secrets. Where the nodes differ, a node has variables
 // of its own, numbered by its place in SEQ_NODE (cluster/settings.ts reads them).
 import { resolveAsShown } from '../../core/base/working-directory.js';
+import { SeqError } from '../../core/errors/errors.js';
+import { advice } from '../../core/errors/steps.js';
 import type { ClusterSettings } from '../cluster/settings.js';
+import { shownSecretFile } from '../support/flags/secret-file.js';
 
 /** A file that only the sequencer may read. */
 export interface SecretFile {
@@ -75,8 +78,18 @@ function tlsOf({ tls = {} }: Access, place: number): Credentials {
   };
 }
 
+/** Throws SECRET_UNREADABLE for a text that may be the secret itself, which `seq run` would refuse too. */
 export function given(name: string, variable: string, path: string | undefined): SecretFile[] {
-  return path === undefined || path === ''
-    ? []
-    : [{ name, variable, path: resolveAsShown(path, process.env), madeBy: '' }];
+  if (path === undefined || path === '') return [];
+  if (shownSecretFile(path) !== path)
+    throw new SeqError({
+      code: 'SECRET_UNREADABLE',
+      message: `the file for ${variable} cannot be read`,
+      why: 'it does not exist; its name is not shown, because it may be the secret itself',
+      changed: 'nothing',
+      next: [
+        advice('put the secret into a file, and give its path; write ./NAME for a file that you will create later'),
+      ],
+    });
+  return [{ name, variable, path: resolveAsShown(path, process.env), madeBy: '' }];
 }

@@ -98,7 +98,7 @@ describe('the directory of the print', () => {
     ['absolute paths', ['--', '/usr/bin/env', '/etc/passwd'], '', undefined],
     ['a relative child', ['--', 'env', 'app.mjs'], current, current],
     ['a relative child, under sudo', ['--', 'env', 'app.mjs'], '', release],
-    ['a relative secret', ['--http-token-file', 'token'], '', release],
+    ['a relative secret', ['--http-token-file', './token'], '', release],
     ['a secret above it', ['--http-token-file', '../token'], '', release],
   ])('%s → it is recorded only if needed, and a resolved link is reported', async (_, args, PWD, recorded) => {
     const { stdout, stderr } = await runSeq(home, ['service', 'print', 'systemd', ...args], {

@@ -115,6 +115,7 @@ test('a secret in every place → it is in no output, log, node, bundle, backup,
   for (const name of ['SEQ_PASSWORD_FILE_1', 'SEQ_TLS_KEY', 'SEQ_HTTP_TOKEN_FILE']) {
     const env = { SEQ_HTTP: '127.0.0.1:0', [name]: secret(`in place of ${name}`) };
     await refused(['run', '--id', 'b'], env);
+    for (const kind of ['systemd', 'kubernetes']) await refused(['service', 'print', kind, '--http-anonymous'], env);
     await seq(['config', 'show'], env);
     await searchNodes();
   }
