@@ -76,6 +76,7 @@ export class Host {
     this.backfillBudget = new BackfillBudget(ports.facts, ports.storeBytes);
     this.uncopied = settings.uncopied && {
       budgets: new UncopiedBudgets(settings.uncopied.capBytes, settings.lanes !== ''),
+      isInGroup: settings.group !== undefined,
       formerIds: ports.summary?.formerIds?.map(({ id }) => id) ?? [],
       isRetired: (id) => this.roster?.isRetired(id) ?? false,
     };

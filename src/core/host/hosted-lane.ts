@@ -21,6 +21,7 @@ import { Sequencer, type SequencerOptions } from '../lane/sequencer.js';
 import { EventRecorder } from './events/event-recorder.js';
 import { forgetFormerIds } from './former-ids.js';
 import type { RunningLane } from './lane-set.js';
+import { PeerBackups } from '../lane/copies/peer-backups.js';
 import { NeededBlocks } from './trim/needed-blocks.js';
 import type { HostCluster, HostPorts, LanePorts, LaneSettings } from './ports.js';
 
@@ -167,7 +168,7 @@ export class HostedLane implements RunningLane {
 }
 
 function partsOf(options: HostedLaneOptions): SequencerOptions {
-  const { settings, ports, seat, store, emit, instance, chosenConfirmed } = options;
+  const { settings, ports, seat, store, emit, instance, chosenConfirmed, uncopied } = options;
   const { id, version, pid, timing, eager, priority, readmit, seeksNodes, chosen } = settings;
   const { clock, random, peerPort = NO_PEERS, catchUp } = ports;
   const { identity, nodes, openNode, schedule, path, rests = settings.rests } = seat;
@@ -207,8 +208,9 @@ function partsOf(options: HostedLaneOptions): SequencerOptions {
     backup,
     isBackupDropped: ports.isBackupDropped,
     keep: settings.keep,
+    peerBackups: settings.keep && !backup ? uncopied && new PeerBackups(id, store, uncopied) : undefined,
     backfillBudget: options.backfillBudget,
-    uncopied: options.uncopied,
+    uncopied,
     url: '',
     facts: { ttlMs, blockTimeMs, nodeTimeoutMs, ...limits, ...seat.facts },
     hostFacts: ports.facts,

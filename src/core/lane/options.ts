@@ -10,6 +10,7 @@ import type { BackedBlocks, Bound } from '../ports/trimmed.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { Schedule } from '../ports/schedule.js';
 import type { SnapshotPorts } from '../ports/snapshots.js';
+import type { PeerBackups } from './copies/peer-backups.js';
 import type { UncopiedBudgets } from './copies/uncopied-budget.js';
 import type { CatchUpOptions } from './follow/catch-up.js';
 import type { BackfillBudget } from './follow/backfill-budget.js';
@@ -18,6 +19,8 @@ import type { Inbox } from './lead/inbox.js';
 /** How the lanes of a process retain blocks that have no second copy. */
 export interface UncopiedOptions {
   budgets: UncopiedBudgets;
+  /** The lanes of a group have no store elsewhere, so only the nodes and the backup outlast the group. */
+  isInGroup?: boolean;
   /** The ids under which this store has run before. */
   formerIds: readonly string[];
   /** Whether the store of this sequencer was forgotten, so that nobody expects it back. */
@@ -91,6 +94,8 @@ export interface SequencerOptions {
   /** An earlier start had a `--backup`, which may lack any block. `--keep` then deletes none. */
   isBackupDropped?: boolean | undefined;
   keep?: Bound | undefined;
+  /** With `--keep` and without `--backup`. */
+  peerBackups?: PeerBackups | undefined;
   /** Shared by all lanes of the store. Absent: the free space is unknown. */
   backfillBudget?: BackfillBudget | undefined;
   /** Fetches blocks that the nodes have trimmed. The default reads them through `peerPort`. */

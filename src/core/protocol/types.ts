@@ -315,7 +315,7 @@ export type LogName = 'terms' | 'events';
  * Two lists exist only in a store. `standbys` has the stopped sequencers that a leader retains blocks for, and
  * `sources` has those that may have the blocks of a backfill.
  */
-export type StoredLogName = LogName | 'standbys' | 'sources';
+export type StoredLogName = LogName | 'standbys' | 'sources' | 'backups';
 
 export type ScriptName = NodeCall['script'];
 

@@ -63,6 +63,27 @@ test.each([
   expect([site.retained, (await status(site)).codes]).toEqual([Array(3).fill(Math.max(RETAIN_BLOCKS, unsaved)), codes]);
 });
 
+test.each<[string, SitePlan['backup'], boolean]>([
+  ['one', 'shared', true],
+  ['one', undefined, false],
+  ['', 'shared', false],
+])(
+  'group %j, backup %s → the nodes retain what the standby has and the backup lacks: %s',
+  async (group, backup, holds) => {
+    const site = await new Site({
+      ...PAIR,
+      capBytes: 100_000,
+      backup,
+      settings: { group: group || undefined },
+    }).start();
+    await site.commit(400);
+    await site.settle();
+    const savedTo = site.backups.get('shared')?.length ?? 0;
+    const floor = Math.max(...(await site.views()).map((view) => view.floor));
+    expect([floor <= savedTo, (await status(site)).codes]).toEqual([holds, []]);
+  },
+);
+
 test('a lone sequencer is destroyed → a new store has every receipt', async () => {
   const site = await withoutStandby({ sequencers: 1 });
   site.destroy(site.leader!);

@@ -41,7 +41,13 @@ export class MemoryStore implements ChainStore {
     end: async (): Promise<void> => this.backfillTo(Infinity),
   };
   keysWholeAt = 0;
-  private readonly logs: Record<StoredLogName, string> = { terms: '', events: '', standbys: '', sources: '' };
+  private readonly logs: Record<StoredLogName, string> = {
+    terms: '',
+    events: '',
+    standbys: '',
+    sources: '',
+    backups: '',
+  };
   private blocks: CommittedBlock[] = [];
   private firstHeight = 1;
   private keyed: number[] = [];

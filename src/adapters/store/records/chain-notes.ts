@@ -18,6 +18,7 @@ const LOG_KEYS: Record<StoredLogName, Buffer> = {
   events: Buffer.from('event log'),
   standbys: Buffer.from('standbys'),
   sources: Buffer.from('sources'),
+  backups: Buffer.from('backup writers'),
 };
 const leaderKey = (epoch: Epoch): Buffer => Buffer.from(`leader ${epoch}`);
 

@@ -16,6 +16,7 @@ export const KEEP_REASONS = {
   rollback: 'a rollback of the child process may need them for an hour after its new version has started',
   backup: 'they have not been backed up yet',
   'dropped-backup': 'an earlier start had a --backup, which may lack them (restore it, or use --intended backup)',
+  'peer-backup': 'the --backup of another sequencer is not known to have them yet',
   nodes: 'the nodes still retain them or are unreachable (--retain-blocks, --retain-bytes)',
 } as const;
 
@@ -27,7 +28,7 @@ export interface LowestNeededBlock {
 
 type Lane = Pick<
   SequencerOptions,
-  'store' | 'producer' | 'backup' | 'isBackupDropped' | 'limits' | 'nodes' | 'clock' | 'timing'
+  'store' | 'producer' | 'backup' | 'isBackupDropped' | 'peerBackups' | 'limits' | 'nodes' | 'clock' | 'timing'
 >;
 
 export class NeededBlocks {
@@ -44,21 +45,23 @@ export class NeededBlocks {
    * evicted the keys of the last five minutes.
    */
   lowest({ withoutUncopied = false, withoutKeyFloor = false } = {}): LowestNeededBlock {
-    const { store, producer, backup, isBackupDropped } = this.lane;
+    const { store, producer, backup, isBackupDropped, peerBackups } = this.lane;
     const needs: LowestNeededBlock[] = [
       { by: 'dropped-backup', from: isBackupDropped ? 0 : Infinity },
       { by: 'keys', from: (withoutKeyFloor ? store.keysFromWithoutFloor?.() : undefined) ?? store.keysFrom() },
       { by: 'child', from: neededBy(producer) },
       { by: 'backup', from: backup ? backup.savedTo() + 1 : Infinity },
+      { by: 'peer-backup', from: (peerBackups?.savedTo ?? Infinity) + 1 },
       // The floor's own block stays, too: the nodes prove it to a sequencer that joins.
       { by: 'nodes', from: Math.min(withoutUncopied ? Infinity : this.nodesFloor, this.ownFloor()) },
     ];
     return needs.reduce((lowest, need) => (need.from < lowest.from ? need : lowest));
   }
 
-  /** The nodes may have trimmed more than is known here. */
+  /** An answer of the nodes may raise the lowest block. */
   get isStale(): boolean {
-    return this.nodesFloor < this.ownFloor();
+    const { by } = this.lowest();
+    return by === 'peer-backup' || (by === 'nodes' && this.nodesFloor < this.ownFloor());
   }
 
   /** What the members show. Undefined: fewer than a quorum of admitted ones have answered. */
@@ -80,6 +83,7 @@ export class NeededBlocks {
     const views = await this.views();
     if (views === undefined) return;
     const admitted = views.filter(({ admission }) => admission === 'admitted');
+    this.lane.peerBackups?.learn(admitted);
     // A node that is being filled gets its blocks from the leader's store.
     const filled = views.filter(({ admission }) => admission === 'admitting');
     this.nodesFloor = Math.min(...admitted.map(({ floor }) => floor), ...filled.map(({ head }) => head));

@@ -122,7 +122,7 @@ export class StoreTrimmer {
       cuts = planTrim(bound, chains, usedBytes);
     }
     const held = lanes.filter((_, at) => cuts[at]!.isHeld);
-    const waiting = held.filter(({ needed }) => needed.isStale && needed.lowest().by === 'nodes');
+    const waiting = held.filter(({ needed }) => needed.isStale);
     this.askNodes(waiting);
     // Otherwise the lanes that were asked first would lose new blocks while others keep old ones.
     if (bound.unit === 'bytes' && waiting.some(({ store }) => !this.seen.get(store)!.wasAsked)) return;

@@ -6,6 +6,8 @@ import type { Height, NodeView, Presence } from '../../protocol/types.js';
 
 /** The nodes list a sequencer for this long after its last heartbeat. */
 const LISTED_MS = 86_400_000;
+/** The saved list of running sequencers changes at most this often. */
+const SAVED_TIME_STEP_MS = 3_600_000;
 
 export interface OtherStore {
   id: string;
@@ -19,6 +21,8 @@ export interface OtherStore {
   seenAtMs: number;
   /** Identifies the backup that it could read when it was last seen. */
   backupId: string | undefined;
+  /** Its backup had the blocks up to here when it was last seen. Absent if it writes none. */
+  backupTo?: Height | undefined;
   isFleet: boolean;
 }
 
@@ -26,9 +30,11 @@ export class OtherStores {
   /** `listedBy`: the incarnations of the nodes that have listed it. */
   private readonly known = new Map<string, { store: OtherStore; listedBy: string[]; isUnlisted?: true }>();
 
+  /** With `awaitsBackupWriters`, only a sequencer with a backup takes the place of one that had a backup. */
   constructor(
     private readonly ownId: string,
     private readonly formerIds: readonly string[] = [],
+    private readonly options = { awaitsBackupWriters: false },
   ) {}
 
   /** The stopped sequencers that the nodes no longer list. */
@@ -43,17 +49,25 @@ export class OtherStores {
   /** The stopped sequencers, one per line. Their heights are left out, because a store may be replaced meanwhile. */
   stoppedText(): string {
     const stopped = [...this.known.values()].filter(({ store }) => store.state === 'stopped');
-    return stopped
-      .map(({ store, listedBy }) => [store.id, store.seenAtMs, Number(store.isFleet), ...listedBy].join(' '))
+    return stopped.map(({ store, listedBy }) => lineOf(store, listedBy)).join('\n');
+  }
+
+  /** The sequencers that have a backup, in the format of `stoppedText`. */
+  backupWritersText(): string {
+    const writers = [...this.known.values()].filter(({ store }) => store.backupTo !== undefined);
+    return writers
+      .map(({ store, listedBy }) =>
+        lineOf({ ...store, seenAtMs: store.seenAtMs - (store.seenAtMs % SAVED_TIME_STEP_MS) }, listedBy),
+      )
       .join('\n');
   }
 
-  /** Takes the `stoppedText` of an earlier process. A line that does not parse is ignored. */
-  restore(text: string): void {
+  /** Takes such a text of an earlier process. A line that does not parse is ignored. */
+  restore(text: string, backup: Pick<OtherStore, 'backupTo'> = {}): void {
     for (const [, id = '', seenAtMs, fleet, listedBy = ''] of text.matchAll(/^(\S+) (\d+) ([01]) (.+)$/gm)) {
       const store = { id, height: 0, seenAtMs: Number(seenAtMs), backupId: undefined, isFleet: fleet === '1' };
       if (id !== this.ownId)
-        this.known.set(id, { store: { ...store, state: 'stopped' }, listedBy: listedBy.split(' ') });
+        this.known.set(id, { store: { ...store, ...backup, state: 'stopped' }, listedBy: listedBy.split(' ') });
     }
   }
 
@@ -62,7 +76,9 @@ export class OtherStores {
     const incarnationOf = ({ node, incarnation }: NodeView): string => `${node}/${incarnation}`;
     const idsOf = ({ sequencers, absent = [] }: NodeView): string[] => [...sequencers, ...absent].map(({ id }) => id);
     const nowMs = Math.max(...views.map(({ timeMs }) => timeMs));
-    const hasStandby = views.some(({ sequencers }) => sequencers.some((one) => one.id !== this.ownId && !isOrder(one)));
+    const standbys = views
+      .flatMap(({ sequencers }) => sequencers)
+      .filter((one) => one.id !== this.ownId && !isOrder(one));
     for (const id of new Set([...views.flatMap(idsOf), ...this.known.keys()])) {
       if (id === this.ownId || isOrder({ id })) continue;
       const before = this.known.get(id);
@@ -76,12 +92,23 @@ export class OtherStores {
         const hasExpired = nowMs - before.store.seenAtMs > LISTED_MS;
         // Only a process of a fleet withdraws from a lane. Any other standby is expected until one takes its place.
         const hasLeft = wasRemoved && !hasExpired && before.store.isFleet;
-        const isReplaced = (wasRemoved || hasExpired) && (hasStandby || this.formerIds.includes(id));
+        const needsBackup = this.options.awaitsBackupWriters && before.store.backupTo !== undefined;
+        const hasSuccessor = standbys.some((one) => !needsBackup || backupToOf(one) !== undefined);
+        const isReplaced = (wasRemoved || hasExpired) && (hasSuccessor || this.formerIds.includes(id));
         if (hasLeft || isReplaced) this.known.delete(id);
         else this.known.set(id, { ...before, store: { ...before.store, state: 'stopped' }, isUnlisted: true });
       }
     }
   }
+}
+
+function lineOf({ id, seenAtMs, isFleet }: OtherStore, listedBy: readonly string[]): string {
+  return [id, seenAtMs, Number(isFleet), ...listedBy].join(' ');
+}
+
+/** A backup has no range before its first round. */
+function backupToOf(record: Presence): Height | undefined {
+  return factOf(record, 'backupRange')?.to ?? (factOf(record, 'backupLagMs') === undefined ? undefined : 0);
 }
 
 function storeIn(views: readonly NodeView[], id: string, before: OtherStore | undefined, nowMs: number): OtherStore {
@@ -96,12 +123,13 @@ function storeIn(views: readonly NodeView[], id: string, before: OtherStore | un
     const isTrimmed = factOf(record, 'keep') !== undefined && !hasBackfill;
     const lacksTo = isTrimmed ? undefined : (factOf(record, 'firstHeight') ?? 1) - 1;
     const height = factOf(record, 'storeDeleted') ? 0 : record.height;
-    return { id, height, lacksTo, state, seenAtMs: nowMs, backupId, isFleet: runsManyLanes(record) };
+    const backupTo = backupToOf(record);
+    return { id, height, lacksTo, state, seenAtMs: nowMs, backupId, backupTo, isFleet: runsManyLanes(record) };
   }
   const entries = views.flatMap(({ absent = [] }) => absent.filter((one) => one.id === id));
   const { seenAtMs, lanes } = entries.sort((a, b) => b.seenAtMs - a.seenAtMs)[0]!;
-  const { height = 0, lacksTo, backupId } = before ?? {};
-  return { id, height, lacksTo, state: 'stopped', seenAtMs, backupId, isFleet: lanes === 'many' };
+  const { height = 0, lacksTo, backupId, backupTo } = before ?? {};
+  return { id, height, lacksTo, state: 'stopped', seenAtMs, backupId, backupTo, isFleet: lanes === 'many' };
 }
 
 function stateOf(record: Presence): OtherStore['state'] {

@@ -80,9 +80,11 @@ export class SecondCopy implements ExtraRetention {
   learn(seen: ProbeResult): boolean {
     const views = admittedViews(seen);
     if (views.length < this.parts.membership.quorum) return false;
-    const { backup } = this.options;
+    const { backup, peerBackups } = this.options;
     this.others.learn(views);
-    this.coverage = coverageOf(this.stores(), backup && { id: backup.report?.().id, savedTo: backup.savedTo() });
+    peerBackups?.learn(views);
+    const coverage = coverageOf(this.stores(), backup && { id: backup.report?.().id, savedTo: backup.savedTo() });
+    this.coverage = { ...coverage, releasableTo: Math.min(coverage.releasableTo, this.groupBackupTo()) };
     return true;
   }
 
@@ -162,6 +164,14 @@ export class SecondCopy implements ExtraRetention {
   /** The lane has neither a standby nor a backup. */
   private get isAlone(): boolean {
     return this.coverage.copiedTo === Infinity;
+  }
+
+  /** How far a backup has the lane of a group. Infinity outside a group, and if no sequencer writes one. */
+  private groupBackupTo(): Height {
+    if (!this.uncopied.isInGroup) return Infinity;
+    const peers = this.stores().flatMap(({ backupTo }) => backupTo ?? []);
+    const heights = this.options.backup ? [this.options.backup.savedTo(), ...peers] : peers;
+    return heights.length === 0 ? Infinity : Math.max(...heights);
   }
 
   private unlistedStandbys(): string[] {
@@ -266,10 +276,12 @@ export class SecondCopy implements ExtraRetention {
     this.parts.presences.checkSoon();
     this.saveStopped();
 
-    if (this.disabledBy() !== undefined || stores.some(({ state }) => state === 'ready')) return;
+    if (this.disabledBy() !== undefined) return;
+    const hasStandby = stores.some(({ state }) => state === 'ready');
+    const coveredTo = Math.min(hasStandby ? Infinity : copiedTo, this.groupBackupTo());
     const { height } = store.head();
     const capacity = height - tail.floor + (tenure.forecast?.spareBlocks ?? 0);
-    if (height - copiedTo > capacity * EARLY_BACKUP_SHARE) backup?.saveSoon?.();
+    if (height - coveredTo > capacity * EARLY_BACKUP_SHARE) backup?.saveSoon?.();
   }
 
   private saveStopped(): void {

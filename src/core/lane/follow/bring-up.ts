@@ -22,6 +22,7 @@ export interface BringUpOptions {
   schedule?: Pick<Schedule, 'fleetUrls' | 'isInTransit'>;
   backfillBudget?: BackfillBudget | undefined;
   isBackupDropped?: boolean | undefined;
+  peerBackups?: { readonly savedTo: Height } | undefined;
   store: ChainStore;
   producer: Producer;
   backup?: BackedBlocks | undefined;
@@ -187,13 +188,32 @@ export class BringUp {
     return { target, formerPeers, silentPeer, others, hasUnaskedStore };
   }
 
-  /** Old blocks are given up only with `--keep`, when nobody can continue them, and the backup has got them. */
+  /**
+   * Old blocks are given up only with `--keep`, and when nobody can continue them. Its own backup must have them.
+   * Without one, they must be blocks that `--keep` would delete anyway.
+   */
   private mayBeginAnew(): boolean {
-    const { store, keep, backup, isBackupDropped } = this.options;
+    const { store, keep, backup, isBackupDropped, peerBackups } = this.options;
     const { height } = store.head();
     this.isNew ||= height === 0;
     if (this.isNew) return true;
-    return this.isOvertaken && keep !== undefined && (backup?.savedTo() ?? (isBackupDropped ? 0 : height)) >= height;
+    if (!this.isOvertaken || keep === undefined || isBackupDropped) return false;
+    if (backup) return backup.savedTo() >= height;
+    return (peerBackups?.savedTo ?? height) >= height && this.isBeyond(keep);
+  }
+
+  /** Whether the store's newest block would be outside this bound if the store had followed the chain. */
+  private isBeyond({ unit, amount }: Bound): boolean {
+    const { height, timestamp } = this.options.store.head();
+    const views = (this.newest ? admittedViews(this.newest) : []).filter(({ head }) => head > height);
+    if (unit === 'blocks') return views.some(({ head }) => head - height >= amount);
+    if (unit === 'ms') return views.length > 0 && views.every(({ timeMs }) => timeMs - timestamp > amount);
+    // The size of the missed blocks is unknown, but they have filled a store that is at least as large.
+    const isFilled = (one: Presence): boolean =>
+      (factOf(one, 'firstHeight') ?? 1) > height &&
+      (factOf(one, 'storeLimitBytes') ?? 0) >= amount &&
+      factOf(one, 'shortOfKeep') !== true;
+    return views.some(({ sequencers }) => sequencers.some(isFilled));
   }
 
   /** It names no height that moves, because the text is announced whenever it changes. */
@@ -205,11 +225,14 @@ export class BringUp {
             'snapshot) or a --backup that holds them'
         : '';
     if (keep && this.options.isBackupDropped)
-      return 'restart it with its earlier --backup, or with --intended backup (which drops its old blocks)';
+      return 'restart it with its earlier --backup, or with --intended backup (which lets it drop its old blocks)';
+    if (keep && this.options.backup)
+      return 'it will drop its old blocks and resynchronize as soon as its --backup holds them';
     return keep
-      ? 'it will drop its old blocks and resynchronize as soon as its --backup holds them'
+      ? 'it may have the only copy of old blocks that its --keep or a backup still needs; restart it with a ' +
+          '--backup, or archive its store and restart it with an empty --store'
       : 'restart it with a --backup that has the missing blocks, with --keep (which drops ' +
-          'its old blocks), or with an empty --store';
+          'its old blocks once they are beyond that limit), or with an empty --store';
   }
 
   /** The table in docs/PROTOCOL.md, "Filling a new store". The backfill applies `--keep` itself. */

@@ -177,7 +177,7 @@ const FINDINGS = {
           "sequencer's address with --peer URL",
         'if the other sequencers have trimmed the blocks too, restart the follower with a --backup that holds them',
         "if no backup has the missing blocks, save the follower's blocks with `seq backup create TARGET " +
-          '--store DIR`, and restart the follower with --keep',
+          '--store DIR`, and restart the follower with an empty store',
         'if no sequencer can lead because the only store with those blocks ' +
           'is lost, run `seq cluster recover --dry-run`',
         'if you give the follower an empty store and automatic recovery is on, run `seq store forget`, ' +
@@ -362,7 +362,16 @@ function overBound({ id, overBound: why, overBoundBy: by }: SequencerRow): Obser
     `check that the disk of ${id} has space for that hour; the blocks are then deleted automatically`,
   );
   const restore = restartRunning(id, `restart ${id} with its earlier --backup, or once with --intended backup`);
-  const remedies: Partial<Record<string, NextStep>> = { keys: raise, rollback: wait, 'dropped-backup': restore };
+  const resume = advice(
+    `start the sequencer that has --backup, or give ${id} the same --backup; if that sequencer is gone for good, ` +
+      'run seq store forget with its id',
+  );
+  const remedies: Partial<Record<string, NextStep>> = {
+    keys: raise,
+    rollback: wait,
+    'dropped-backup': restore,
+    'peer-backup': resume,
+  };
   const remedy = remedies[by ?? ''];
   const next = [...(remedy ? [remedy] : []), seq('explain', 'STORE_OVER_BOUND')];
   const isResult = by === 'backup' || by === 'child';
