@@ -1,6 +1,6 @@
 // The child's side of exec protocol 2 (docs/EXEC.md): one state for each lane, and the reply to each message. An error
 // of the application may have left a state half changed, so that lane is given up. The other lanes go on.
-import { stringifyExact } from '../core/format/json/exact-json.js';
+import { stringifyExact, stringifyWithBigInts } from '../core/format/json/exact-json.js';
 import type { CanonicalHash } from './canonical.js';
 import { LOSSY, lostOrder } from './round-trip.js';
 import { Digests, readSnapshot, writeNotes, writeSnapshot } from './state.js';
@@ -147,7 +147,8 @@ export class Lanes {
       const bytes = Buffer.from(data, 'base64');
       const result = app.apply(state, { key, bytes, text: bytes.toString() }, block);
       // Written at once: a result may be a part of the state, which the next item changes.
-      results.push(jsonOf(result instanceof Promise ? await result : result));
+      // History keeps a hash of the results, so the text of a number can never change.
+      results.push(jsonOf(result instanceof Promise ? await result : result, stringifyWithBigInts));
     }
     const isDue = message.digest === true || digests.isDue(height);
     const digest = app.digest ? app.digest(state) : isDue ? digests.now(state) : undefined;
@@ -157,7 +158,7 @@ export class Lanes {
   /** Anybody may ask anything, and a query changes nothing. So its error does not cost the lane its leader. */
   private async answer({ state }: Lane, question: unknown): Promise<string> {
     try {
-      return await withUnawaited(async () => jsonOf(await this.app.query?.(state, question)));
+      return await withUnawaited(async () => jsonOf(await this.app.query?.(state, question), stringifyExact));
     } catch (error) {
       tell(error);
       return JSON.stringify({ error: String(error) });
@@ -180,9 +181,9 @@ function lineOf(fields: object, name: 'results' | 'answer', json: string): strin
   return `${JSON.stringify(fields).slice(0, -1)},"${name}":${json}}`;
 }
 
-function jsonOf(value: unknown): string {
+function jsonOf(value: unknown, stringify: typeof stringifyExact): string {
   try {
-    return stringifyExact(value) ?? 'null';
+    return stringify(value) ?? 'null';
   } catch (error) {
     tell(error);
     return NOT_JSON;

@@ -66,6 +66,8 @@ test('generated JSON values → the same results and answers, in the client and 
   const receipts = await client.submit(withKeys(texts), { wait: 'result' });
   expect(receipts.map(({ result }) => result)).toEqual(values);
   for (const one of [values[0], values]) expect((await client.query(one)).answer).toEqual(one);
+  const { answer: ofNumbers } = await client.query([2 ** 60, { below: -(2 ** 69) }, 1e21, 1n]);
+  expect(ofNumbers).toEqual([2n ** 60n, { below: -(2n ** 69n) }, 1e21, 1]);
 
   for (const format of FORMATS) {
     const results = await seq(['submit', '--results', '-o', format], `${texts.join('\n')}\n`);

@@ -1,6 +1,6 @@
 // JSON for the values of an application, whose numbers may not fit into a double. The native functions are several
 // times faster than the library, so they get every value that they cannot change.
-import { isInteger, LosslessNumber, parse, stringify } from 'lossless-json';
+import { isInteger, LosslessNumber, parse, stringify, type NumberStringifier } from 'lossless-json';
 
 /** 2^53 has 16 digits. Digits after a quote or a decimal point do not begin an integer. */
 const LONG_INTEGER = /(?:^|[\s,:[])-?\d{16}/;
@@ -17,8 +17,20 @@ export function hasLongInteger(text: string): boolean {
   return LONG_INTEGER.test(text);
 }
 
-/** Like JSON.stringify, but a bigint becomes a JSON number. */
+/** JavaScript prints such a number with trailing zeros in place of its last digits, which is another integer. */
+const UNSAFE_INTEGER: NumberStringifier = {
+  test: (value) => typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER && Math.abs(value) < 1e21,
+  stringify: (value) => BigInt(value as number).toString(),
+};
+
+/** Like `stringifyWithBigInts`, and `parseExact` gives every number its value back. */
 export function stringifyExact(value: unknown): string | undefined {
+  const text = stringifyWithBigInts(value);
+  return text !== undefined && hasLongInteger(text) ? stringify(value, null, undefined, [UNSAFE_INTEGER]) : text;
+}
+
+/** Like JSON.stringify, but a bigint becomes a JSON number. */
+export function stringifyWithBigInts(value: unknown): string | undefined {
   try {
     return JSON.stringify(value);
   } catch {
