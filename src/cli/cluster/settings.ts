@@ -9,7 +9,7 @@ import type { ConfigFile, ContextEntry, SecretRefs, TlsEntry } from '../config/c
 import { configPath, readConfig } from '../config/file.js';
 import { setting, type Sources } from '../config/settings.js';
 import { asLane } from '../support/flags/setting-types.js';
-import { NODE_VARIABLES } from '../config/variables.js';
+import { checkFileVariables, NODE_VARIABLES } from '../config/variables.js';
 import { checkUrl, parseNodeFlag, splitNodes } from '../support/flags/node-url.js';
 import { noCluster, nodeNotFound, refuseDuplicates } from './errors.js';
 
@@ -112,6 +112,7 @@ export function clusterSettings(sources: Sources): ClusterSettings {
           : [[], ''];
   if (nodes.length === 0) throw noCluster(Object.keys(sources.config?.contexts ?? {}), sources.env);
   refuseDuplicates(nodes);
+  checkFileVariables(sources.env);
   const pinned = nodesFrom === 'SEQ_NODE' && sources.env['SEQ_CLUSTER_ID'];
   return {
     context: sources.context?.name ?? null,

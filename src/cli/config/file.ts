@@ -6,6 +6,7 @@ import { advice } from '../../core/errors/steps.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { configHome } from '../../core/base/home.js';
 import { decodeSavedLines } from '../../core/text/saved-text.js';
+import { checkFile } from '../support/flags/path-value.js';
 import { badConfig } from './config-errors.js';
 import type { ConfigFile } from './config-types.js';
 
@@ -24,6 +25,7 @@ export async function readConfig(path: string, named = Boolean(process.env['SEQ_
 }
 
 export async function readText(path: string, named: boolean): Promise<string | null> {
+  if (named) checkFile(path, 'SEQ_CONFIG');
   try {
     return decodeSavedLines(await readFile(path));
   } catch (error) {

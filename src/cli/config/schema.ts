@@ -12,6 +12,8 @@ import { badConfig } from './config-errors.js';
 import type { ConfigFile } from './config-types.js';
 import { baseUrlProblem } from '../../core/net/base-url.js';
 import { checkUrl, isSentinelAddress } from '../support/flags/node-url.js';
+import { checkFile } from '../support/flags/path-value.js';
+import type { Parser } from '../support/flags/setting-types.js';
 import { SETTINGS } from '../support/flags/settings-table.js';
 
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
@@ -74,12 +76,26 @@ function checkSettings(values: Record<string, unknown> | undefined, where: strin
     const reader = FILE_SETTINGS.get(name);
     if (!reader)
       throw badConfig(path, `${where}.${name}: unknown setting (known: ${[...FILE_SETTINGS.keys()].join(', ')})`);
-    try {
-      reader(String(value), `${where}.${name}`);
-    } catch (error) {
-      if (!(error instanceof SeqError)) throw badConfig(path, String(error));
-      throw badConfig(path, error.message, { next: [...error.steps, advice(`edit ${path}`), seq('config validate')] });
-    }
+    checkValue(reader, String(value), `${where}.${name}`, path);
+  }
+}
+
+const FILE_KEYS = ['passwordFile', 'ca', 'cert', 'key'];
+
+/** A context, each of its nodes and their sentinels can all name files. */
+function checkFiles(entry: object, where: string, path: string): void {
+  for (const [key, value] of Object.entries(entry) as [string, unknown][]) {
+    if (typeof value === 'object' && value !== null) checkFiles(value, `${where}.${key}`, path);
+    else if (FILE_KEYS.includes(key)) checkValue(checkFile, String(value), `${where}.${key}`, path);
+  }
+}
+
+function checkValue(parse: Parser<unknown>, value: string, where: string, path: string): void {
+  try {
+    parse(value, where);
+  } catch (error) {
+    if (!(error instanceof SeqError)) throw badConfig(path, String(error));
+    throw badConfig(path, error.message, { next: [...error.steps, advice(`edit ${path}`), seq('config validate')] });
   }
 }
 
@@ -142,6 +158,7 @@ export function parseConfig(text: string, path: string): ConfigFile {
   checkSettings(config.settings, 'settings', path);
   for (const [name, entry] of Object.entries(config.contexts)) {
     checkSettings(entry.settings, `contexts.${name}.settings`, path);
+    checkFiles(entry, `contexts.${name}`, path);
     for (const each of entry.nodes) {
       try {
         checkUrl(each.url);

@@ -1,6 +1,7 @@
 // Which variables of the environment look like settings and are none? Ignored silently, a near miss does harm:
 // SEQ_NODES names no nodes.
 import { equivalentFlags } from '../support/flags/other-tool-hints.js';
+import { checkFile } from '../support/flags/path-value.js';
 import { SETTINGS } from '../support/flags/settings-table.js';
 import { suggest } from '../support/flags/suggest.js';
 
@@ -15,6 +16,7 @@ export const NODE_VARIABLES = [
   'SEQ_TLS_KEY',
   'SEQ_TLS_SERVER_NAME',
 ];
+const FILE_VARIABLE = /^SEQ_(PASSWORD_FILE|TLS_(CA|CERT|KEY))(_[1-9]\d?)?$/;
 /** Variables that are no flags. */
 const OTHERS = ['SEQ_CLUSTER_ID', 'SEQ_CONFIG', 'SEQ_HANDED_OVER', 'SEQ_ASCII', 'SEQ_REDIS_SERVER', ...NODE_VARIABLES];
 const KNOWN = [...SETTINGS.map(({ variable }) => variable), ...OTHERS];
@@ -26,6 +28,11 @@ const OWN_SCRIPTS = /^SEQ_(TEST|LINT|CHECK)_|^SEQ_URLS$|^SEQ_TOKEN$/;
 function meantVariable(name: string): string | undefined {
   const [flag] = equivalentFlags(name.slice('SEQ_'.length).toLowerCase().replaceAll('_', '-'));
   return SETTINGS.find((setting) => setting.name === flag)?.variable ?? suggest(name, KNOWN)[0];
+}
+
+/** Checks the files that the node variables name. Throws BAD_VALUE. */
+export function checkFileVariables(env: NodeJS.ProcessEnv): void {
+  for (const [name, path = ''] of Object.entries(env)) if (FILE_VARIABLE.test(name)) checkFile(path, name);
 }
 
 /** One sentence for each. */

@@ -1,11 +1,12 @@
-// Checks the name of a directory that seq may create. A config file, an environment file or a quoted argument passes
-// through no shell, so `~/seq` would create a directory named `~`. Such a name is refused instead of expanded, because
-// data may already be in the literal place, below a working directory that this process cannot know.
+// Checks the name of a file or directory. A config file, an environment file or a quoted argument passes through no
+// shell, so `~/seq` would create a directory named `~`. Such a name is refused instead of expanded, because data may
+// already be in the literal place, below a working directory that this process cannot know.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { EXIT, SeqError } from '../../../core/errors/errors.js';
 import { advice } from '../../../core/errors/steps.js';
 import { masked } from '../../../core/text/redact.js';
+import { shownSecretFile } from './secret-file.js';
 import { badValue } from './units.js';
 
 const MISREADINGS: readonly [pattern: RegExp, problem: string][] = [
@@ -17,9 +18,15 @@ const MISREADINGS: readonly [pattern: RegExp, problem: string][] = [
   [/[\p{Cc}\ufffd]/u, 'has a control character, or bytes that are not UTF-8'],
 ];
 
-/** `what` names the flag, variable or key. Returns `path`, or throws BAD_VALUE. */
+const WHY = 'a path is taken literally, so it names another place than the one that was meant';
+
+function findMisreading(path: string): string | undefined {
+  return MISREADINGS.find(([pattern]) => pattern.test(path))?.[1];
+}
+
+/** For a place that holds data. `what` names the flag, variable or key. Returns `path`, or throws BAD_VALUE. */
 export function checkPath(path: string, what: string): string {
-  const problem = MISREADINGS.find(([pattern]) => pattern.test(path))?.[1];
+  const problem = findMisreading(path);
   if (problem === undefined) return path;
   const hasData = existsSync(path);
   throw new SeqError({
@@ -28,7 +35,7 @@ export function checkPath(path: string, what: string): string {
     message:
       `${what}: ${JSON.stringify(masked(path))} ${problem}` +
       (hasData ? `, and ${JSON.stringify(resolve(path))} already exists` : ''),
-    why: 'a path is taken literally, so it names another place than the one that was meant',
+    why: WHY,
     changed: 'nothing',
     next: [
       advice(`give ${what} as a plain absolute path`),
@@ -56,12 +63,28 @@ export function checkDirectory(path: string, what: string): string {
   });
 }
 
-/** Checks the parsed flags whose placeholder in the help says that they name a directory or a backup. */
+/** The same for a single file. The value may be a secret that was given in place of its file. */
+export function checkFile(path: string, what: string): string {
+  // Several lines are the content of a file, for which its reader has better advice.
+  const problem = /\n./.test(path) ? undefined : findMisreading(path);
+  if (problem === undefined) return path;
+  throw new SeqError({
+    code: 'BAD_VALUE',
+    exit: EXIT.usage,
+    message: `${what}: ${JSON.stringify(masked(shownSecretFile(path)))} ${problem}`,
+    why: WHY,
+    changed: 'nothing',
+    next: [advice(`give ${what} as a plain absolute path`)],
+  });
+}
+
+/** Checks the parsed flags whose placeholder in the help says that they name a file, a directory or a backup. */
 export function checkPathFlags(declared: Record<string, object>, given: Record<string, unknown>): void {
   for (const [name, flag] of Object.entries(declared)) {
     const { helpValue } = flag as { helpValue?: unknown };
     for (const value of [given[name]].flat()) {
       if (typeof value !== 'string') continue;
+      if (helpValue === 'FILE') checkFile(value, `--${name}`);
       if (helpValue === 'TARGET') checkPath(value, `--${name}`);
       if (helpValue !== 'DIR') continue;
       // A blank shell variable must not select the default directory.

@@ -4,7 +4,7 @@ import { LANE_NAME_OR_DEFAULT, LANE_NAME_RULE } from '../../../core/text/lane-na
 import { isRestartHint, MAX_HINT_LENGTH } from '../../../core/errors/launch.js';
 import type { SnapshotEvery } from '../../../core/ports/snapshots.js';
 import { EXIT } from '../../../core/errors/errors.js';
-import { checkDirectory, checkPath } from './path-value.js';
+import { checkDirectory, checkFile, checkPath } from './path-value.js';
 import {
   badValue,
   formatDuration,
@@ -115,6 +115,7 @@ export const COUNT = parsed('N', (typed, what) => parseCount(typed, what));
 export const AGE = parsed('AGE|all', asAge);
 export const NODE_IDS = parsed('ID[,ID]', asList);
 export const SNAPSHOT_INTERVAL = parsed('DURATION|N|never', asSnapshotEvery);
+export const FILE_PATH: SettingType<string> = { ...text('FILE'), parse: checkFile };
 export const DIRECTORY: SettingType<string> = { ...text('DIR'), parse: checkDirectory };
 export const BACKUP_TARGET: SettingType<string> = { ...text('TARGET'), parse: checkPath };
 export const LANE: SettingType<string> = {

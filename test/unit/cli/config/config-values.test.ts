@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { parseConfig } from '../../../../src/cli/config/schema.js';
 import { setting } from '../../../../src/cli/config/settings.js';
+import { checkFileVariables } from '../../../../src/cli/config/variables.js';
 import { checkPathFlags } from '../../../../src/cli/support/flags/path-value.js';
 
 const settingsOf = (line: string): unknown => parseConfig(`settings:\n  ${line}\n`, 'config.yaml').settings;
@@ -17,6 +18,7 @@ describe('config file', () => {
     ['keep: 10.000', 'settings.keep'],
     ['backup: ~', 'settings.backup'],
     ['backup: ~/seq', 'settings.backup'],
+    ['httpTokenFile: ~/token', 'settings.httpTokenFile'],
     ['store: |\n    /srv/seq', 'settings.store'],
     ['store: !env STORE', 'line 2'],
     ['leaseKey: caf\ufffd', 'settings.leaseKey'],
@@ -38,6 +40,8 @@ describe('config file', () => {
 
   test.each([
     ['contexts:\n  01: { nodes: [{ url: "redis://a" }] }', 'contexts.01'],
+    ['contexts:\n  a: { passwordFile: ~/p, nodes: [{ url: "redis://a" }] }', 'contexts.a.passwordFile'],
+    ['contexts:\n  a: { nodes: [{ url: "redis://a", tls: { ca: $HOME/ca } }] }', 'contexts.a.nodes.0.tls.ca'],
     ['%YAML 1.1\n---\nsettings: { retainBlocks: 010 }', 'settings.retainBlocks'],
     ['settings: { priority: &n 007, id: *n }', 'settings.id'],
   ])('%j → refused', (text, place) => {
@@ -48,8 +52,13 @@ describe('config file', () => {
 describe.each([
   ['store', 'DIR'],
   ['backup', 'TARGET'],
+  ['http-token-file', 'FILE'],
+  ['http-cert', 'FILE'],
+  ['http-key', 'FILE'],
+  ['http-ca', 'FILE'],
+  ['http-client-ca', 'FILE'],
 ] as const)('%s', (name, helpValue) => {
-  const variable = `SEQ_${name.toUpperCase()}`;
+  const variable = `SEQ_${name.toUpperCase().replaceAll('-', '_')}`;
   const fromVariable = (value: string): string =>
     setting({ flags: {}, env: { [variable]: value }, config: null, configPath: '', context: null }, name).value;
   const checkFlag = (value: string): void => checkPathFlags({ [name]: { helpValue } }, { [name]: value });
@@ -69,6 +78,17 @@ describe.each([
       expect(fromVariable(value)).toBe(value);
     },
   );
+});
+
+test.each(['SEQ_PASSWORD_FILE', 'SEQ_PASSWORD_FILE_2', 'SEQ_TLS_CA', 'SEQ_TLS_CERT', 'SEQ_TLS_KEY_3'])(
+  '%s=~/file → refused',
+  (name) => {
+    expect(() => checkFileVariables({ [name]: '~/file' })).toThrow(`${name}: "~/file"`);
+  },
+);
+
+test('a password in place of its file → refused, and not shown', () => {
+  expect(() => checkFileVariables({ SEQ_PASSWORD_FILE: '~hunter2' })).toThrow('SEQ_PASSWORD_FILE: "***"');
 });
 
 test.each(['', 's3://bucket/store'])('--store %j → refused', (store) => {
