@@ -180,6 +180,7 @@ function processReports({ facts, hostFacts, identity }: SequencerOptions): Seque
     // It shows that the late backups of several processes have one cause.
     backupFailure: (hostFacts?.backupBehind === undefined ? own : hostFacts)?.backupFailure,
     backupProgress: own?.backupProgress,
+    degradedParts: own?.degradedParts,
   };
 }
 
