@@ -12,6 +12,7 @@ import { NODES } from '../../core/verify/node-copy.js';
 import { RunningStores, type SequencerAccess } from '../../core/verify/running-stores.js';
 import { StoppedStore } from '../../core/verify/stopped-stores.js';
 import { LANES_AT_ONCE, Verification, type VerifyReport } from '../../core/verify/verification.js';
+import { BackupMark } from '../run/backup-mark.js';
 import { openTarget } from './backups.js';
 import { thisMachine, type Machine } from './machine.js';
 import type { Cluster } from './open-cluster.js';
@@ -83,7 +84,12 @@ async function readBackup(verification: Verification, name: string, request: Ver
   try {
     const target = await openTarget(name, signal, (close) => request.onClose(close));
     const isTarget = (announced: string): boolean => resolve(announced) === resolve(name);
-    await verification.readBackup(target, { isTarget, coversAll, watcher: { signal, progress: bar.at } });
+    // A sequencer may have spelled the path in either way.
+    const readMark = (dir: string) => new BackupMark(dir, name).read() ?? new BackupMark(dir, resolve(name)).read();
+    const marks = new Map(request.stores.map((dir) => [dir, readMark(dir)?.lanes]));
+    const markedHeight = (dir: string, lane: string) => marks.get(dir)?.get(lane)?.held.at(-1)?.to;
+    const watcher = { signal, progress: bar.at };
+    await verification.readBackup(target, { isTarget, markedHeight, coversAll, watcher });
   } catch (error) {
     signal.throwIfAborted();
     verification.addFailure({ kind: 'backup', name }, error);

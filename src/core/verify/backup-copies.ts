@@ -8,20 +8,21 @@ import { union } from '../backup/ranges.js';
 import type { BackupTarget, Watcher } from '../backup/target.js';
 import { verifyBackup } from '../backup/verify/verify.js';
 import { groupBy } from '../base/group-by.js';
-import { advice, blank, seq } from '../errors/steps.js';
+import { advice, blank, seq, type NextStep } from '../errors/steps.js';
 import { clusterIdOf, familyOf } from '../format/chain/generation.js';
 import type { Height } from '../protocol/types.js';
+import type { ExpectedReach } from './backup-writers.js';
 import { emptyCopy, type LaneCopy, type Location, type Problem } from './lane-copy.js';
 
 /** What the cluster has shown of a lane before the backup is listed. */
-export interface ExpectedLane {
+export interface ExpectedLane extends ExpectedReach {
   lane: string;
   /** Empty if no node says it. */
   cluster: string;
   /** The heights whose hashes are compared with other copies. */
   heights: readonly Height[];
-  /** The sequencers of the lane say that this backup reaches this far. */
-  savedTo: Height;
+  /** 0 if the nodes do not show it. */
+  committed: Height;
 }
 
 interface BackupRequest {
@@ -45,6 +46,8 @@ export async function verifyBackupCopies(target: BackupTarget, request: BackupRe
     const head = chain ? headOf(chain) : 0;
     const copy = emptyCopy(location, expected.lane);
     if (head < expected.savedTo) copy.problems.push(endsEarly(target.name, head, expected.savedTo));
+    else if (head < expected.committed && expected.silentWriters.length > 0)
+      copy.problems.push(mayEndEarly(target.name, head, expected));
     if (chain || copy.problems.length > 0) copies.set(expected.lane, copy);
     if (chain === undefined) continue;
     // Missing files are reported as damage, so they are no gap as well.
@@ -60,10 +63,15 @@ export async function verifyBackupCopies(target: BackupTarget, request: BackupRe
     }
   });
   const covered = new Set(lanes.map(({ lane }) => lane));
+  // One cure serves all lanes, because a damaged file that they share must be moved before any of them is saved again.
+  const cure = [
+    advice('list the damaged files', seq('backup verify', target.name, { output: 'wide' })),
+    ...backupCure(target.name, damages),
+  ];
   for (const [lane, found] of groupBy(damages, (damage) => (damage.of === 'round' ? null : damage.lane))) {
     if (lane !== null && !coversAll && !covered.has(lane)) continue;
     if (!copies.has(lane)) copies.set(lane, emptyCopy(location, lane));
-    copies.get(lane)!.problems.unshift(problemOfDamages(target.name, found));
+    copies.get(lane)!.problems.unshift(problemOfDamages(found, cure));
   }
   return copies.size > 0 ? [...copies.values()] : [emptyCopy(location, null)];
 }
@@ -83,14 +91,27 @@ function requireSameCluster(
   throw backupForeign(target.name, `it holds cluster ${held[0]!.id}, and the nodes hold ${[...ids][0]!}`);
 }
 
-function problemOfDamages(target: string, damages: readonly Damage[]): Problem {
+function problemOfDamages(damages: readonly Damage[], next: readonly NextStep[]): Problem {
   const first = damages[0]!;
   const why = `${describeDamage(first)}${damages.length > 1 ? `; and ${damages.length - 1} more` : ''}`;
-  const next = [
-    advice('list the damaged files', seq('backup verify', target, { output: 'wide' })),
-    ...backupCure(target, damages),
-  ];
   return { result: 'damaged', code: 'BACKUP_DAMAGED', height: first.range?.from ?? null, why, next };
+}
+
+function mayEndEarly(target: string, head: Height, { committed, silentWriters: [id] }: ExpectedLane): Problem {
+  return {
+    result: 'unchecked',
+    code: 'NOT_CHECKED',
+    height: head + 1,
+    why:
+      `its files end at height ${head} and the chain at ${committed}; its writer ${id} is not running, so it is ` +
+      'unknown whether newer files were lost',
+    next: [
+      advice(
+        `start ${id}, which completes the backup; or add its store, which records how far it has saved`,
+        seq('verify', { backup: target, store: blank('DIR') }),
+      ),
+    ],
+  };
 }
 
 function endsEarly(target: string, head: Height, savedTo: Height): Problem {

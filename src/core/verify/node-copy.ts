@@ -38,6 +38,9 @@ export async function verifyNodes(
 }
 
 function problemsOf({ view, violations, total, nodes, untold }: Verified): Problem[] {
+  // Empty nodes cannot show whether the cluster is new or has lost its data, and no repair applies to them.
+  if (view.reasonCode === 'NOT_INITIALISED')
+    return [{ result: 'unchecked', code: view.reasonCode, height: null, why: view.reason, next: view.next }];
   const problems: Problem[] = [];
   const findings = streamFindings(view);
   const [first] = violations;

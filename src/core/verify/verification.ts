@@ -10,6 +10,7 @@ import type { ClusterView } from '../inspect/view/cluster-view.js';
 import { formatHeightRange } from '../inspect/view/text/words.js';
 import type { Height } from '../protocol/types.js';
 import { verifyBackupCopies, type ExpectedLane } from './backup-copies.js';
+import { backupWriters, expectedReach, type BackupWriter } from './backup-writers.js';
 import { emptyCopy, isDamaged, isUnchecked, problemOf, type LaneCopy, type Location } from './lane-copy.js';
 import { NODES, verifyNodes, type NodeCopy } from './node-copy.js';
 import { checkOneChain } from './one-chain.js';
@@ -32,8 +33,7 @@ interface ReadLane {
   cluster: string;
   nodes?: NodeCopy;
   copies: LaneCopy[];
-  /** The backups that its sequencers write, and how far each sequencer has saved. */
-  backups: { target: string; savedTo: Height }[];
+  backups: BackupWriter[];
   /** The sequencers that have stopped lately, and whose stores were not named. */
   stopped: string[];
 }
@@ -41,6 +41,15 @@ interface ReadLane {
 export interface VerifyReport {
   copies: LaneCopy[];
   warnings: string[];
+}
+
+interface BackupOptions {
+  /** Recognises this backup in the settings of a sequencer. */
+  isTarget(announced: string): boolean;
+  /** How far the sequencer of a store directory has noted that it saved a lane to this backup. */
+  markedHeight(dir: string, lane: string): Height | undefined;
+  coversAll: boolean;
+  watcher: Watcher;
 }
 
 export class Verification {
@@ -77,7 +86,7 @@ export class Verification {
       ({ copy: read.nodes, view } = await verifyNodes(lane, { ...options, progress: this.streamProgress() }));
       read.copies.push(read.nodes);
       read.cluster = view.cluster;
-      read.backups = announcedBackups(view);
+      read.backups = backupWriters(lane, view);
       read.stopped = [...view.absent, ...view.sequencers.filter(hasStopped)]
         .map(({ id }) => id)
         .filter((id) => !this.stopped.some((one) => one.belongsTo(id)));
@@ -99,18 +108,20 @@ export class Verification {
     read.copies.push(...copies.filter((copy, index) => !isReplaced(copy, index)));
   }
 
-  /** Call it after all lanes were read. `isTarget` recognises this backup in the settings of a sequencer. */
-  async readBackup(
-    target: BackupTarget,
-    options: { isTarget: (announced: string) => boolean; coversAll: boolean; watcher: Watcher },
-  ): Promise<void> {
-    const lanes = [...this.lanes.values()].map(({ lane, cluster, copies, backups }): ExpectedLane => {
+  /** Call it after all lanes were read. */
+  async readBackup(target: BackupTarget, options: BackupOptions): Promise<void> {
+    const lanes = [...this.lanes.values()].map(({ lane, cluster, nodes, copies, backups }): ExpectedLane => {
       const own = backups.filter((one) => options.isTarget(one.target));
       for (const one of own) this.readBackups.add(one.target);
-      const saved = own.map(({ savedTo }) => savedTo).filter(Boolean);
+      const marks = this.stopped.flatMap((store) => {
+        const savedTo = options.markedHeight(store.dir, lane);
+        // A store of another chain says nothing about this one.
+        const isIntact = copies.some((copy) => copy.location.name === store.dir && copy.problems.length === 0);
+        const ids = own.map(({ id }) => id).filter((id) => store.belongsTo(id));
+        return savedTo !== undefined && isIntact ? { savedTo, ids } : [];
+      });
       const heights = copies.flatMap(({ ranges }) => ranges.map(({ to }) => to));
-      // The lowest, because one path may be a different directory on each host.
-      return { lane, cluster, heights, savedTo: saved.length > 0 ? Math.min(...saved) : 0 };
+      return { lane, cluster, heights, committed: nodes?.ranges[0]?.to ?? 0, ...expectedReach(own, marks) };
     });
     for (const copy of await verifyBackupCopies(target, { ...options, lanes }))
       ((copy.lane !== null && this.lanes.get(copy.lane)?.copies) || this.others).push(copy);
@@ -173,13 +184,6 @@ export class Verification {
       counted = done;
     };
   }
-}
-
-function announcedBackups({ sequencers }: ClusterView): ReadLane['backups'] {
-  return sequencers.flatMap(({ summary, backup }) => {
-    const target = summary?.settings['backup'];
-    return target === undefined ? [] : { target, savedTo: backup?.saved?.heightTo ?? 0 };
-  });
 }
 
 /** The nodes keep only the newest blocks, so they alone do not answer for a lane whose sequencers are all stopped. */

@@ -159,6 +159,18 @@ describe.each(LAYOUTS)('%s', { timeout: TIMEOUT_MS }, (_, lane, setUp, runFlags)
     expect([verified.exit, damagedIn(verified)], JSON.stringify(verified.problems)).toEqual([1, [`backup ${copy}`]]);
   });
 
+  test('the cure for a damaged backup file, in the order in which it is printed → exit 0', async () => {
+    BACKUP_DAMAGES['flipped bit']!(freshCopy(site.backup), new Prng(1, `${lane} cure`));
+    const { stdout } = await runSeq(site.home, ['verify', '-o', 'table', '--backup', copy, ...site.flags]);
+    const steps = stdout.match(/seq backup verify|move the damaged files|seq backup create/g);
+    expect(steps, stdout).toEqual(['seq backup verify', 'move the damaged files', 'seq backup create']);
+    const listed = await runSeq(site.home, ['backup', 'verify', copy, '--json']);
+    const { damages } = (JSON.parse(listed.stdout) as { data: { damages: { file: string | null }[] } }).data;
+    for (const { file } of damages) if (file !== null) rmSync(join(copy, file), { force: true });
+    await site.succeed('backup', 'create', copy, '--store', site.dirOf('a'));
+    expect((await site.verify('--backup', copy)).problems).toEqual([]);
+  });
+
   test.each(['--store', '--backup'])('%s names nothing → exit 3', async (flag) => {
     const verified = await site.verify(flag, join(site.home, 'absent'));
     expect([verified.exit, damagedIn(verified)]).toEqual([3, []]);
@@ -286,5 +298,38 @@ describe('the backup that a sequencer writes', { timeout: TIMEOUT_MS }, () => {
     cpSync(older, site.backup, { recursive: true });
     const verified = await site.verify('--backup', site.backup);
     expect([verified.exit, damagedIn(verified)]).toEqual([1, [`backup ${site.backup}`]]);
+  });
+});
+
+describe.each(LAYOUTS)('the backup of a stopped writer, in %s', { timeout: TIMEOUT_MS }, (_, lane, setUp, runFlags) => {
+  const site = new Site(lane, runFlags);
+  afterAll(() => site.close());
+
+  test('complete → exit 0; rolled back → exit 3, and exit 1 with the store of the writer', async () => {
+    const older = join(site.home, 'older');
+    await site.open(...setUp);
+    await site.start('a', ['--backup', site.backup, '--backup-every', '1h']);
+    await site.commit('a', 3);
+    await site.succeed('backup', 'create', older, '--store', site.dirOf('a'));
+    await site.commit('a', 3);
+    await site.stop('a');
+    expect((await site.verify('--backup', site.backup)).problems).toEqual([]);
+    rmSync(site.backup, { recursive: true });
+    cpSync(older, site.backup, { recursive: true });
+    const alone = await site.verify('--backup', site.backup);
+    expect([alone.exit, alone.problems]).toMatchObject([3, [{ kind: 'backup', lane, code: 'NOT_CHECKED' }]]);
+    const withStore = await site.verify('--backup', site.backup, '--store', site.dirOf('a'));
+    expect([withStore.exit, damagedIn(withStore)]).toEqual([1, [`backup ${site.backup}`]]);
+  });
+});
+
+describe('nodes without a cluster', { timeout: TIMEOUT_MS }, () => {
+  const site = new Site('', []);
+  afterAll(() => site.close());
+
+  test('→ exit 3 with NOT_INITIALISED, and no damage', async () => {
+    await site.open();
+    const { exit, problems } = await site.verify();
+    expect([exit, problems]).toMatchObject([3, [{ code: 'NOT_INITIALISED', result: 'unchecked' }]]);
   });
 });
