@@ -9,7 +9,7 @@ import { presentSnapshots } from '../cli/present/snapshot.js';
 import { announcedAddresses, checkAddresses } from '../cli/submit/addresses.js';
 import { requireProcessViews } from '../core/change/placement/fleet-state.js';
 import { takeSnapshots } from '../core/change/take-snapshots.js';
-import { lanePattern } from '../core/fleet/pattern.js';
+import { selectionPattern } from '../core/fleet/run-pattern.js';
 import { liveProcesses } from '../core/fleet/processes.js';
 import { inspectCluster } from '../core/inspect/view/inspect.js';
 import { refuseNoAnswer } from '../core/inspect/view/nodes/no-answer.js';
@@ -42,7 +42,7 @@ export default class Snapshot extends SeqCommand<'snapshot'> {
   protected async perform(): Promise<ResultOf<'snapshot'>> {
     const { flags } = await this.parse(Snapshot);
     checkAddresses(flags.http);
-    const wanted = lanePattern(flags.lanes ?? '*');
+    const wanted = selectionPattern(flags.lanes ?? '*');
     const access = await this.callerAccess();
     const { urls, lane } = flags.http ? { urls: flags.http, lane: flags.lane } : await this.announced(flags.lanes);
     this.step('waiting for the snapshots');

@@ -5,6 +5,9 @@ import { SeqCommand } from '../cli/command/base-command.js';
 import { completes } from '../cli/support/flags/completes.js';
 import { usageError } from '../cli/support/terminal/failure.js';
 import type { ResultOf } from '../cli/present/result.js';
+import type { Cluster } from '../cli/compose/open-cluster.js';
+import { acceptedViews } from '../core/nodes/discovery/found-cluster.js';
+import type { Fleet } from '../core/inspect/survey/fleet.js';
 import type { Scope } from '../core/inspect/survey/scope.js';
 import { LANES_FLAG } from '../cli/support/flags/flags.js';
 import { formatDuration } from '../cli/support/flags/units.js';
@@ -15,6 +18,7 @@ import {
   waitFor,
   type Condition,
   type Round,
+  readFollowerRound,
   readRound,
 } from '../core/inspect/report/wait.js';
 import { isDefaultLaneServedNow } from '../core/fleet/unused-default-lane.js';
@@ -33,7 +37,8 @@ export default class Wait extends SeqCommand<'wait'> {
     'Succeeds at once if the condition is already met, and exits with 1 if it is not met within --timeout (10s). ' +
       'Unreachable nodes are not an error; the command keeps waiting.',
     'With --lanes, the condition must hold in every open lane that matches. If the default lane takes no items, ' +
-      'leader and standby cover all other lanes, and height and epoch need --lane or --lanes.',
+      'leader and standby cover all other lanes, and height and epoch need --lane or --lanes. Without a selection, ' +
+      "follower covers every lane that the sequencer runs, and a fleet's process may also lead some of them.",
   ].join('\n');
   static override examples = [
     '<%= config.bin %> wait --for leader --timeout 30s',
@@ -69,6 +74,7 @@ export default class Wait extends SeqCommand<'wait'> {
     this.step(`waiting for ${flags.for}`);
     let { scope, home, unused } = await this.scopes(condition, flags.lanes);
     const wasEmpty = await refuseMistakes(scope);
+    const readOnce = this.roundReader(condition);
     const {
       met,
       now,
@@ -82,10 +88,10 @@ export default class Wait extends SeqCommand<'wait'> {
           scope = unused;
           unused = null;
         }
-        const round = await readScope(scope, home, condition);
+        const round = await readOnce(scope, home);
         if (round.met || !(await scope.wasRecovered())) return round;
         ({ scope, home, unused } = await this.scopes(condition, flags.lanes));
-        return readScope(scope, home, condition);
+        return readOnce(scope, home);
       },
       clock: systemClock,
       signal: this.signal,
@@ -110,6 +116,21 @@ export default class Wait extends SeqCommand<'wait'> {
     };
   }
 
+  private roundReader(condition: Condition): (scope: Scope<Cluster>, home: Scope | null) => Promise<Round> {
+    let known: { scope: Scope; others: Fleet | null } | undefined;
+    return async (scope, home) => {
+      if (condition.is !== 'follower') return readScope(scope, home, condition);
+      const { cluster } = scope;
+      if (known?.scope !== scope) known = { scope, others: await this.otherLanes(cluster) };
+      // Nodes that were silent at the start could not show whether there are other lanes.
+      if (acceptedViews(cluster).length < cluster.quorum && scope.listed === null)
+        known.others ??= (await this.selectsDefaultLane(cluster)) ? null : await scope.others();
+      if (known.others === null) return readScope(scope, home, condition);
+      const ownLane = scope.ownLane({ expectedCluster: cluster.settings.cluster });
+      return readFollowerRound(ownLane, known.others.lanes('as shown'), condition.id);
+    };
+  }
+
   /**
    * A restart concerns every lane of the servers, whichever lane is named. `home` is then the default lane.
    * `unused` is the default lane if the other lanes have taken its place.
@@ -117,7 +138,7 @@ export default class Wait extends SeqCommand<'wait'> {
   private async scopes(
     condition: Condition,
     pattern: string | undefined,
-  ): Promise<{ scope: Scope; home: Scope | null; unused: Scope | null }> {
+  ): Promise<{ scope: Scope<Cluster>; home: Scope | null; unused: Scope<Cluster> | null }> {
     if (condition.is !== 'restart-safe') {
       const scope = await this.scope(pattern);
       if (condition.is === 'height' || condition.is === 'epoch') await this.requireLaneSelection(scope.cluster);

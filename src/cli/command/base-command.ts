@@ -189,7 +189,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
 
   /** The lanes of `--lanes`. `withUnlisted`: a command that judges also covers those of `cluster init --lane`. */
   protected async fleet(pattern: string, covers?: { withUnlisted: boolean }): Promise<Fleet<Cluster>> {
-    (await import('../../core/fleet/pattern.js')).lanePattern(pattern);
+    (await import('../../core/fleet/run-pattern.js')).runPattern(pattern);
     const [{ Fleet }, cluster] = await Promise.all([
       import('../../core/inspect/survey/fleet.js'),
       this.cluster({ lane: DEFAULT_LANE }),

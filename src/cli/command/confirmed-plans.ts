@@ -109,7 +109,8 @@ async function runPlans(
     const state = plan !== undefined || isRoutine === false ? 'planned' : 'not-needed';
     return { lane: name === DEFAULT_LANE_NAME ? DEFAULT_LANE : name, state, text: plan?.text ?? '', result };
   });
-  if (!request.includesDefaultLane) outcomes.push({ lane: DEFAULT_LANE, state: 'left', text: '' });
+  if (!outcomes.some(({ lane }) => lane === DEFAULT_LANE))
+    outcomes.push({ lane: DEFAULT_LANE, state: 'left', text: '' });
   const access = await laneAccess(lanes.fleet.cluster);
   const progress = lanes.beginProgress('finished');
   const done = await applyLanes(outcomes, {

@@ -5,6 +5,7 @@ import { applyRepair, isDamageLeft, plannedRepair } from '../../core/change/repa
 import { steadyDigest } from '../../core/change/repair/steady-digest.js';
 import { EXIT } from '../../core/errors/errors.js';
 import { seq, type GivenStep } from '../../core/errors/steps.js';
+import { namesDefaultLane } from '../../core/fleet/run-pattern.js';
 import type { Fleet } from '../../core/inspect/survey/fleet.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import type { LaneDetails, LanePlanSummary } from '../present/cluster/each-lane.js';
@@ -40,7 +41,9 @@ export abstract class RepairLanesCommand<K extends 'repair' | 'repair.apply' | '
   ): Promise<KindedResult> {
     const asLanes = this.switchKind('lanes');
     const lanes = await this.openLanes(pattern, mergingFormats);
-    return asLanes(await applyConfirmedPlans(lanes, this.change(flags, request.command), request));
+    const result = await applyConfirmedPlans(lanes, this.change(flags, request.command), request);
+    if (namesDefaultLane(pattern) && !request.dryRun) await this.shareLocks(lanes.fleet.cluster, flags);
+    return asLanes(result);
   }
 
   protected inAllLanes(

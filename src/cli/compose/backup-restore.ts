@@ -21,9 +21,9 @@ import { BackedSnapshots, snapshotsAtOnce } from '../../core/backup/layout/snaps
 import type { BackupTarget, Watcher } from '../../core/backup/target.js';
 import { snapshotFolder } from '../../adapters/snapshot/folder.js';
 import type { Restoring } from '../../adapters/store/restore.js';
-import { DEFAULT_LANE } from '../../core/text/default-lane.js';
+import { DEFAULT_LANE, DEFAULT_LANE_NAME } from '../../core/text/default-lane.js';
 import { SeqError } from '../../core/errors/errors.js';
-import { lanePattern } from '../../core/fleet/pattern.js';
+import { selectionPattern } from '../../core/fleet/run-pattern.js';
 import type { Hash } from '../../core/protocol/types.js';
 import { usageError } from '../support/terminal/failure.js';
 
@@ -42,6 +42,8 @@ class PlanAgain extends Error {
   }
 }
 
+const DEFAULT_LANE_WORDS = [DEFAULT_LANE_NAME, 'default'];
+
 /**
  * The pattern of other commands, and `!PATTERN` for lanes to leave out. The default lane holds what all lanes of a
  * fleet share, so it comes along unless `!default` leaves it out.
@@ -50,16 +52,21 @@ function wantedBy(pattern: string): (lane: string) => boolean {
   const parts = pattern.split(',').map((part) => part.trim());
   const named = parts.filter((part) => !part.startsWith('!'));
   const leftOut = parts.filter((part) => part.startsWith('!')).map((part) => part.slice(1));
-  const isNamed = lanePattern(named.length === 0 ? '*' : named.join());
-  const isLeftOut = leftOut.length === 0 ? () => false : lanePattern(leftOut.join());
-  return (lane) => (lane === DEFAULT_LANE ? !leftOut.includes('default') : isNamed(lane) && !isLeftOut(lane));
+  const isNamed = selectionPattern(named.length === 0 ? '*' : named.join());
+  const isLeftOut = leftOut.length === 0 ? () => false : selectionPattern(leftOut.join());
+  return (lane) =>
+    lane === DEFAULT_LANE
+      ? !leftOut.some((part) => DEFAULT_LANE_WORDS.includes(part))
+      : isNamed(lane) && !isLeftOut(lane);
 }
 
 /** The first part of a pattern that fits no lane. A slip in one name must not pass for a whole restore. */
 function partWithoutLane(pattern: string, names: readonly string[]): string | undefined {
   const parts = pattern.split(',').map((part) => part.trim());
   const fitsNone = (part: string): boolean =>
-    !names.some((name) => (name === DEFAULT_LANE ? ['*', 'default'].includes(part) : lanePattern(part)(name)));
+    !names.some((name) =>
+      name === DEFAULT_LANE ? ['*', ...DEFAULT_LANE_WORDS].includes(part) : selectionPattern(part)(name),
+    );
   return parts.find((part) => !part.startsWith('!') && fitsNone(part));
 }
 

@@ -14,7 +14,7 @@ import { advice, isSeq, manual, seq, type NextStep } from '../../core/errors/ste
 import { amended, SeqError } from '../../core/errors/errors.js';
 import { requireFinished } from '../../core/change/every-lane.js';
 import { MAX_FENCE_BASE } from '../../core/protocol/fence.js';
-import { lanePattern, requireFit } from '../../core/fleet/pattern.js';
+import { selectionPattern, requireFit } from '../../core/fleet/run-pattern.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from '../../core/change/recovery/recovery.js';
 import { idleStoresHere } from '../../core/change/recovery/known-stores.js';
 import {
@@ -133,7 +133,7 @@ export default class ClusterRecover extends ChangeCommand<'cluster.recover'> {
         warn: (text) => this.warning(text),
         onClose: (close) => this.onClose(close),
       })),
-      wanted: flags.lanes === undefined ? () => !leavesLanes : lanePattern(flags.lanes),
+      wanted: flags.lanes === undefined ? () => !leavesLanes : selectionPattern(flags.lanes),
       leavesLanes,
       isFleet: flags.lanes !== undefined,
       fenceAbove,

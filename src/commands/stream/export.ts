@@ -9,6 +9,7 @@ import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { writeBundle } from '../../cli/compose/write-bundle.js';
 import type { ExportOptions } from '../../adapters/bundle/export.js';
+import { DEFAULT_LANE_NAME } from '../../core/text/default-lane.js';
 import { makeFolder } from '../../core/base/home.js';
 
 type Wanted = Record<'from' | 'to', number | undefined> & { 'no-payloads': boolean };
@@ -60,7 +61,7 @@ export default class StreamExport extends SeqCommand<'stream.export'> {
     const asLanes = this.switchKind('lanes');
     const exportLane = async (lane: Cluster): Promise<ResultOf<'stream.export'>> => {
       makeFolder(folder, 0o700);
-      const path = join(folder, `${lane.identity.lane}.bundle`);
+      const path = join(folder, `${lane.identity.lane || DEFAULT_LANE_NAME}.bundle`);
       const { warnings = [], ...result } = await this.export(lane, path, flags, () => undefined);
       const reason = [`written to ${path}`, ...warnings].join('; ');
       if (warnings.length > 0) return { ...result, verdict: { verdict: 'WARN', reasonCode: 'NODE_DOWN', reason } };

@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import { Flags, type Interfaces } from '@oclif/core';
 import { advice } from '../../core/errors/steps.js';
 import type { SeqError } from '../../core/errors/errors.js';
 import type { CommittedBlock } from '../../core/ports/ports.js';
@@ -14,10 +14,24 @@ import { warnOfAcceptedLoss } from '../../cli/compose/stores.js';
 import { nodesAfterRecovery } from '../../core/read/tail-recovered.js';
 import { TailWriter } from '../../cli/stream/tail-writer.js';
 import type { TailLanesOptions } from '../../cli/stream/tail-lanes.js';
+import { anySignal } from '../../core/base/any-signal.js';
+import { namesDefaultLane, runPattern, withoutDefaultLane } from '../../core/fleet/run-pattern.js';
+import { DEFAULT_LANE, DEFAULT_LANE_NAME } from '../../core/text/default-lane.js';
 import { parseCursor } from '../../core/format/chain/cursor.js';
 import { tailBlocks, tailFromCursor, tailSince, type TailOptions } from '../../core/read/tail.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 import { parsePeerFlag } from '../../cli/support/flags/address-flags.js';
+
+type TailFlags = Interfaces.InferredFlags<typeof StreamTail.flags>;
+type Reader = (signal: AbortSignal) => Promise<void>;
+
+interface TailRange {
+  /** The flag that gave the start, if any. */
+  start: 'since' | 'after' | 'from' | undefined;
+  from: TailOptions['from'];
+  cursor: Exclude<ReturnType<typeof parseCursor>, string> | undefined;
+  windowAt: ReturnType<typeof parseTimeWindow>;
+}
 
 export default class StreamTail extends SeqCommand<'stream.tail'> {
   static override summary = 'Print committed blocks, or their items, in order';
@@ -144,26 +158,45 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
       if (!asDocument) return null;
       return { data: items ? { items: writer.collected.items } : { blocks: writer.collected.blocks } };
     };
-    if (flags.lanes !== undefined) {
-      const { lanes: pattern, follow = false, peer: peers = [] } = flags;
-      const window = windowAt?.(Date.now());
-      const sinceMs = from === 'head' ? Date.now() : start === 'since' ? window?.since : undefined;
-      if (follow ? flags.until !== undefined : from === 'head')
-        throw usageError(`with --lanes, ${follow ? '--until cannot be combined with' : '--from head needs'} --follow`, [
-          advice(follow ? 'omit --until or --follow' : 'add --follow, or use --since'),
-        ]);
-      await this.tailLanes(writer, peers, {
-        pattern,
-        follow,
-        start:
-          sinceMs === undefined
-            ? { kind: 'height', height: typeof from === 'number' ? Math.max(1, from) : 1 }
-            : { kind: 'time', sinceMs },
-        isAtFloor: from === 'floor' && sinceMs === undefined,
-        untilMs: window?.until ?? Infinity,
-      });
+    const range: TailRange = { start, from, cursor, windowAt };
+    if (flags.lanes === undefined) {
+      await this.tailLane(writer, flags, range, this.signal);
       return finish();
     }
+    const { follow = false, peer: peers = [] } = flags;
+    runPattern(flags.lanes);
+    const window = windowAt?.(Date.now());
+    const sinceMs = from === 'head' ? Date.now() : start === 'since' ? window?.since : undefined;
+    if (follow ? flags.until !== undefined : from === 'head')
+      throw usageError(`with --lanes, ${follow ? '--until cannot be combined with' : '--from head needs'} --follow`, [
+        advice(follow ? 'omit --until or --follow' : 'add --follow, or use --since'),
+      ]);
+    // The feed of many lanes never has the default lane.
+    const pattern = withoutDefaultLane(flags.lanes);
+    const readers: Reader[] = [];
+    if (namesDefaultLane(flags.lanes)) readers.push((signal) => this.tailLane(writer, flags, range, signal));
+    if (pattern !== '')
+      readers.push((signal) =>
+        this.tailLanes(writer, peers, {
+          pattern,
+          follow,
+          signal,
+          start:
+            sinceMs === undefined
+              ? { kind: 'height', height: typeof from === 'number' ? Math.max(1, from) : 1 }
+              : { kind: 'time', sinceMs },
+          isAtFloor: from === 'floor' && sinceMs === undefined,
+          untilMs: window?.until ?? Infinity,
+        }),
+      );
+    if (follow) await followUntilOneEnds(readers, this.signal);
+    else for (const read of readers) if (!writer.full) await read(this.signal);
+    return finish();
+  }
+
+  private async tailLane(writer: TailWriter, flags: TailFlags, range: TailRange, signal: AbortSignal): Promise<void> {
+    const { start, from, cursor, windowAt } = range;
+    const open = () => this.cluster(flags.lanes === undefined ? {} : { lane: DEFAULT_LANE });
     const { store } = flags;
     const knownBackup = async (): Promise<string> =>
       flags['from-bundle'] === undefined ? (await this.setting('backup')).value : '';
@@ -173,7 +206,7 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
     warnOfAcceptedLoss(store, (text) => this.warning(text));
     const cluster = flags.offline
       ? null
-      : await this.cluster().catch((error: SeqError) => {
+      : await open().catch((error: SeqError) => {
           if (error.code === 'NO_CLUSTER' && isLocal && !flags.follow) return null;
           throw error;
         });
@@ -182,9 +215,10 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
     const { since, until = Infinity } = windowAt?.(nowMs) ?? {};
     const sinceMs = start === 'since' ? since : undefined;
     const lane = cluster?.identity.lane ?? (await this.setting('lane')).value;
-    const local = { lane, store, backup, signal: this.signal, onClose: this.onClose.bind(this) };
+    const shownLane = flags.lanes === undefined ? lane : DEFAULT_LANE_NAME;
+    const local = { lane, store, backup, signal, onClose: this.onClose.bind(this) };
     this.step('reading committed blocks');
-    if (cluster !== null) await refuseForeignSources(flags, { ...cluster.identity, signal: this.signal });
+    if (cluster !== null) await refuseForeignSources(flags, { ...cluster.identity, signal });
     const onFailover = (message: string): void => this.note(`warning: ${message}`);
     const tail = (options: TailOptions) => {
       if (sinceMs !== undefined) return tailSince(sinceMs, options);
@@ -197,13 +231,13 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
             nodes: cluster.nodes,
             limitMs: cluster.nodeTimeoutMs,
             clock: cluster.clock,
-            signal: this.signal,
+            signal,
             from,
             to: flags.to,
             // An idle lane may never get the later block that would end the command.
             follow: flags.follow && until > nowMs,
             open: cluster.openMember,
-            recovered: nodesAfterRecovery(cluster, () => this.cluster()),
+            recovered: nodesAfterRecovery(cluster, open),
             onWait: (reason) => this.note(`waiting: ${reason}`),
             onFailover,
             onDistantAnchor: (height) =>
@@ -228,17 +262,16 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
         break;
       }
       isAtFloor = false;
-      await writer.take(block, block.height === cursor?.height ? cursor.index + 1 : 0, lane);
-      if (flags.follow && !asDocument) await writer.flush();
+      await writer.take(block, block.height === cursor?.height ? cursor.index + 1 : 0, shownLane);
+      if (flags.follow) await writer.flush();
       if (writer.full) break;
     }
-    return finish();
   }
 
   private async tailLanes(
     writer: TailWriter,
     peers: readonly string[],
-    range: Omit<TailLanesOptions, 'signal' | 'warn' | 'notify'>,
+    range: Omit<TailLanesOptions, 'warn' | 'notify'>,
   ): Promise<void> {
     const fleet = await this.fleet(range.pattern);
     const [{ fleetFeedSources }, { tailLanes }] = await Promise.all([
@@ -250,13 +283,19 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
     const warn = (text: string): void => this.note(`warning: ${text}`);
     // A JSON document must have the notice too, but a command's warnings are printed only when it ends.
     const notify = range.follow ? warn : (text: string): void => this.warning(text);
-    const { hasLanes, error } = await tailLanes(sources, writer, { ...range, signal: this.signal, warn, notify });
+    const { hasLanes, error } = await tailLanes(sources, writer, { ...range, warn, notify });
     await writer.flush();
     this.signal.throwIfAborted();
     if (error) throw error;
     // It throws for a pattern that matches no lane.
     if (!hasLanes) await fleet.list('closed too');
   }
+}
+
+/** A reader ends at --limit or with an error, and either ends the command. */
+async function followUntilOneEnds(readers: readonly Reader[], signal: AbortSignal): Promise<void> {
+  const ended = new AbortController();
+  await Promise.race(readers.map((read) => read(anySignal(signal, ended.signal)))).finally(() => ended.abort());
 }
 
 function untilBelowFloor({ height, timestamp }: CommittedBlock): string {

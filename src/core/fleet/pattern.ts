@@ -1,7 +1,7 @@
 // Matches lane names against the pattern of `--lanes`, as in a shell: `*` is any text, `?` one character. Several
 // patterns have commas between them. Pure.
 import { LANE_NAME_RULE } from '../text/lane-name.js';
-import { advice, seq } from '../errors/steps.js';
+import { advice } from '../errors/steps.js';
 import { SeqError } from '../errors/errors.js';
 
 const PATTERN = /^[a-z0-9*?-]{1,64}$/;
@@ -36,19 +36,6 @@ export function alternativesOf(pattern: string): string[] {
 /** True only if `outer` matches every name that `inner` can match. It does not depend on which lanes exist. */
 export function includesPattern(outer: string, inner: string): boolean {
   return alternativesOf(inner).every(uncheckedPattern(outer));
-}
-
-/** Throws LANE_NOT_FOUND when no lane fits. `*` fits a cluster that has the default lane alone. */
-export function requireFit(names: readonly string[], pattern: string): void {
-  const wanted = lanePattern(pattern);
-  if (wanted('') || names.some(wanted)) return;
-  throw new SeqError({
-    code: 'LANE_NOT_FOUND',
-    message: `no lane on these nodes matches ${pattern}`,
-    why: `the nodes have ${names.length} lanes besides the default lane`,
-    changed: 'nothing',
-    next: [seq('lane ls')],
-  });
 }
 
 /** Only the last `*` is ever tried again. A regular expression would try all of them, for minutes. */

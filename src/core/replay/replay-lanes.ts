@@ -1,9 +1,9 @@
 // The lanes of `seq replay`: one, or with `--lanes` every requested lane, each with a new child and a result of its
 // own.
-import { DEFAULT_LANE } from '../text/default-lane.js';
+import { DEFAULT_LANE, DEFAULT_LANE_NAME } from '../text/default-lane.js';
 import { amended, SeqError } from '../errors/errors.js';
 import type { FleetReplay, LaneReplay, ReplayOutcome } from '../ports/replayed.js';
-import { lanePattern } from '../fleet/pattern.js';
+import { selectionPattern } from '../fleet/run-pattern.js';
 import { replayOne, replayStep, type ReplayRequest } from './replay-source.js';
 
 export type { ReplayRequest, Source } from './replay-source.js';
@@ -29,15 +29,17 @@ export async function isInOtherLanes(outcome: ReplayOutcome, request: ReplayRequ
 /** Progress counts lanes. If the first lane that does not pass could not be read, its error is thrown at the end. */
 export async function replayLanes(request: ReplayRequest, pattern: string): Promise<FleetReplay> {
   const { held, registry } = await request.listLanes();
-  const matches = lanePattern(pattern);
+  const matches = selectionPattern(pattern);
   const open = [...registry.values()].filter(({ state }) => state === 'open').map(({ name }) => name);
   const names = [...new Set([...held, ...open])].filter(matches).sort();
   const isRemoved = (lane: string): boolean => ['closed', 'removed'].includes(registry.get(lane)?.state ?? '');
   const named = pattern.split(',').flatMap((part) => (/[*?]/.test(part) ? [] : part.trim()));
-  const unknown = named.find((lane) => !held.includes(lane) && !registry.has(lane));
+  const unknown = named.find(
+    (lane) => !held.includes(lane === DEFAULT_LANE_NAME ? DEFAULT_LANE : lane) && !registry.has(lane),
+  );
   if (unknown !== undefined || !held.some(matches)) throw noLaneMatches(request, unknown ?? pattern, held);
   for (const part of new Set(pattern.split(',').map((one) => one.trim())))
-    if (!named.includes(part) && !names.some(lanePattern(part)))
+    if (!named.includes(part) && !names.some(selectionPattern(part)))
       request.warn(`${part} in --lanes matches no lane in ${request.store ?? request.backup}`);
 
   const lanes: LaneReplay[] = [];

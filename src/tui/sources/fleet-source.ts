@@ -5,11 +5,11 @@ import type { LaneEntry } from '../../core/fleet/entries.js';
 import { addRecordedAges } from '../../core/inspect/history/event-log.js';
 import type { Redact } from '../../core/inspect/history/history.js';
 import { overviewOf } from '../../core/inspect/survey/overview.js';
-import type { LaneReader } from '../../core/inspect/survey/reader.js';
+import { openEntry, type LaneReader } from '../../core/inspect/survey/reader.js';
 import { reportForPattern } from '../../core/inspect/survey/scoped-report.js';
 import { withOutageTimes, withTimeline } from '../model/event-log.js';
 import { nextFleetReading, type Reading } from '../model/reading.js';
-import { FleetTimeline, openEntry } from './fleet-timeline.js';
+import { FleetTimeline } from './fleet-timeline.js';
 import { DEFAULT_INTERVAL_MS, LANES_AT_ONCE, type ReadRequest, type Source } from './source.js';
 
 interface FleetOptions {

@@ -1,11 +1,10 @@
 // The recent timeline of a fleet. Reading the logs of every lane would cost more than the rest of the screen, so it
 // covers the servers' events, which are in the default lane, and the lanes that are worst at each reading.
-import { DEFAULT_LANE } from '../../core/text/default-lane.js';
-import type { LaneEntry } from '../../core/fleet/entries.js';
+import { DEFAULT_LANE, DEFAULT_LANE_NAME } from '../../core/text/default-lane.js';
 import { readRecentTimeline, RECENT_TIMELINE, type Redact } from '../../core/inspect/history/history.js';
 import type { TimelineEntry } from '../../core/inspect/history/timeline.js';
 import type { Overview } from '../../core/inspect/survey/overview.js';
-import type { LaneReader } from '../../core/inspect/survey/reader.js';
+import { openEntry, type LaneReader } from '../../core/inspect/survey/reader.js';
 import { worstFirst } from '../../core/inspect/survey/whole.js';
 
 const TIMELINE_LANES = 16;
@@ -27,7 +26,9 @@ export class FleetTimeline {
     if (clock.now() - this.readAt < REFRESH_MS) return this.entries;
     this.readAt = clock.now();
     const worst = lanes.toSorted(worstFirst).slice(0, TIMELINE_LANES);
-    const wanted = [DEFAULT_LANE, ...worst.map(({ name }) => name)].map(openEntry);
+    const wanted = [DEFAULT_LANE, ...worst.map(({ name }) => name).filter((name) => name !== DEFAULT_LANE_NAME)].map(
+      openEntry,
+    );
     const timelines = await reader.each(wanted, async (lane) => {
       const entries = await readRecentTimeline(lane, { clock, limitMs, clean, isOneOfMany: true });
       return entries.map((entry) => ({ lane: lane.name, ...entry }));
@@ -38,8 +39,4 @@ export class FleetTimeline {
     this.entries = [...fresh, ...kept].sort((a, b) => b.at - a.at).slice(0, TIMELINE_LANES * RECENT_TIMELINE.entries);
     return this.entries;
   }
-}
-
-export function openEntry(name: string): LaneEntry {
-  return { name, version: 0, state: 'open', writer: '', by: '', atMs: 0 };
 }

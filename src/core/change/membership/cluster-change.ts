@@ -6,7 +6,7 @@ import { SeqError } from '../../errors/errors.js';
 import { advice, inLane, seq, type NextStep } from '../../errors/steps.js';
 import { fleetOf, giveLanes, laneAccess } from '../../fleet/lane-access.js';
 import { lanesHeld } from '../../fleet/lanes-held.js';
-import { lanePattern, requireFit } from '../../fleet/pattern.js';
+import { selectionPattern, requireFit } from '../../fleet/run-pattern.js';
 import { findLane, openFound, type NodeAt } from '../../nodes/discovery/find-lane.js';
 import type { OpenCluster } from '../../nodes/discovery/found-cluster.js';
 import { isOfOtherCluster } from '../roster/edit-roster.js';
@@ -68,7 +68,7 @@ export async function scopeOf(cluster: OpenCluster, flags: LaneFlags): Promise<L
   const scope = {
     home: cluster.identity.lane,
     names: [],
-    wanted: lanePattern(pattern ?? '*'),
+    wanted: selectionPattern(pattern ?? '*'),
     leavesLanes,
     warnings: [],
   };

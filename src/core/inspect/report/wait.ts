@@ -7,7 +7,9 @@ import { pause } from '../../base/pause.js';
 import { SeqError } from '../../errors/errors.js';
 import type { Clock } from '../../ports/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
-import type { LaneSet, Survey } from '../survey/survey.js';
+import { runsLane } from '../../fleet/groups.js';
+import type { ListedLane } from '../survey/reader.js';
+import type { InspectedLane, LaneSet, Survey } from '../survey/survey.js';
 import { laneVerdict, worstFirst, type LaneVerdict } from '../survey/whole.js';
 import { buildReport } from '../view/planner/cluster-report.js';
 import { findingText } from '../view/text/report-text.js';
@@ -150,7 +152,34 @@ export async function readRound(set: LaneSet, condition: Condition): Promise<Rou
 }
 
 /**
- * For the default lane, which no pattern selects although it holds the list of lanes. Without a leader it re-admits no
+ * `follower=ID` without a selection, in the lanes that this sequencer runs. A fleet's process gets its share of the
+ * lanes as soon as it has caught up, so a lane that it leads counts too.
+ */
+export async function readFollowerRound(defaultLane: LaneSet, others: LaneSet<ListedLane>, id: string): Promise<Round> {
+  const condition = { is: 'follower', id } as const;
+  const own = (await defaultLane.survey(() => null)).only!;
+  const process = (await others.outside('OK', 'availability'))?.processes?.find((one) => one.id === id);
+  const rowIn = ({ view }: InspectedLane) => view.sequencers.find((one) => one.id === id);
+  const row = rowIn(own);
+  if (process === undefined && row !== undefined) {
+    const round = roundOfOne(own.view, condition);
+    const isStarting = round.met && (row.lanes === 'many' || row.summary?.isFleet === true);
+    return isStarting ? { ...round, met: false, now: `${id} has not announced its lanes yet` } : round;
+  }
+  const evaluate = ({ name, view }: InspectedLane): LaneVerdict & Round => ({
+    ...laneVerdict(name, view),
+    ...meets(view, process !== undefined && view.leader?.id === id ? { is: 'leader' } : condition),
+  });
+  const survey = await others.survey((lane) => {
+    const isServed = process ? lane.isListed && runsLane(process, lane.entry) : rowIn(lane) !== undefined;
+    return isServed ? [evaluate(lane)] : [];
+  });
+  const lanes = [...(process ? [evaluate(own)] : []), ...survey.lanes.flat()];
+  return lanes.length === 0 ? roundOfOne(own.view, condition) : roundOfMany({ ...survey, lanes }, condition);
+}
+
+/**
+ * For the default lane, which no wildcard selects although it holds the list of lanes. Without a leader it re-admits no
  * node, so there is nothing to wait for.
  */
 export function pendingReadmission({ leader, nodes }: Pick<ClusterView, 'leader' | 'nodes'>): Round | undefined {

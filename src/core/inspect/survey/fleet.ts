@@ -1,7 +1,7 @@
 // `--lanes PATTERN` of the commands that only read: which lanes are meant.
 import { seq } from '../../errors/steps.js';
 import { amended, SeqError } from '../../errors/errors.js';
-import { lanePattern } from '../../fleet/pattern.js';
+import { runPattern } from '../../fleet/run-pattern.js';
 import { LaneReader, type LaneList, type ListedLane } from './reader.js';
 import type { LaneSet } from './survey.js';
 import { fleetOf, laneAccess } from '../../fleet/lane-access.js';
@@ -53,7 +53,7 @@ export class Fleet<Cluster extends OpenCluster = OpenCluster> {
       pattern,
       withUnlisted,
       onPartialScan,
-      wanted: lanePattern(pattern),
+      wanted: runPattern(pattern),
       openLane: lanes.open,
     });
     return new Fleet(cluster, reader, pattern);

@@ -1,5 +1,5 @@
 // The overview of many lanes: a row for each lane, sequencer and node (`seq status --lanes`, `lane ls`, `watch`).
-import { DEFAULT_LANE } from '../../text/default-lane.js';
+import { DEFAULT_LANE, DEFAULT_LANE_NAME } from '../../text/default-lane.js';
 import { seq } from '../../errors/steps.js';
 import { findingsOf, type Assessment, ok } from '../../errors/verdicts.js';
 import { whyNewerEntry, type LaneEntry } from '../../fleet/entries.js';
@@ -127,18 +127,19 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
     const view = coverage === 'all' ? withServiceFindings(read.view) : { ...read.view, serviceFindings: undefined };
     // The processes' start reports are read once for all lanes.
     const lane = { ...read, view: { ...view, notices: view.notices.filter(({ code }) => code !== 'START_BLOCKED') } };
-    entries.push(lane.entry);
+    const isDefault = lane.name === DEFAULT_LANE;
+    if (!isDefault) entries.push(lane.entry);
     retainBytes.push(retainBytesOf(lane));
     const row = rowOf(lane);
     if (row.state === 'open') tally.add(row.name, lane.view);
     sources.push(
-      row.state === 'open' ? laneFindings(row.name, lane.view) : { lane: row.name, findings: findingsOf(row) },
+      row.state === 'open' ? laneFindings(lane.name, lane.view) : { lane: row.name, findings: findingsOf(row) },
     );
     // A listed lane that the nodes have lost has its settings in the stores.
     const isManual = !lane.isListed || (lane.view.cluster !== '' && !lane.view.autoRecover);
     if (row.state === 'open' && (isManual || nodesWithReplacedChain(lane.view).length > 0)) manual.push(row.name);
-    if (row.state === 'open' && lane.isListed) layouts.push(...layoutOf(row.name, viewsOf(lane)));
-    answering.set(row.name, answeringNodes(lane));
+    if (row.state === 'open' && lane.isListed && !isDefault) layouts.push(...layoutOf(row.name, viewsOf(lane)));
+    answering.set(lane.name, answeringNodes(lane));
     for (const { url, state } of view.nodes) if (state === 'DOWN') silentUrls.add(url);
     if (rateMs > 0) heads.push(...headOf(row, lane, set.options.clock.now()));
     return row;
@@ -191,7 +192,7 @@ function rowOf({ entry: { name, state, by, atMs, place, group, movingFrom }, vie
   const { verdict, reasonCode, reason, next } =
     state === 'open' ? view : state === 'newer' ? judgeNewer(name) : judgeClosed(view);
   return {
-    name,
+    name: name || DEFAULT_LANE_NAME,
     state,
     by,
     atMs,

@@ -46,7 +46,7 @@ export interface LaneReaderOptions extends RegistryNodes, StartCommands {
 }
 
 export interface LaneList extends Pick<Survey<unknown>, 'silent' | 'doubt'> {
-  /** The lanes that fit, by name. Removed lanes are left out. */
+  /** The lanes that fit, by name. Removed lanes are left out. The default lane is last, if the pattern names it. */
   entries: LaneEntry[];
 }
 
@@ -144,6 +144,7 @@ export class LaneReader {
     const unlisted = await this.readUnlisted((lane) => registry.possible.has(lane));
     const entries = [...named, ...unlisted].filter(({ name, state }) => state !== 'removed' && wanted(name));
     if (unlisted.length > 0) entries.sort((a, b) => (a.name < b.name ? -1 : 1));
+    if (wanted(DEFAULT_LANE) && cluster !== '') entries.push(openEntry(DEFAULT_LANE));
     // Servers that only have lanes of `cluster init --lane` have no default lane, and so no list.
     if (cluster === '' && named.length === 0 && unlisted.length > 0 && (await this.hasNoDefaultLane()))
       return { entries, silent: [], doubt: null };
@@ -172,7 +173,7 @@ export class LaneReader {
     }
     this.unlisted.names = this.unlisted.names.filter((lane) => !isListed(lane));
     this.unlisted.separate = this.unlisted.separate.filter((lane) => !isListed(lane));
-    return this.unlisted.names.map((name) => ({ name, version: 0, state: 'open', writer: '', by: '', atMs: 0 }));
+    return this.unlisted.names.map(openEntry);
   }
 
   private async hasNoDefaultLane(): Promise<boolean> {
@@ -294,6 +295,11 @@ export class LaneReader {
     if (reply.outcome !== 'accepted') this.infos.delete(node.url);
     return reply;
   }
+}
+
+/** Stands in for a lane that the registry does not list. */
+export function openEntry(name: string): LaneEntry {
+  return { name, version: 0, state: 'open', writer: '', by: '', atMs: 0 };
 }
 
 /** While a fleet is balanced or drained, some lane is between two leaders at every moment. That is no alarm. */

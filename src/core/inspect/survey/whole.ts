@@ -1,6 +1,7 @@
 // Combines the verdicts of many lanes. The worst one decides, and lanes with the same problem are reported together.
 // Pure.
 import { inLane, seq } from '../../errors/steps.js';
+import { DEFAULT_LANE_NAME } from '../../text/default-lane.js';
 import type { LoadSummary } from '../../ports/load.js';
 import type { SeqError } from '../../errors/errors.js';
 import { type Verdict, VERDICT_RANK, ok, type Assessment } from '../../errors/verdicts.js';
@@ -26,7 +27,7 @@ export interface Whole extends Assessment {
 
 /** Copies the four fields, so that nothing else of a lane is kept in memory. */
 export function laneVerdict(name: string, { verdict, reasonCode, reason, next }: Assessment): LaneVerdict {
-  return { name, verdict, reasonCode, reason, next: inLane(name, next) };
+  return { name: name || DEFAULT_LANE_NAME, verdict, reasonCode, reason, next: inLane(name, next) };
 }
 
 export function worstFirst(a: LaneVerdict, b: LaneVerdict): number {

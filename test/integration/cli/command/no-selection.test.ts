@@ -49,6 +49,7 @@ const COVER: [line: string, evidence: RegExp][] = [
   ['cluster set --auto-recover off --dry-run --json', NAMES_LANE],
   ['watch --once', /2 lanes/],
   ['wait --for leader --json', /met in 2 of 2 lanes/],
+  ['wait --for follower=a --json', /met in 3 of 3 lanes/],
 ];
 
 const REFUSE = [
@@ -146,6 +147,26 @@ test.each(NEED_SERVED_LANE)('%s finds no served lane', async (line) => {
 test.each(['stream verify', 'repair verify', 'check stream'])('%s --lane _default covers one lane', async (line) => {
   const { code, data } = await json(`${line} --lane _default`);
   expect([code, data.lanes]).toEqual([0, undefined]);
+});
+
+test.each(['status', 'lane ls', 'stream verify', 'repair plan', 'epoch heal --dry-run'])(
+  '%s --lanes _default,t-1 covers these two lanes',
+  async (line) => {
+    const { lanes } = (await json(`${line} --lanes _default,t-1`)).data as { lanes: { name: string }[] };
+    expect(lanes.map(({ name }) => name).sort()).toEqual(['_default', 't-1']);
+  },
+);
+
+test.each<[line: string, evidence: RegExp]>([
+  ['verify', /2 lanes intact/],
+  ['check leader', /2 lanes: all OK/],
+  ['wait --for leader', /met in 2 of 2 lanes/],
+  ['repair --yes', /2 lanes/],
+  ['stream tail --limit 1 -o plain', /^_default\t/],
+  ['stream tail --limit 1 -o plain --follow', /^(_default|t-1)\t/],
+])('%s --lanes _default,t-1 succeeds', async (line, evidence) => {
+  const { code, stdout, stderr } = await seq(`${line} --lanes _default,t-1`);
+  expect([code, stdout], stderr).toEqual([0, expect.stringMatching(evidence)]);
 });
 
 test.each(['cluster resize --remove r3', 'cluster upgrade'])('%s --lane _default is not widened', async (line) => {

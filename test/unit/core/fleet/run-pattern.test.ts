@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { onlyHolds, runPattern } from '../../../../src/core/fleet/run-pattern.js';
+import { onlyHolds, runPattern, selectionPattern } from '../../../../src/core/fleet/run-pattern.js';
 
 test.each([
   { pattern: '*', served: ['t-1', 'default'], holds: true },
@@ -9,6 +9,15 @@ test.each([
 ])('--lanes $pattern → serves $served', ({ pattern, served, holds }) => {
   expect(['', 't-1', 'default'].filter(runPattern(pattern))).toEqual(served);
   expect(onlyHolds(pattern, '')).toBe(holds);
+});
+
+test.each([
+  ['*', ['', 't-1']],
+  ['t-*', ['t-1']],
+  ['_default', ['']],
+  ['_default,t-*', ['', 't-1']],
+])('a change with --lanes %s → reaches %j', (pattern, lanes) => {
+  expect(['', 't-1'].filter(selectionPattern(pattern))).toEqual(lanes);
 });
 
 test.each(['', '_default,', '_def*', '_fleet'])('--lanes %j → BAD_LANE', (pattern) => {
