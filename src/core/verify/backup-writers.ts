@@ -1,6 +1,5 @@
 // How far the sequencers of a lane say that a backup reaches. The files cannot show that their newest ones are gone, so
 // only the writers can tell a complete backup from one that was rolled back. Pure.
-import { onlyHolds } from '../fleet/run-pattern.js';
 import type { ClusterView } from '../inspect/view/cluster-view.js';
 import type { Height } from '../protocol/types.js';
 import { hasStopped } from './running-stores.js';
@@ -21,7 +20,7 @@ export interface ExpectedReach {
   silentWriters: string[];
 }
 
-export function backupWriters(lane: string, { sequencers, absent }: ClusterView): BackupWriter[] {
+export function backupWriters({ sequencers, absent }: ClusterView): BackupWriter[] {
   const present = sequencers.map((row) => ({
     ...row,
     isRunning: !hasStopped(row),
@@ -30,9 +29,8 @@ export function backupWriters(lane: string, { sequencers, absent }: ClusterView)
   // A process with `runsWith` has left the lane to others.
   const gone = absent.flatMap((row) => (row.runsWith === undefined ? { ...row, isRunning: false, savedTo: 0 } : []));
   return [...present, ...gone].flatMap(({ id, summary, isRunning, savedTo }) => {
-    const { backup: target, lanes = '' } = summary?.settings ?? {};
-    const hasNothingToSave = savedTo === 0 && onlyHolds(lanes, lane);
-    return target === undefined || hasNothingToSave ? [] : { id, target, isRunning, savedTo };
+    const target = summary?.settings['backup'];
+    return target === undefined ? [] : { id, target, isRunning, savedTo };
   });
 }
 

@@ -86,7 +86,7 @@ export class Verification {
       ({ copy: read.nodes, view } = await verifyNodes(lane, { ...options, progress: this.streamProgress() }));
       read.copies.push(read.nodes);
       read.cluster = view.cluster;
-      read.backups = backupWriters(lane, view);
+      read.backups = backupWriters(view);
       read.stopped = [...view.absent, ...view.sequencers.filter(hasStopped)]
         .map(({ id }) => id)
         .filter((id) => !this.stopped.some((one) => one.belongsTo(id)));
