@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { advice, seq } from '../core/errors/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { chaosOutside } from '../cli/compose/chaos.js';

@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { DEFAULT_LANE } from '../core/text/default-lane.js';
 import { advice, distinct, isSeq } from '../core/errors/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';

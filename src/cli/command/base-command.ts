@@ -20,7 +20,9 @@
 // `this.write(text)` for each part and returns null. It sets `static deadline = false` to have no --timeout. Throw
 // SeqError for errors that an operator can act on. Never call process.exit. Write to stdout only through this class.
 import { setTimeout as delay } from 'node:timers/promises';
-import { Command, Config, type Interfaces } from '@oclif/core';
+import type { Interfaces } from '@oclif/core';
+import { Command } from '@oclif/core/command';
+import { Config } from '@oclif/core/config';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { printable } from '../../core/text/printable.js';
 import type { Aim } from '../../core/errors/step-lines.js';

@@ -2,7 +2,7 @@
 // start-up time. For the same reason it uses zod/mini, of which the build keeps only what is used.
 import { LANE_NAME_OR_DEFAULT } from '../../core/text/lane-name.js';
 import { advice, blank, seq } from '../../core/errors/steps.js';
-import { parseDocument } from './yaml.js';
+import { parseDocument } from 'yaml';
 import { findMisreadValue } from './yaml-values.js';
 import * as z from 'zod/mini';
 import english from 'zod/v4/locales/en.js';

@@ -1,9 +1,8 @@
-// The YAML package behind a module of our own, so that it can be loaded late. (It is CommonJS: once bundled, only a
-// static import gives its names.)
+// Writes YAML. It is a module of its own, so that it can be loaded late.
 import { isLosslessNumber } from 'lossless-json';
 import { stringify, type ScalarTag } from 'yaml';
 
-export { parseDocument, stringify } from 'yaml';
+export { stringify } from 'yaml';
 
 /** Every JSON number is also a YAML number. */
 const VERBATIM_NUMBER: ScalarTag = {

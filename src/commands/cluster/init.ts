@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { DEFAULT_AUTO_RECOVER } from '../../core/timings/config.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { advice } from '../../core/errors/steps.js';

@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 import { chosen } from '../../cli/cluster/settings.js';

@@ -1,4 +1,4 @@
-import { Flags } from '@oclif/core';
+import * as Flags from '@oclif/core/flags';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { changeInLanes } from '../../cli/command/change-lanes.js';
 import { membersChange } from '../../cli/present/cluster/members.js';

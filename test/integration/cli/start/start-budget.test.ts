@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { withLab } from '../../../support/lab.js';
 import { newHome, root, runSeq } from '../../../support/spawn-seq.js';
 
-const BUDGET = { bytes: 1_940_000, files: 56 };
+const BUDGET = { bytes: 1_720_000, files: 26 };
 const RECORD = join(root, 'test/integration/cli/start/start-budget.json');
 
 /** KB of source text, by source file or package. */
@@ -59,6 +59,7 @@ test('status with a config file loads no more code than its budget', async () =>
   const files = loadedFiles(env.NODE_V8_COVERAGE);
   const modules = modulesIn(files);
   expect(Object.keys(modules)).toEqual(expect.arrayContaining(['src/commands/status.ts', 'ioredis', 'yaml']));
+  expect(modules, 'import from @oclif/core/flags and its siblings, not from @oclif/core').not.toHaveProperty('semver');
   if (process.env['SEQ_TEST_RECORD']) writeFileSync(RECORD, `${JSON.stringify(modules, null, 2)}\n`);
 
   const bytes = files.reduce((sum, file) => sum + statSync(file).size, 0);
