@@ -1,11 +1,10 @@
 // Joins a backup's target with a store or a reader. LMDB and the S3 library are loaded only where they are used.
-import { requireCatalog } from '../../core/backup/catalog/catalog.js';
 import { currentChains } from '../../core/backup/catalog/current.js';
 import { backupDamaged } from '../../core/backup/errors.js';
 import type { ChainNote } from '../../core/backup/layout/files.js';
 import { folderTarget } from '../../adapters/backup/folder-target.js';
 import { firstOf, headOf, noteMissing } from '../../core/backup/catalog/holdings.js';
-import { withFoundNotes } from '../../core/backup/catalog/lost-notes.js';
+import { surveyLane, type LaneByLane } from '../../core/backup/read/lane-by-lane.js';
 import { historyOf } from '../../core/backup/read/read-history.js';
 import { readBackup } from '../../core/backup/read/read.js';
 import { BackedSnapshots } from '../../core/backup/layout/snapshots.js';
@@ -107,8 +106,9 @@ export interface BackupChain {
 }
 
 /** One lane of a backup, as a reader of blocks needs it. Its memory does not grow with the chain. */
-export async function backupChain(target: BackupTarget, lane: string): Promise<BackupChain> {
-  const catalog = await withFoundNotes(await requireCatalog(target, { lane }));
+export async function backupChain(target: BackupTarget, lane: string, lanes?: LaneByLane): Promise<BackupChain> {
+  const { catalog, rounds } = await (lanes?.survey(lane) ?? surveyLane(target, lane));
+  const backup = { target, log: rounds };
   const [chain] = (await currentChains(catalog)).map(withSurplus);
   const damages = catalog.damages.filter(
     (one) => !one.isHarmless && (one.of === 'round' || one.lane === (chain?.lane ?? lane)),
@@ -121,7 +121,7 @@ export async function backupChain(target: BackupTarget, lane: string): Promise<B
     first: firstOf(chain),
     head: headOf(chain),
     snapshots: new BackedSnapshots(target, chain.folder),
-    read: (from, to) => readBackup(catalog, chain, from, to),
-    history: historyOf(catalog, chain),
+    read: (from, to) => readBackup(backup, chain, from, to),
+    history: historyOf(backup, chain),
   };
 }

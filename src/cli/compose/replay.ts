@@ -7,7 +7,9 @@ import { snapshotFolder } from '../../adapters/snapshot/folder.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import type { RegistryCopy } from '../../core/ports/ports.js';
 import { entriesOf } from '../../core/fleet/entries.js';
+import { uncheckedPattern } from '../../core/fleet/pattern.js';
 import { systemClock } from '../../core/base/system-clock.js';
+import type { BackupChain } from './backups.js';
 import { openBackupChain, openStoreChain } from './local-chains.js';
 
 interface Place extends Pick<ReplayRequest, 'store' | 'backup' | 'signal'> {
@@ -18,15 +20,32 @@ export function replayPorts(
   place: Place,
   child: Omit<ChildCommand, 'clock'>,
 ): Pick<ReplayRequest, 'clock' | 'child' | 'spawn' | 'scratch' | 'listLanes' | 'openLane'> {
+  let openInFleet: Promise<(lane: string) => Promise<BackupChain>> | undefined;
   return {
     clock: systemClock,
     child: [child.command, ...child.args],
     spawn: childSpawner({ ...child, clock: systemClock }),
     scratch: scratchFolder,
     listLanes: () => listLanes(place),
-    openLane: (lane, onClose) =>
-      place.store === undefined ? backupSource({ ...place, onClose }, lane) : storeSource(place.store, lane, onClose),
+    async openLane(lane, onClose, lanes) {
+      const { store, backup = '', signal } = place;
+      if (store !== undefined) return storeSource(store, lane, onClose);
+      if (lanes === undefined) return backupSource(backup, await openBackupChain(backup, { lane, signal, onClose }));
+      const open = await (openInFleet ??= openBackupLanes(place, lanes));
+      return backupSource(backup, await open(lane));
+    },
   };
+}
+
+async function openBackupLanes(
+  { backup = '', signal, onClose }: Place,
+  pattern: string,
+): Promise<(lane: string) => Promise<BackupChain>> {
+  const { backupChain, openTarget } = await import('./backups.js');
+  const { LaneByLane } = await import('../../core/backup/read/lane-by-lane.js');
+  const target = await openTarget(backup, signal, onClose);
+  const lanes = new LaneByLane(target, { isSelected: uncheckedPattern(pattern), clock: systemClock, signal });
+  return (lane) => backupChain(target, lane, lanes);
 }
 
 async function listLanes({ store, backup = '', signal, onClose }: Place): ReturnType<ReplayRequest['listLanes']> {
@@ -67,8 +86,7 @@ async function storeSource(dir: string, lane: string, onClose: Place['onClose'])
   };
 }
 
-async function backupSource({ backup = '', signal, onClose }: Place, lane: string): Promise<Source> {
-  const { note, first, head, snapshots, read, history } = await openBackupChain(backup, { lane, signal, onClose });
+function backupSource(backup: string, { note, first, head, snapshots, read, history }: BackupChain): Source {
   return {
     name: `the backup ${backup}`,
     chain: note,

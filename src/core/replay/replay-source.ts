@@ -29,7 +29,8 @@ export interface ReplayRequest extends Pick<
   to: Height | undefined;
   /** `held`: the lanes of the store or the backup, but not the default lane, to which a fleet gives no child. */
   listLanes(): Promise<{ held: string[]; registry: Lanes }>;
-  openLane(lane: string, onClose: (close: () => Promise<void> | void) => void): Promise<Source>;
+  /** `lanes`: the pattern of the lanes that are opened one after another, in the order of their names. */
+  openLane(lane: string, onClose: (close: () => Promise<void> | void) => void, lanes?: string): Promise<Source>;
 }
 
 export interface Source {
@@ -50,7 +51,8 @@ export interface Source {
 export async function replayOne(request: ReplayRequest): Promise<ReplayOutcome> {
   const closers: (() => Promise<void> | void)[] = [];
   try {
-    return await replaySource(await request.openLane(request.lane, (close) => closers.push(close)), request);
+    const source = await request.openLane(request.lane, (close) => closers.push(close), request.lanes);
+    return await replaySource(source, request);
   } finally {
     for (const close of closers) await close();
   }

@@ -43,7 +43,19 @@ export class RoundListing {
 /** By folder: the heights that missing rounds held. */
 export type Losses = Map<string, Record<Track, Range[]>>;
 
-export class RoundLog {
+/** The parts of a round, or what is wrong with its file. */
+export interface RoundParts {
+  file: RoundFile;
+  round: Pick<Round, 'parts'> | string;
+}
+
+/** What a reader of blocks or of history needs of the rounds. */
+export interface RoundReader {
+  seek(isEarly: (record: RoundRecord) => boolean): Promise<{ number: number; record: RoundRecord } | undefined>;
+  readFrom(number?: number): AsyncIterable<RoundParts> | Iterable<RoundParts>;
+}
+
+export class RoundLog implements RoundReader {
   record: RoundRecord = NO_RECORD;
   top = 0;
   /** The file from which the record was taken. Of several with the top number, all readers take the same. */
@@ -74,6 +86,10 @@ export class RoundLog {
   ): AsyncGenerator<{ file: RoundFile; round: Round | string }> {
     for await (const { file, bytes } of readAhead(this.target, files))
       yield { file, round: bytes === undefined ? GONE : await decodeRound(file, bytes) };
+  }
+
+  readFrom(number = 0): AsyncGenerator<{ file: RoundFile; round: Round | string }> {
+    return this.read(this.list(number));
   }
 
   /** `listing`: of all rounds. */
@@ -133,7 +149,7 @@ export class RoundLog {
   }
 
   private async firstFrom(number: number): Promise<{ number: number; record: RoundRecord } | undefined> {
-    for await (const { file, round } of this.read(this.list(number)))
+    for await (const { file, round } of this.readFrom(number))
       if (typeof round !== 'string') return { number: file.number, record: round.record() };
     return undefined;
   }
@@ -191,7 +207,7 @@ export class RoundLog {
       const found: Losses = new Map();
       let before: RoundRecord | undefined;
       let after = this.record;
-      for await (const { file, round } of this.read(this.list(hole.from - 1))) {
+      for await (const { file, round } of this.readFrom(hole.from - 1)) {
         if (typeof round === 'string') continue;
         if (file.number < hole.from) before ??= round.record();
         for (const part of round.parts) addRange(of(found, part.folder)[part.track], part);

@@ -7,7 +7,7 @@ import { fileOf, unpack, type HistoryFile } from '../layout/files.js';
 import { NewestEntries, decodeEntries, historyFrom, inSpans, spanOf, type HistoryEntry } from '../layout/history.js';
 import type { Range } from '../ranges.js';
 import type { Backup, Want } from './read.js';
-import type { RoundLog } from '../layout/round-log.js';
+import type { RoundReader } from '../layout/round-log.js';
 import type { BackupTarget } from '../target.js';
 
 const MOST_LISTINGS = 3;
@@ -41,7 +41,7 @@ const inside = ({ from, to }: Want, entries: Iterable<HistoryEntry>): HistoryEnt
   [...entries].filter(({ height }) => height >= from && height <= to);
 
 async function* fromRounds<Wanted extends Want>(
-  log: RoundLog,
+  log: RoundReader,
   wants: readonly Wanted[],
   endOf: (want: Want) => Height,
 ): AsyncGenerator<Piece<Wanted>> {
@@ -51,7 +51,7 @@ async function* fromRounds<Wanted extends Want>(
         wants.every(({ from, chain }) => (chains.get(chain.folder)?.history.last ?? 0) < from),
       )
     : undefined;
-  for await (const { round } of log.read(log.list(start?.number))) {
+  for await (const { round } of log.readFrom(start?.number)) {
     for (const part of typeof round === 'string' ? [] : round.parts) {
       const want = part.track === 'history' ? open.get(part.folder) : undefined;
       if (want === undefined) continue;

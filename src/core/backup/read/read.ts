@@ -6,13 +6,12 @@ import { BelowBackup } from '../../ports/trimmed.js';
 import { genesisHash } from '../../format/chain/block.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { fewAtOnce, mapAhead, readAhead } from '../ahead.js';
-import type { Catalog } from '../catalog/catalog.js';
 import type { ChainState } from '../layout/chain-state.js';
 import { backupDamaged, type Damage } from '../errors.js';
 import type { SegmentFile } from '../layout/files.js';
 import { NOT_HELD, firstOf, headOf, heldOf, missingOf, notHeld, type BackedChain } from '../catalog/holdings.js';
 import { gapsIn, rangeAt, type Range } from '../ranges.js';
-import { GONE, type RoundLog } from '../layout/round-log.js';
+import { GONE, type RoundReader } from '../layout/round-log.js';
 import { decodeBlocks, decodeSegment, listSegments, lowestStartFor } from '../layout/segments.js';
 import type { BackupTarget } from '../target.js';
 
@@ -20,7 +19,10 @@ export const NOT_LINKED = 'these blocks do not link to the preceding blocks';
 /** The first pass that gets no further may have listed just while a prune replaced a file. */
 const IDLE_PASSES = 2;
 
-export type Backup = Pick<Catalog, 'target' | 'log'>;
+export interface Backup {
+  target: BackupTarget;
+  log: RoundReader | undefined;
+}
 
 export interface Want extends Range {
   chain: ChainState & Pick<BackedChain, 'folder' | 'lane' | 'hasLeftOver'>;
@@ -146,7 +148,7 @@ async function* fromSegments<Wanted extends Want>(
 }
 
 async function* fromRounds<Wanted extends Want>(
-  log: RoundLog,
+  log: RoundReader,
   cursors: Cursor<Wanted>[],
   { seeks }: { seeks: boolean },
 ): AsyncGenerator<Piece<Wanted>> {
@@ -164,7 +166,7 @@ async function* fromRounds<Wanted extends Want>(
           cursors.every(({ next, want }) => (chains.get(want.chain.folder)?.blocks.last ?? 0) < next),
         )
       : undefined;
-  for await (const { file, round } of log.read(log.list(start?.number))) {
+  for await (const { file, round } of log.readFrom(start?.number)) {
     if (typeof round === 'string') {
       if (round !== GONE && file.parts > 0)
         for (const cursor of cursors) if (cursor.isWaiting) cursor.suspect ??= { file: file.name, why: round };
