@@ -1,4 +1,5 @@
 // The chains of a running sequencer as the source of a backup, read over its HTTP address.
+import { setMaxListeners } from 'node:events';
 import { baseUrlProblem } from '../../core/net/base-url.js';
 import { LANE_NAME_OR_DEFAULT } from '../../core/text/lane-name.js';
 import { advice } from '../../core/errors/steps.js';
@@ -10,10 +11,12 @@ import { askStoreStatus, type SequencerAccess } from '../../core/sequencer-api/s
 import { HELD_LANE } from '../../core/format/heartbeat/process-lane.js';
 import { peerArchive } from '../../core/read/tail-peer.js';
 import { peerSnapshots } from '../snapshot/peer.js';
+import { mapConcurrently } from '../../core/base/concurrency.js';
 import type { BackupSource, SourceChain } from '../../core/backup/source.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 
 const LIMIT_MS = 10_000;
+const STATUSES_AT_ONCE = 16;
 
 /** Every lane that the process runs. Throws NO_SEQUENCER (69). */
 export async function peerSource(address: string, access: SequencerAccess, signal: AbortSignal): Promise<BackupSource> {
@@ -38,13 +41,15 @@ export async function peerSource(address: string, access: SequencerAccess, signa
   const { running, wanted } = reply.value;
   if (wanted > running.length)
     throw unanswered(url, `the sequencer runs only ${running.length} of its ${wanted} lanes`);
-  const chains: SourceChain[] = [];
-  for (const name of [HELD_LANE, ...running]) {
+  setMaxListeners(0, signal);
+  const found = await mapConcurrently([HELD_LANE, ...running], STATUSES_AT_ONCE, async (name) => {
     const chain = await chainAt(`${url}/lanes/${encodeURIComponent(name)}`, access, signal);
-    if (typeof chain !== 'string') chains.push(chain);
+    if (typeof chain !== 'string') return [chain];
     // Only some processes of a fleet hold the default lane.
-    else if (name !== HELD_LANE || typeof own !== 'string') throw unanswered(url, `lane ${name}: ${chain}`);
-  }
+    if (name !== HELD_LANE || typeof own !== 'string') throw unanswered(url, `lane ${name}: ${chain}`);
+    return [];
+  });
+  const chains = found.flat();
   // A separate call, because it fails while the process cannot read the registry.
   const all = await callRoute('listLanes', {
     url,
@@ -62,7 +67,7 @@ async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal
   if (!answer.answered) return answer.why;
   const { cluster, lane, height, config, firstHeight = 1, keysWholeAt = height } = answer.status;
   if (!LANE_NAME_OR_DEFAULT.test(lane)) return 'the sequencer reports an invalid lane name';
-  const feed = peerArchive('', url, { ...access, limitMs: LIMIT_MS, isReplication: true });
+  const feed = peerArchive('', url, { ...access, limitMs: LIMIT_MS, isReplication: true, acceptsRelayed: true });
   return {
     note: { cluster: familyOf(cluster), lane, generation: generationOf(cluster), config: config || undefined },
     first: firstHeight,

@@ -1,5 +1,6 @@
 // Uses a sequencer's feed as an archive. The first block here names its own parent. That is harmless, because the chain
 // is checked up to the nodes' floor.
+import { blockHash } from '../format/chain/block.js';
 import type { SequencerError } from '../net/http-answer.js';
 import type { ClientTls } from '../net/http-call.js';
 import { AccessDenied, denialOf } from '../sequencer-api/access-denial.js';
@@ -8,7 +9,7 @@ import type { CommittedBlock } from '../ports/ports.js';
 import { BlockPending } from '../ports/store-backfill.js';
 import type { Height } from '../protocol/types.js';
 import { movedTo } from '../sequencer-api/forwarding-addresses.js';
-import { fetchFromPeer, refuseTrimmed, type PeerRange } from '../sequencer-api/peer-feed.js';
+import { decodeBlock, fetchFromPeer, refuseTrimmed, type PeerRange } from '../sequencer-api/peer-feed.js';
 import { NotReached } from '../block-source/block-source.js';
 import type { Archive } from './tail-archive.js';
 
@@ -23,6 +24,8 @@ export interface PeerAccess {
   limitMs: number;
   /** The blocks may come from the sequencer that a drained one names. Never where they are evidence of one store. */
   followsMoves?: boolean;
+  /** Takes the first block from a reply that the peer may have relayed. Never where it is evidence of one store. */
+  acceptsRelayed?: boolean;
 }
 
 const MOST_MOVES = 3;
@@ -75,8 +78,12 @@ export function peerArchive(id: string, url: string, access: PeerAccess): Archiv
         const head = typeof error.facts['head'] === 'number' ? error.facts['head'] : Infinity;
         throw error.code === 'NO_BLOCK' && head < from ? new NotReached(error.message) : new Error(error.message);
       }
+      const block = access.acceptsRelayed ? decodeBlock(first.value.fields) : undefined;
+      // The feed reads a block that is not intact again, and reports what is wrong with it.
+      const isIntact = block?.height === from && from <= to && blockHash(block) === block.hash;
+      if (isIntact) yield block;
       yield* feed({
-        after: { height: from - 1, hash: first.value.parent },
+        after: isIntact ? block : { height: from - 1, hash: first.value.parent },
         to,
         ...secrets,
         signal: signal ?? new AbortController().signal,

@@ -64,10 +64,11 @@ function rawBody(_json: Json, body: Buffer): Buffer {
   return body;
 }
 
-function decodeBlock(json: Json): { parent: string; timestamp?: number } | undefined {
+function decodeBlock(json: Json): { parent: string; timestamp?: number; fields: Json } | undefined {
   const { data } = json;
-  const { parent, timestamp } = typeof data === 'object' && data !== null ? (data as Json) : json;
-  return typeof parent === 'string' ? { parent, ...(isInteger(timestamp) && { timestamp }) } : undefined;
+  const fields = typeof data === 'object' && data !== null ? (data as Json) : json;
+  const { parent, timestamp } = fields;
+  return typeof parent === 'string' ? { parent, fields, ...(isInteger(timestamp) && { timestamp }) } : undefined;
 }
 
 function decodeHead({ height, hash, epoch }: Json): { height: number; hash: string; epoch: number } | undefined {
