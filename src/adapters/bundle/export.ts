@@ -17,6 +17,7 @@ import { heldRange, readChunks, type Chunk } from '../../core/inspect/stream/chu
 import type { MatrixOptions } from '../../core/inspect/stream/matrix.js';
 import { withoutChildSecrets } from './child-secrets.js';
 import type { BundleFacts, BundleLine } from './format.js';
+import { ServerCheckups } from './server-checkups.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 
 /** Every bundle has this many heights below the top, whatever range was asked for. Status and the checks read them. */
@@ -28,6 +29,8 @@ export interface ExportOptions extends MatrixOptions {
   from?: Height;
   to?: Height;
   payloads: boolean;
+  /** Shared by the exports of many lanes. */
+  checkups?: ServerCheckups | undefined;
   /** Takes one line. The promise waits while the disk is slow. */
   write: (line: BundleLine | BundleFacts) => Promise<void>;
   progress: (done: number, total: number) => void;
@@ -41,7 +44,7 @@ export interface Exported {
 }
 
 export async function exportBundle(options: ExportOptions): Promise<Exported> {
-  const { nodes, signal } = options;
+  const { nodes, signal, checkups = new ServerCheckups() } = options;
   const before = markForeign(await probeNodes(options), options.expectedCluster);
   refuseNoAnswer(summarize(before, { ...options, lane: nodes[0]?.lane ?? DEFAULT_LANE }));
   const held = heldRange(before);
@@ -99,7 +102,11 @@ export async function exportBundle(options: ExportOptions): Promise<Exported> {
           termLog: await asked(at, (limitMs) => node.call(READ_TERM_LOG, limitMs), options.limitMs),
           eventLog: await asked(at, (limitMs) => node.call(READ_EVENT_LOG, limitMs), options.limitMs),
           orphans: await asked(at, node.readOrphans?.bind(node, ORPHANS), options.limitMs),
-          checkup: await asked(at, node.checkup?.bind(node), Math.max(2000, 10 * options.limitMs)),
+          checkup: await asked(
+            at,
+            node.checkup && ((limitMs) => checkups.read(node, limitMs)),
+            Math.max(2000, 10 * options.limitMs),
+          ),
         })),
       ),
     },

@@ -1,7 +1,7 @@
 // What `seq doctor` asks one server: INFO, the important settings, its clock, round trips, and every right by ACL
 // DRYRUN (which runs nothing). A question that the server refuses is a finding too.
 import { CONFIG_BLOCK_FIELD } from '../../core/errors/config-step.js';
-import type { NodeCheckup } from '../../core/ports/ports.js';
+import type { NodeCheckup, RightsCheckup } from '../../core/ports/ports.js';
 import { send } from './connection.js';
 import { list, parseInfo, text } from './replies.js';
 import { deniedOf, grantCommand, missingRights, type RightsAsked } from './missing-rights.js';
@@ -25,7 +25,6 @@ const PINGS = 20;
 const MAX_PING_TIME_MS = 1000;
 
 export async function checkUp(client: Wire, asked: RightsAsked, purpose?: 'start'): Promise<NodeCheckup> {
-  const { keys, channel, db } = asked;
   const roundTripsMs: number[] = [];
   const pingUntil = performance.now() + MAX_PING_TIME_MS;
   do {
@@ -40,8 +39,8 @@ export async function checkUp(client: Wire, asked: RightsAsked, purpose?: 'start
     time === null
       ? 0
       : Math.round(Number(text(list(time)[0])) * 1000 + Number(text(list(time)[1])) / 1000 - (before + after) / 2);
-  const rights = await missingRights(client, asked, purpose !== 'start');
-  const { user, denied } = rights;
+  const rights = await checkRights(client, asked, purpose);
+  const { user } = rights;
   const info = parseInfo(text((await orNull(send(client, 'info', []))) ?? ''));
   const [readBlock, writeBlock] =
     purpose === 'start'
@@ -50,12 +49,21 @@ export async function checkUp(client: Wire, asked: RightsAsked, purpose?: 'start
   return {
     info: writeBlock === undefined ? info : { ...info, [CONFIG_BLOCK_FIELD]: writeBlock },
     config: purpose === 'start' || readBlock !== undefined ? null : await settings(client),
-    user,
-    denied,
-    grant: rights.words.length === 0 ? '' : grantCommand(user, rights.words),
-    scriptsOnly: denied === null ? [] : ((await deniedOf(client, user, transactionRights(keys))) ?? []),
+    ...rights,
     roundTripsMs,
     clockMs,
+  };
+}
+
+/** The part of a checkup that depends on the lane, because rights are given for keys and channels. */
+export async function checkRights(client: Wire, asked: RightsAsked, purpose?: 'start'): Promise<RightsCheckup> {
+  const { keys, channel, db } = asked;
+  const { user, denied, words } = await missingRights(client, asked, purpose !== 'start');
+  return {
+    user,
+    denied,
+    grant: words.length === 0 ? '' : grantCommand(user, words),
+    scriptsOnly: denied === null ? [] : ((await deniedOf(client, user, transactionRights(keys))) ?? []),
     aclRule: aclRule(user === 'default' ? 'seq' : user, keys, channel, db),
   };
 }

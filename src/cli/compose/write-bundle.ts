@@ -10,7 +10,7 @@ import type { Height } from '../../core/protocol/types.js';
 import { secretsOf } from '../support/process/operator.js';
 import type { Cluster } from './open-cluster.js';
 
-interface BundleRequest extends Pick<ExportOptions, 'payloads' | 'progress'> {
+interface BundleRequest extends Pick<ExportOptions, 'payloads' | 'progress' | 'checkups'> {
   path: string;
   /** The version of `seq`. */
   version: string;

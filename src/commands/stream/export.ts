@@ -10,6 +10,7 @@ import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { writeBundle } from '../../cli/compose/write-bundle.js';
 import type { ExportOptions } from '../../adapters/bundle/export.js';
 import { DEFAULT_LANE_NAME } from '../../core/text/default-lane.js';
+import { ServerCheckups } from '../../adapters/bundle/server-checkups.js';
 import { makeFolder } from '../../core/base/home.js';
 
 type Wanted = Record<'from' | 'to', number | undefined> & { 'no-payloads': boolean };
@@ -42,6 +43,8 @@ export default class StreamExport extends SeqCommand<'stream.export'> {
     'no-payloads': Flags.boolean({ description: 'leave the content of the blocks out' }),
   };
   protected readonly kind = 'stream.export';
+
+  private readonly checkups = new ServerCheckups();
 
   protected async perform(): Promise<ResultOf<'stream.export'> | KindedResult> {
     const { flags } = await this.parse(StreamExport);
@@ -81,7 +84,7 @@ export default class StreamExport extends SeqCommand<'stream.export'> {
     const payloads = !flags['no-payloads'];
     this.step(`reading every node into ${path}`);
     const request = { path, from, to, payloads, progress, version: this.config.version, signal: this.signal };
-    const { exported, ...written } = await writeBundle(cluster, request);
+    const { exported, ...written } = await writeBundle(cluster, { ...request, checkups: this.checkups });
     return exportResult(exported, { path, payloads, ...written });
   }
 }

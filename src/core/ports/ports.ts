@@ -99,6 +99,8 @@ export interface NodePort {
    * that the server could log as a denial.
    */
   checkup?(limitMs: number, purpose?: 'start'): Promise<NodeReply<NodeCheckup>>;
+  /** The part of `checkup` that differs between the lanes of one server. */
+  checkRights?(limitMs: number): Promise<NodeReply<RightsCheckup>>;
   /** Only for a recorded node (in a bundle): how long its last answer took at the time. null: it gave no answer. */
   readonly recordedRttMs?: number | null;
   /** Calls the listener for each hint. A hint proves nothing. Returns a function that stops it. */
@@ -518,6 +520,8 @@ export interface NodeCheckup {
   /** The ACL rule that gives exactly the rights that seq needs. */
   aclRule: string;
 }
+
+export type RightsCheckup = Pick<NodeCheckup, 'user' | 'denied' | 'grant' | 'scriptsOnly' | 'aclRule'>;
 
 /** What `seq bench` does on one server besides writing blocks. A result is true when the server confirmed it. */
 export interface BenchServer {

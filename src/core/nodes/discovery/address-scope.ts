@@ -31,6 +31,7 @@ const DISCONNECTED: Required<Omit<NodePort, Offline | 'moveTo' | 'elsewhere' | '
   readOrphans: notListed,
   readOrphan: notListed,
   checkup: notListed,
+  checkRights: notListed,
   backfill: () => Promise.resolve([NOT_LISTED]),
   connect: () => Promise.resolve(false),
   prepare: () => Promise.resolve(),
