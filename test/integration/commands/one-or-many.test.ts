@@ -101,8 +101,14 @@ test('a lane that nobody runs → no command says OK or WARN, also without --lan
     await ask('wait --for healthy');
     expect(await ask('status --lanes *')).toMatchObject({ verdict: 'OK' });
     await ask('lane add t-1');
-    const { told } = await verdicts('NO_LEADER');
-    expect(told).toEqual(['CRIT', 'CRIT', 'CRIT', 'not-met', "seq run --id seq-new --http 127.0.0.1 --lanes '*'"]);
+    const { told, status } = await verdicts('NO_LEADER');
+    expect(told).toEqual(['CRIT', 'CRIT', 'CRIT', 'not-met', "seq status --lanes '*'"]);
+    expect(status).toMatchObject({
+      advice: [
+        expect.stringMatching(/^stop seq-a .*: seq run --again --store \S+ --lanes '_default,\*'$/),
+        expect.stringMatching(/: seq run --id NEW --http HOST:PORT --lanes t-1 /),
+      ],
+    });
     expect(await ask('history --since 1h')).toMatchObject({
       verdict: 'CRIT',
       timeline: expect.arrayContaining([expect.objectContaining({ lane: 't-1', severity: 'CRIT' })]) as unknown,

@@ -425,7 +425,7 @@ test(
     const fleet = await run(nodes, ALL);
     for (const lane of ['ended', 'begun']) await fleet.submit(lane, 'k1');
     const hold = (lane: string) => done(nodes, 'hold', '--lane', lane, '--for', '1h', '--reason', 'work');
-    await done(nodes, 'wait', '--for', 'leader', '--timeout', '1m');
+    await done(nodes, 'wait', '--for', 'leader', '--lane', '_default', '--timeout', '1m');
     await hold('ended');
     await done(nodes, 'cluster', 'set', '--auto-recover', 'off', '--yes');
     await done(nodes, 'resume', '--lane', 'ended');
