@@ -234,7 +234,8 @@ describe.skipIf(!mayNetwork)('two hosts', () => {
     for (let at = 0; at < 3; at += 1)
       servers.push(await startRedis({ args: ['--bind', '127.0.0.1', hosts.here, '--protected-mode', 'no'] }));
     nodes = servers.flatMap(({ port }, at) => ['--node', `r${at + 1}=redis://${hosts.here}:${port}`]);
-    expect((await runSeq(home, ['cluster', 'init', ...nodes])).code).toBe(0);
+    // Each test has new stores, which could not join the roster of the killed ones.
+    expect((await runSeq(home, ['cluster', 'init', '--no-auto-recover', ...nodes])).code).toBe(0);
     writeFileSync(token, 'one-token-for-all\n');
   });
   afterAll(async () => {
