@@ -5,6 +5,7 @@ import { BUNDLE_FLAG, durationFlag, LANES_FLAG, positiveFlag } from '../cli/supp
 import { requireKnownFields } from '../cli/support/flags/known-fields.js';
 import { usageError } from '../cli/support/terminal/failure.js';
 import { asLane } from '../cli/support/flags/setting-types.js';
+import { limitHeapGrowth } from '../cli/support/process/heap-growth.js';
 import { Interrupted, noteCtrlCKey } from '../cli/support/process/interrupt.js';
 import { allKeys } from '../cli/present/all-keys.js';
 import type { ResultOf } from '../cli/present/result.js';
@@ -29,6 +30,9 @@ import { readOtherLanes } from '../tui/sources/other-lanes.js';
 import { Budget } from '../tui/sources/poller.js';
 import type { Source } from '../tui/sources/source.js';
 import { themeOf } from '../tui/terminal/theme.js';
+
+/** Ink allocates every frame anew, and the screen may stay open for days. */
+const HEAP_GROWTH_PERCENT = 50;
 
 type Mode = 'data' | 'once' | 'lines' | 'screen';
 
@@ -195,6 +199,7 @@ export default class Watch extends SeqCommand<'status'> {
     // Loading React keeps this process busy, and no node may appear slow because of that. So it comes first.
     const { runSession } = await import('../tui/session.js');
     const target = await this.openTarget(flags, new Budget());
+    limitHeapGrowth(HEAP_GROWTH_PERCENT);
     const { signal } = this;
     const actionOptions = { flags, signal, write: (text: string) => this.write(text) };
     let allLanes: Fleet<Cluster> | undefined;

@@ -1,5 +1,4 @@
 // What the backup commands share: a target as their argument, no cluster, and no time limit unless one is given.
-import { setFlagsFromString } from 'node:v8';
 import * as Args from '@oclif/core/args';
 import { BackupVanished } from '../../core/backup/errors.js';
 import type { BackupTarget, Watcher } from '../../core/backup/target.js';
@@ -7,6 +6,7 @@ import { openTarget } from '../compose/backups.js';
 import { SeqCommand } from './base-command.js';
 import { completes } from '../support/flags/completes.js';
 import { checkPath } from '../support/flags/path-value.js';
+import { limitHeapGrowth } from '../support/process/heap-growth.js';
 import {
   exitWithSupervisor,
   isSupervised,
@@ -22,11 +22,7 @@ export const TARGET_ARG = {
   ),
 };
 
-/**
- * On a large machine V8 collects only when the heap has four times its live size. These commands keep little and read
- * much, so most of their memory would be garbage, often beside a sequencer.
- */
-const HEAP_GROWTH = '--heap-growing-percent=100';
+const HEAP_GROWTH_PERCENT = 100;
 
 /** Tells the sequencer that started this command if its target was emptied, and throws the error again. */
 export function reportFailedRound(error: unknown): never {
@@ -44,8 +40,7 @@ export abstract class BackupCommand<K extends Kind> extends SeqCommand<K> {
     }
     this.step('listing the backup');
     const target = await openTarget(checkPath(name, 'TARGET'), this.signal, (close) => this.onClose(close));
-    // After the SDK is loaded: code that was compiled and cached under other flags is not used.
-    setFlagsFromString(HEAP_GROWTH);
+    limitHeapGrowth(HEAP_GROWTH_PERCENT);
     return target;
   }
 
