@@ -10,7 +10,7 @@ import { configPath, readConfig } from '../config/file.js';
 import { setting, type Sources } from '../config/settings.js';
 import { asLane } from '../support/flags/setting-types.js';
 import { checkFileVariables, NODE_VARIABLES } from '../config/variables.js';
-import { checkUrl, parseNodeFlag, splitNodes } from '../support/flags/node-url.js';
+import { checkUrl, parseNodeFlag, refuseUserWithoutPassword, splitNodes } from '../support/flags/node-url.js';
 import { noCluster, nodeNotFound, refuseDuplicates } from './errors.js';
 
 /** One node as configured; secrets are still references. */
@@ -106,7 +106,7 @@ export function clusterSettings(sources: Sources): ClusterSettings {
     byFlag && byFlag.length > 0
       ? [nodesByHand(byFlag, sources), '--node']
       : sources.flags['context'] === undefined && byEnv.length > 0
-        ? [nodesByHand(byEnv, sources).map((node, at) => withOwnVariables(node, at + 1, sources.env)), 'SEQ_NODE']
+        ? [nodesByHand(byEnv, sources, (node, at) => withOwnVariables(node, at + 1, sources.env)), 'SEQ_NODE']
         : entry
           ? [nodesOfContext(entry, sources.env), `context ${sources.context?.name}`]
           : [[], ''];
@@ -128,11 +128,18 @@ export function clusterSettings(sources: Sources): ClusterSettings {
   };
 }
 
-function nodesByHand(texts: string[], sources: Sources): NodeSettings[] {
+function nodesByHand(
+  texts: string[],
+  sources: Sources,
+  complete: (node: NodeSettings, at: number) => NodeSettings = (node) => node,
+): NodeSettings[] {
   const common = credentialsByHand(sources);
-  return texts.map((text) => {
-    const { id, url, username } = parseNodeFlag(text);
-    return { id: id ?? null, url, ...common, ...(username ? { username } : {}) };
+  return texts.map((text, at) => {
+    const address = parseNodeFlag(text);
+    const { id, url, username } = address;
+    const node = complete({ id: id ?? null, url, ...common, ...(username ? { username } : {}) }, at);
+    refuseUserWithoutPassword(address, node);
+    return node;
   });
 }
 
@@ -180,10 +187,12 @@ function unlistedOf(
 
 function nodesOfContext(entry: ContextEntry, env: NodeJS.ProcessEnv): NodeSettings[] {
   return entry.nodes.map((each) => {
-    const { url, username } = checkUrl(each.url);
+    const address = checkUrl(each.url);
+    const { url, username } = address;
     const user = each.username ?? username;
     const own = { ...each, ...(user === undefined ? {} : { username: user }) };
     const node: NodeSettings = { id: each.id ?? null, url, ...credentialsOf(entry, own, env) };
+    refuseUserWithoutPassword(address, node);
     if (each.sentinel) node.sentinel = each.sentinel;
     return node;
   });

@@ -4,7 +4,7 @@ import type { ContextEntry, NodeEntry } from './config-types.js';
 import { usageError } from '../support/terminal/failure.js';
 import { asLane } from '../support/flags/setting-types.js';
 import { checkAddressSetting, checkSequencerAddress, withoutInvalidAddress } from '../support/flags/address-flags.js';
-import { parseNodeFlag, splitNodes } from '../support/flags/node-url.js';
+import { parseNodeFlag, refuseUserWithoutPassword, splitNodes } from '../support/flags/node-url.js';
 
 type Flags = Record<string, unknown>;
 
@@ -39,6 +39,7 @@ export function contextFromFlags(name: string, before: ContextEntry | undefined,
     delete entry.passwordEnv;
     entry[key as keyof typeof secret] = value;
   }
+  for (const node of given ?? []) refuseUserWithoutPassword(parseNodeFlag(node), entry);
   const tls = {
     ca: text(flags, 'tls-ca'),
     cert: text(flags, 'tls-cert'),

@@ -6,7 +6,7 @@ import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { completes } from '../../cli/support/flags/completes.js';
 import { usageError } from '../../cli/support/terminal/failure.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags/flags.js';
-import { parseNodeFlag } from '../../cli/support/flags/node-url.js';
+import { parseNodeFlag, refuseUserWithoutPassword } from '../../cli/support/flags/node-url.js';
 import { blank, seq } from '../../core/errors/steps.js';
 import { resizing } from '../../core/change/membership/lane-changes.js';
 
@@ -45,6 +45,7 @@ export default class ClusterResize extends ChangeCommand<'cluster.resize'> {
     const cluster = await this.lanesCluster(flags);
     if (!flags['leave-lanes']) await this.refuseDefaultLaneAlone(cluster);
     const { id, url } = flags.remove === undefined ? parseAdded(flags.add) : { id: flags.remove, url: null };
+    if (flags.add !== undefined) refuseUserWithoutPassword(parseNodeFlag(flags.add), cluster.settings.unlisted);
     const former = cluster.strangers.find(({ port }) => port.id === id)?.port ?? null;
     const change = {
       what: url === null ? `remove ${id}` : `add ${id} at ${url}`,

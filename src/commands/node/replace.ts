@@ -5,7 +5,7 @@ import { replaceChange } from '../../cli/present/cluster/replace.js';
 import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/terminal/failure.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags/flags.js';
-import { parseNodeFlag } from '../../cli/support/flags/node-url.js';
+import { parseNodeFlag, refuseUserWithoutPassword } from '../../cli/support/flags/node-url.js';
 import { blank, seq } from '../../core/errors/steps.js';
 import { replacing } from '../../core/change/membership/lane-changes.js';
 
@@ -50,7 +50,9 @@ export default class NodeReplace extends ChangeCommand<'node.replace'> {
         seq('node list'),
         seq('node replace', { on: blank('ID'), to: blank('URL') }),
       ]);
-    const to = { id: asked.id, url: parseNodeFlag(flags.to).url };
+    const address = parseNodeFlag(flags.to);
+    refuseUserWithoutPassword(address, cluster.settings.unlisted);
+    const to = { id: asked.id, url: address.url };
     const change = {
       what: `replace ${to.id} by ${to.url}`,
       useCase: replacing(to, Boolean(flags['old-server-is-gone'])),

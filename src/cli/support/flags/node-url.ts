@@ -124,6 +124,23 @@ function passwordInAddress(shown: string): SeqError {
   ]);
 }
 
+/**
+ * redis-cli reads `redis://WORD@HOST` as a password. A user name is only sent with a password, so without one the word
+ * is most likely that.
+ */
+export function refuseUserWithoutPassword(
+  { url, username }: NodeUrl,
+  access: { passwordFile?: string; passwordCommand?: string; passwordEnv?: string },
+): void {
+  const password = access.passwordFile ?? access.passwordCommand ?? access.passwordEnv;
+  if (username === undefined || username === 'default' || password !== undefined) return;
+  throw badUrl(url, 'it has a user name or a password before the @, and no password is set', [
+    advice('write the address without the part up to the @'),
+    advice('pass a password in SEQ_PASSWORD_FILE, and a user name in SEQ_USERNAME'),
+    advice('a context takes them as --password-file and --username'),
+  ]);
+}
+
 function missing(shown: string): never {
   throw badUrl(shown, 'expected a URL or HOST:PORT');
 }

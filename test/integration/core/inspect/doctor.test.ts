@@ -249,7 +249,9 @@ describe('doctor: the command', () => {
         // The rule is needed before any server runs: without a cluster, and without an answer, it is the same one.
         for (const flags of [[], ['--node', 'r1=redis://127.0.0.1:1']])
           expect(await runSeq(home, ['doctor', '--acl', ...flags])).toMatchObject({ code: 0, stdout, stderr: '' });
-        const own = await runSeq(home, ['doctor', '--acl', '--node', 'redis://app@127.0.0.1:1/3', '--lane', 'eu']);
+        const own = await runSeq(home, ['doctor', '--acl', '--node', 'redis://app@127.0.0.1:1/3', '--lane', 'eu'], {
+          env: { SEQ_PASSWORD: 'unused' },
+        });
         expect(own.stderr).toContain("replaces the user's other rights");
         expect(own.stdout).toMatch(/^ACL SETUSER app on .* ~seq:eu:\* &seq:eu:hints &__keyevent@3__:expired /);
       } finally {

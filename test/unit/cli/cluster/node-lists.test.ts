@@ -17,8 +17,7 @@ test.each([
   ['h:1, h:2', 'redis://h:1 redis://h:2'],
   ['redis://h:1,h:2,rediss://h:3/4', 'redis://h:1 redis://h:2 rediss://h:3/4'],
   ['[::1]:1,[::1]:2', 'redis://[::1]:1 redis://[::1]:2'],
-  ['redis://u@h:1,redis://u@h:2', 'redis://h:1 redis://h:2'],
-  ['redis://a,b@h:1,redis://a,b@h:2', 'redis://h:1 redis://h:2'],
+  ['redis://default@h:1,redis://default@h:2', 'redis://h:1 redis://h:2'],
   ['sentinel://s:1,s:2/m', 'sentinel://s:1,s:2/m'],
   [
     'a=sentinel://s:1,s:2/m,b=sentinel://s:1,s:2/n/3,h:1',
@@ -31,6 +30,26 @@ test.each([
     expect((await read(text)).map(({ id, url }) => (id ? `${id}=${url}` : url)).join(' ')).toBe(nodes);
   expect(withoutSecrets(text)).toBe(text);
 });
+
+test.each([
+  ['redis://u@h:1,redis://u@h:2', 'u'],
+  ['redis://a,b@h:1,redis://a,b@h:2', 'a,b'],
+])('%s with a password → both nodes have the user %s', async (text, user) => {
+  const { nodes } = (await surroundings({ node: [text] }, { ...ENV, SEQ_PASSWORD: 'p' })).clusterSettings();
+  const stored = contextFromFlags('prod', undefined, { node: [text], 'password-env': 'P' }).nodes;
+  expect([...nodes, ...stored].map(({ username }) => username)).toEqual(Array(4).fill(user));
+});
+
+test.each(['redis://sesame@h:1', 'h:1,r2=rediss://sesame@h:2', 'sentinel://sesame@s:1/m'])(
+  '%s without a password → it is refused, and the word is not shown',
+  async (text) => {
+    for (const read of Object.values(READERS)) {
+      const error = await read(text).catch((thrown) => thrown);
+      expect(error.code).toBe('BAD_NODE_URL');
+      expect(`${error.message} ${JSON.stringify(error)}`).not.toContain('sesame');
+    }
+  },
+);
 
 test.each([
   'redis://u:open,sesame@h:1',
