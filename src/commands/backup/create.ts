@@ -15,7 +15,8 @@ import { planPrune, pruneBackup } from '../../core/backup/prune/prune.js';
 import { BackupWriter, type SavedRound } from '../../core/backup/save/save.js';
 import type { BackupTarget } from '../../core/backup/target.js';
 import { SeqError } from '../../core/errors/errors.js';
-import { hasTombstones, withoutChains } from '../../core/backup/source.js';
+import { hasTombstones, markAbandoned, withoutChains } from '../../core/backup/source.js';
+import type { ClusterIdentity } from '../../core/ports/ports.js';
 import { namesText } from '../../core/text/names-text.js';
 import { systemClock } from '../../core/base/system-clock.js';
 
@@ -46,6 +47,7 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
   };
   protected readonly kind = 'backup.create';
   private writer: BackupWriter | undefined;
+  private abandoned: ClusterIdentity[] | undefined;
   private earlyRounds: EarlyRounds | undefined;
 
   protected override pauseWatch(ms: number): Promise<void> {
@@ -56,6 +58,8 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
     const { args, flags } = await this.parse(BackupCreate);
     if (flags['in-turns']) this.earlyRounds ??= new EarlyRounds();
     const target = await this.openTarget(args.target);
+    // A sequencer asks the nodes itself.
+    this.abandoned ??= flags.store === undefined || flags['in-turns'] ? [] : await this.findAbandoned(flags.store);
     const asOfMs = systemClock.wall();
     const source =
       flags.http === undefined
@@ -79,7 +83,9 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
       ofSnapshot: this.watcher('saved', 'bytes of snapshots').progress,
     };
     const saved = await this.writer
-      .save(target, { ...source, chains }, watcher, asOfMs, { isLast: this.earlyRounds?.isLast ?? false })
+      .save(target, { ...source, chains: markAbandoned(chains, this.abandoned) }, watcher, asOfMs, {
+        isLast: this.earlyRounds?.isLast ?? false,
+      })
       .catch(reportFailedRound);
     // A sequencer prunes in another process, so that its rounds go on. A foreign source must delete nothing.
     const isForeign = saved.failures.some(({ error }) => error.code === 'BACKUP_FOREIGN');
@@ -96,6 +102,11 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
     if (outer !== undefined)
       saved.warnings.push(`${args.target} looks like a directory inside a backup. Did you mean ${outer}?`);
     return presentSaved(args.target, saved);
+  }
+
+  private async findAbandoned(dir: string): Promise<ClusterIdentity[]> {
+    const { findAbandonedInStore } = await import('../../cli/compose/abandoned-store.js');
+    return findAbandonedInStore(dir, () => this.surroundings('_default'), this.signal);
   }
 
   /** The round has succeeded even if this fails. */

@@ -24,6 +24,8 @@ export interface SourceChain {
   earlierWindows?: EarlierWindow[] | undefined;
   snapshots?: SnapshotSource;
   history?: HistoryReader;
+  /** The nodes show that a recovery has given up its newest blocks. */
+  isAbandoned?: boolean;
   /** Why not even its range can be read. */
   unreadable?: SeqError;
   /** Proven blocks, in order and all of them. Throws BLOCK_TRIMMED when the first block has moved above one. */
@@ -39,11 +41,17 @@ export interface BackupSource {
   tombstones?: TombstoneReader | undefined;
 }
 
-/** A lane that is purged and added again has another cluster id, so its new chain stays. */
+/** A lane that is purged and added again has another cluster id, so its new chain is another one. */
+function isAmong({ note }: SourceChain, chains: readonly ClusterIdentity[]): boolean {
+  return chains.some(({ lane, cluster }) => lane === note.lane && clusterIdOf(cluster) === clusterIdOf(note.cluster));
+}
+
 export function withoutChains(source: BackupSource, excluded: readonly ClusterIdentity[]): BackupSource {
-  const isExcluded = ({ note }: SourceChain): boolean =>
-    excluded.some(({ lane, cluster }) => lane === note.lane && clusterIdOf(cluster) === clusterIdOf(note.cluster));
-  return { ...source, chains: source.chains.filter((chain) => !isExcluded(chain)) };
+  return { ...source, chains: source.chains.filter((chain) => !isAmong(chain, excluded)) };
+}
+
+export function markAbandoned(chains: readonly SourceChain[], abandoned: readonly ClusterIdentity[]): SourceChain[] {
+  return chains.map((chain) => (isAmong(chain, abandoned) ? { ...chain, isAbandoned: true } : chain));
 }
 
 export function hasTombstones({ tombstones }: BackupSource): boolean {

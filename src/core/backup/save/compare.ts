@@ -64,6 +64,9 @@ const isOutdated = ({ source, chain }: Pair): boolean => source.note.generation 
 /** Why the side of the older generation has blocks that the other has left. Hashes decide up to `comparedTo`. */
 function partingOf(pair: Pair, comparedTo: Height): string | undefined {
   const { source, chain } = pair;
+  // The backup may not have seen the recovery yet. A target without the lane can still save the abandoned items.
+  if (source.isAbandoned && headOf(chain) > 0 && source.head > headOf(chain))
+    return `a recovery with --abandon-gap has given up this store's newest blocks of ${laneName(chain.lane)}`;
   if (chain.note === undefined || chain.note.generation === source.note.generation) return undefined;
   // A store that has not recorded its generation gives 0.
   if (chain.note.generation === 0 || source.note.generation === 0) return undefined;

@@ -96,6 +96,22 @@ test('the lost store of a fleet returns before the new chain is backed up → th
     expect([code, readdirSync(home).filter((name) => name.endsWith('.bundle')).length], stderr).toEqual([0, 1]);
   });
 
+  const saveLost = (target: string) =>
+    runSeq(home, [
+      'backup',
+      'create',
+      target,
+      '--store',
+      lost.store,
+      '--lane',
+      'a',
+      ...flagsOf(nodes),
+      '--node-timeout',
+      '3s',
+    ]);
+  expect(await saveLost(backup)).toMatchObject({ code: 76, stderr: expect.stringContaining('BACKUP_FOREIGN') });
+  expect(await saveLost(join(home, 'abandoned'))).toMatchObject({ code: 0 });
+
   const returned = await run(nodes, ALL, lost.store, ['--backup', backup, '--backup-every', '1s'], {}, lost.id);
   // The sequencer records the saved lanes after its first round.
   await eventually(() => {
