@@ -49,7 +49,10 @@ function timeless(value: unknown): unknown {
         ([name]) =>
           !/^(ttlMs|renewedMs|rttMs|ageMs|pttlMs|seenMs|leaseMs|expiresMs|uptimeSeconds|metrics|roundTripMs|clockMs|usedBytes)$/.test(
             name,
-          ) && !(name === 'verdict' && 'nodesChecked' in value),
+          ) &&
+          !(name === 'verdict' && 'nodesChecked' in value) &&
+          // The current term lasts until the time of the reading.
+          !(name === 'durationMs' && 'current' in value && value.current === true),
       )
       .map(([name, each]) => [name, timeless(each)]),
   );

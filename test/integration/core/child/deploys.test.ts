@@ -18,7 +18,7 @@ async function finding(replicas: Replicas, code: string, ...flags: string[]) {
   return until(`the finding ${code}`, async () => {
     const answer = await ask('status', ...flagsOf(replicas.nodes), ...flags);
     expect(schemaProblems(answer)).toEqual([]);
-    return (answer.data.findings as { code: string; reason: string; next: string[] }[]).find(
+    return (answer.data.findings as { code: string; reason: string; next: string[]; advice: string[] }[]).find(
       (one) => one.code === code,
     );
   });
@@ -109,11 +109,14 @@ test('deploy: a poison item → status, /readyz and the log have a line that sho
   const replicas = await Replicas.make(['--apply'], [], CHILD);
   const a = await replicas.start('a');
   const { height } = await replicas.submit(a, 'poison');
-  const { reason, next } = await finding(replicas, 'PRODUCER_FAILED');
+  const { reason, advice } = await finding(replicas, 'PRODUCER_FAILED');
   expect(reason).toMatch(new RegExp(`it was applying block ${height}; its stderr ended with .*it tastes bitter`));
-  expect(await (await fetch(`${a.url}/readyz`)).json()).toMatchObject({ ready: false, replay: next[0] });
-  await until('the line in the log', async () => a.log.find((line) => line.includes(next[0]!)));
-  const [, command, ...words] = next[0]!.split(' ');
+  const replay = `seq replay --store ${replicas.store('a')} -- CMD`;
+  expect(advice).toContainEqual(expect.stringContaining(replay));
+  expect(await (await fetch(`${a.url}/readyz`)).json()).toMatchObject({ ready: false, replay });
+  await until('the line in the log', async () => a.log.find((line) => line.includes(replay)));
+  const child = [process.execPath, join(root, 'test/support/children', CHILD)];
+  const [, command, ...words] = replay.split(' ').flatMap((word) => (word === 'CMD' ? child : word));
   const replayed = JSON.parse((await runSeq(newHome(), [command!, '-o', 'json', ...words])).stdout);
   expect(Number(replayed.data.failedAt.height)).toBe(height);
 });
