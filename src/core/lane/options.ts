@@ -10,6 +10,7 @@ import type { BackedBlocks, Bound } from '../ports/trimmed.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { Schedule } from '../ports/schedule.js';
 import type { SnapshotPorts } from '../ports/snapshots.js';
+import type { PeerIds } from './copies/other-stores.js';
 import type { PeerBackups } from './copies/peer-backups.js';
 import type { UncopiedBudgets } from './copies/uncopied-budget.js';
 import type { CatchUpOptions } from './follow/catch-up.js';
@@ -17,14 +18,10 @@ import type { BackfillBudget } from './follow/backfill-budget.js';
 import type { Inbox } from './lead/inbox.js';
 
 /** How the lanes of a process retain blocks that have no second copy. */
-export interface UncopiedOptions {
+export interface UncopiedOptions extends PeerIds {
   budgets: UncopiedBudgets;
   /** The lanes of a group have no store elsewhere, so only the nodes and the backup outlast the group. */
   isInGroup?: boolean;
-  /** The ids under which this store has run before. */
-  formerIds: readonly string[];
-  /** Whether the store of this sequencer was forgotten, so that nobody expects it back. */
-  isRetired(id: string): boolean;
 }
 
 export interface SequencerOptions {

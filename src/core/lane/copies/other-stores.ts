@@ -26,6 +26,14 @@ export interface OtherStore {
   isFleet: boolean;
 }
 
+/** Tells which ids are not those of a peer any more. */
+export interface PeerIds {
+  /** The ids under which this store has run before. */
+  formerIds: readonly string[];
+  /** Whether the store of this sequencer was forgotten, so that nobody expects it back. */
+  isRetired(id: string): boolean;
+}
+
 export class OtherStores {
   /** `listedBy`: the incarnations of the nodes that have listed it. */
   private readonly known = new Map<string, { store: OtherStore; listedBy: string[]; isUnlisted?: true }>();

@@ -2,8 +2,7 @@
 // write. It must keep the blocks that they lack, because their writers may be down (docs/DISK.md).
 import type { ChainStore } from '../../ports/ports.js';
 import type { Height, NodeView } from '../../protocol/types.js';
-import type { UncopiedOptions } from '../options.js';
-import { OtherStores, type OtherStore } from './other-stores.js';
+import { OtherStores, type OtherStore, type PeerIds } from './other-stores.js';
 
 export class PeerBackups {
   private readonly others: OtherStores;
@@ -13,7 +12,7 @@ export class PeerBackups {
   constructor(
     ownId: string,
     private readonly store: Pick<ChainStore, 'saveLog' | 'savedLog'>,
-    private readonly peers: Pick<UncopiedOptions, 'formerIds' | 'isRetired'>,
+    private readonly peers: PeerIds,
   ) {
     this.others = new OtherStores(ownId, peers.formerIds, { awaitsBackupWriters: true });
     this.savedWriters = store.savedLog?.('backups') ?? '';

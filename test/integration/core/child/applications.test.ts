@@ -219,8 +219,9 @@ test('the shell, and bad input over HTTP → clear errors, and nothing is lost',
       lab.http('seq-a', 'POST', '/v1/query?after=999999', { body: '1', limitMs: 60_000 }),
     );
     expect((await Promise.race(flood)).body).toContain('"code":"BUSY"');
-    expect(await request(lab, 'seq-a', '/v1/submit?wait=result', 'pid')).toMatchObject({ result: pid });
+    expect(await request(lab, 'seq-a', '/v1/submit?wait=result', 'c')).toMatchObject({ result: { item: 'c' } });
     expect(new Set((await Promise.all(flood)).map(({ status }) => status))).toEqual(new Set([503]));
+    expect(await client.query('pid')).toMatchObject({ answer: pid });
 
     await expect(client.query('crash')).rejects.toMatchObject({ code: 'QUERY_FAILED', retryable: false });
     expect(await client.query('count')).toMatchObject({ answer: { count: 303 } });
