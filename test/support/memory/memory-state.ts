@@ -214,6 +214,7 @@ export function cloneNodeState(s: MemoryNodeState): MemoryNodeState {
             usedNonces: r.usedNonces,
             challenge: r.challenge,
             config: r.config,
+            ...(r.level === undefined ? {} : { level: r.level }),
             ...(r.locksDoubt === undefined ? {} : { locksDoubt: r.locksDoubt }),
             ...(r.movedTo === undefined ? {} : { movedTo: r.movedTo }),
           },
