@@ -37,7 +37,7 @@ export interface CallOptions {
 }
 
 export interface RemoveLaneOptions extends CallOptions {
-  /** Also deletes the lane's data from every store, and from backups at their next prune. It cannot be undone. */
+  /** Also deletes the lane's data from every store, and from the backup within ten rounds. It cannot be undone. */
   purge?: boolean;
 }
 

@@ -205,7 +205,6 @@ async function addBesideLoneLane(site: SettingsSite): Promise<void> {
     assert.deepEqual(await patternsFor('x', ...view), ["'_default,*'", "'_default,*'", 'own']);
   site.start(await site.add({ lane: 'x' }));
   await site.commit('x');
-  await site.stage.sleep(2000);
   await site.succeed('lane', 'add', 'y');
   for (const view of [[], ['--lane', 'y']]) assert.deepEqual(await patternsFor('y', ...view), ['own']);
 }

@@ -2,7 +2,8 @@
 // made tells what can be committed, not the code under test. The nodes answer like real ones but keep no state.
 import fc from 'fast-check';
 import type { Clock, NodePort } from '../../../src/core/ports/ports.js';
-import { configurationText, firstConfiguration } from '../../../src/core/protocol/configuration.js';
+import { FORMAT_LEVEL } from '../../../src/core/format/versions/level.js';
+import { configurationText, DEFAULT_AGREED, firstConfiguration } from '../../../src/core/protocol/configuration.js';
 import type { Entry, NodeView, Presence } from '../../../src/core/protocol/types.js';
 import type { NodeProbe } from '../../../src/core/nodes/node-probe.js';
 import { tlsCause } from '../../../src/core/net/tls-causes.js';
@@ -88,7 +89,8 @@ function presence({ id, state }: MadeSequencer): Presence {
 
 /** Every node knows the members and the memory of each, as after a bootstrap. */
 function configOf(nodes: readonly MadeNode[]): string {
-  return configurationText(firstConfiguration(nodes.map((_, at) => ({ ...addressOf(at), incarnation: 'boot' }))));
+  const members = nodes.map((_, at) => ({ ...addressOf(at), incarnation: 'boot' }));
+  return configurationText(firstConfiguration(members, { ...DEFAULT_AGREED, level: FORMAT_LEVEL }));
 }
 
 const addressOf = (at: number) => ({ id: `r${at + 1}`, url: `redis://127.0.0.1:${7000 + at}` });

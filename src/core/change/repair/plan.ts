@@ -368,7 +368,7 @@ function stepFor(
       why:
         copy.nodes.length < plan.quorum
           ? `${state} (on ${formatCount(copy.nodes.length, 'node')}, quorum is ${plan.quorum})`
-          : `it was written in epoch ${copy.epoch}, before the last recovery, re-admission or resize`,
+          : `it was written in epoch ${copy.epoch}, before the last change of the cluster's configuration`,
     };
   }
   const lacks = goal.height - view.head;

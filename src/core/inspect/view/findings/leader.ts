@@ -161,7 +161,7 @@ export function leaderFindings(facts: Facts, options: SummarizeOptions): Observa
 function stalledLeader(facts: Facts, leader: LeaderRow, options: SummarizeOptions): Observation[] {
   const { sequencers } = facts;
   const own = sequencers.find((s) => s.id === leader.id);
-  if (own === undefined || own.ready) return [];
+  if (own === undefined || own.ready || predatesTerm(own, leader)) return [];
   const reason = [
     `the leader ${own.id} cannot produce blocks`,
     mention(findObstacles(own), own.why || 'it reports that it is not ready'),
@@ -170,6 +170,11 @@ function stalledLeader(facts: Facts, leader: LeaderRow, options: SummarizeOption
     ? [seq('stepdown')]
     : [...makeAble(facts, own.id, options), helpUnready([own], facts.lane)];
   return [observed('LEADER_STALLED', reason, [], next)];
+}
+
+/** The heartbeat is from before its sender led, and the lease was taken or renewed after it. */
+function predatesTerm({ role, seenMs }: SequencerRow, { renewedMs }: LeaderRow): boolean {
+  return (role === 'follower' || role === 'promoting') && seenMs !== null && renewedMs !== null && renewedMs <= seenMs;
 }
 
 function leaderUnknown(facts: Facts, options: SummarizeOptions): Observation {

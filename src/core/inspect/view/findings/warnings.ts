@@ -29,11 +29,13 @@ const FINDINGS = {
       meaning:
         'The newest block was found on fewer than a quorum of admitted nodes. If nodes that are unreachable or have ' +
         'lost data could have completed a quorum, the block may already be committed and acknowledged. Otherwise it ' +
-        'is uncommitted, and may still be committed or replaced.',
+        'is uncommitted, and may still be committed or replaced. A block that is on a quorum is also pending if it ' +
+        "is older than the cluster's configuration. The next leader then confirms it by writing it again.",
       causes: [
         'the leader failed in the middle of a write',
         'a write is in progress',
         'nodes are unreachable or have lost data',
+        'no block was committed since the configuration changed, as in an upgrade, recovery, re-admission or resize',
       ],
       todo: [
         'if there is no quorum, follow the steps of `seq status` first',

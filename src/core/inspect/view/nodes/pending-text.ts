@@ -16,7 +16,7 @@ export function pendingStatements(pending: Pending, view: Nodes): string[] {
   if (nodes.length >= view.quorum)
     return [
       `block ${height} is not confirmed yet`,
-      `it was written in epoch ${epoch}, before the last recovery, re-admission or resize, so the next leader ` +
+      `it was written in epoch ${epoch}, before the last change of the cluster's configuration, so the next leader ` +
         'writes it again',
     ];
   const quorum = `quorum is ${view.quorum} of ${view.configured}`;

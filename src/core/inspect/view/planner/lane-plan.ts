@@ -16,6 +16,7 @@ import { canLead, reconnect } from '../sequencers/why-unable.js';
 import { prepareRestart, restartedBy, withStandby } from './safe-restarts.js';
 import { stageOf, withPreconditions } from './stages.js';
 import { additionSteps, lacksLastStart, launchOf, restartSteps } from './starts.js';
+import { withUpgradeFirst } from './upgrade-first.js';
 
 /** `all` are the observations of the lane, including this one. */
 export function planFinding(found: Observation, all: readonly Observation[], lane: LaneContext): Notice {
@@ -41,7 +42,10 @@ export function planFinding(found: Observation, all: readonly Observation[], lan
     statements,
     reason: reasonText(statements),
     nodes,
-    next: orExplain(cause?.code ?? code, distinct([...steps, ...(group && !fork ? group.next : [])])),
+    next: orExplain(
+      cause?.code ?? code,
+      withUpgradeFirst(distinct([...steps, ...(group && !fork ? group.next : [])]), lane),
+    ),
     ...(cause && {
       cause: { code: cause.code, reason: reasonText(cause.statements), statements: cause.statements },
     }),

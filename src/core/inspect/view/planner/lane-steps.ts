@@ -11,7 +11,7 @@ export interface LaneSteps {
 }
 
 /** In the default lane, these cover every lane of the cluster. */
-const CLUSTER_COMMANDS = ['node admit', 'node replace', 'cluster resize'];
+const CLUSTER_COMMANDS = ['node admit', 'node replace', 'cluster resize', 'cluster upgrade'];
 /** A command that only reads gets `*` instead of a longer list of names. */
 const MAX_PATTERN_LENGTH = 40;
 

@@ -14,6 +14,7 @@ const STAGES = ['unblock', 'start', 'add', 'hand-over', 'observe', 'repair'] as 
 type Stage = (typeof STAGES)[number];
 
 const STAGE_OF_COMMAND: Partial<Record<string, Stage>> = {
+  'cluster upgrade': 'unblock',
   resume: 'unblock',
   run: 'add',
   'lab start': 'start',

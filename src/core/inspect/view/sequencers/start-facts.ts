@@ -3,7 +3,9 @@
 import { DEFAULT_LANE } from '../../../text/default-lane.js';
 import { lastWordOf } from '../../../format/heartbeat/final-record.js';
 import { clusterIdOf } from '../../../format/chain/generation.js';
-import { formerChains, reportsIn, type StartFacts } from '../../../format/node-records/start-report.js';
+import { formerChains, mayHoldChain, reportsIn } from '../../../format/node-records/start-report.js';
+import type { SeenReport, StartFacts } from '../../../format/node-records/start-report.js';
+import { agreedLevelOf, FORMAT_LEVEL } from '../../../format/versions/level.js';
 import {
   clusterIn,
   findMistakenInit,
@@ -17,11 +19,18 @@ import type { AbsentSequencer } from './presence.js';
 
 /** From one lane's views. A lane without blocks does not show whether another lane of its cluster has any. */
 export function startFactsIn(lane: string, views: readonly NodeView[]): StartFacts {
-  const reports = reportsIn(views);
+  const reports = applicableReports(views);
   if (reports.length === 0) return { lane, reports, cluster: '', usage: 'unknown' };
   const cluster = clusterIn(views);
   const isUsed = cluster !== '' && laneUsage(views, cluster, views.length) === 'used';
   return { lane, reports, cluster, usage: isUsed ? 'used' : 'unknown' };
+}
+
+/** Leaves out the refusals that `seq cluster upgrade` has outdated. */
+function applicableReports(views: readonly NodeView[]): SeenReport[] {
+  const isOutdated = (report: SeenReport): boolean =>
+    report.code === 'FORMAT_TOO_LOW' && !mayHoldChain(report) && agreedLevelOf(views) >= FORMAT_LEVEL;
+  return reportsIn(views).filter((report) => !isOutdated(report));
 }
 
 /** Also reads other lanes. Those of the whole registry are read only for the default lane, and so once in a survey. */
@@ -39,7 +48,7 @@ function withFleetReports(own: StartFacts, views: readonly NodeView[], defaultVi
   const ofLane = clusterIn(views);
   const ofDefaultLane = clusterIn(defaultViews);
   if (ofLane !== '' && clusterIdOf(ofLane) !== clusterIdOf(ofDefaultLane)) return own;
-  const ofFleets = reportsIn(defaultViews).filter(({ pattern }) => pattern !== '');
+  const ofFleets = applicableReports(defaultViews).filter(({ pattern }) => pattern !== '');
   // The lane's own reports decide about a lane that the nodes have lost.
   if (ofLane === '' && own.reports.length > 0) return own;
   return { ...startFactsIn(own.lane, [...views, ...defaultViews]), reports: [...own.reports, ...ofFleets] };

@@ -4,10 +4,14 @@
 // foreign, `e7` node epoch 7.
 import { describe, expect, test } from 'vitest';
 import { bestStep } from '../../../../../src/cli/present/best-step.js';
-import { stepFields, stepTexts } from '../../../../../src/core/errors/step-lines.js';
+import { stepFields, stepLine, stepTexts } from '../../../../../src/core/errors/step-lines.js';
 import { seq } from '../../../../../src/core/errors/steps.js';
 import { summarize } from '../../../../../src/core/inspect/view/model.js';
-import { configurationText, firstConfiguration } from '../../../../../src/core/protocol/configuration.js';
+import {
+  configurationText,
+  firstConfiguration,
+  parseConfiguration,
+} from '../../../../../src/core/protocol/configuration.js';
 import type { ClusterView, SummarizeOptions } from '../../../../../src/core/inspect/view/cluster-view.js';
 import type { NodeProbe } from '../../../../../src/core/nodes/node-probe.js';
 import { restartSafety } from '../../../../../src/core/inspect/view/nodes/restart-safety.js';
@@ -128,7 +132,7 @@ function node(word: string, index: number): NodeProbe {
 function knows(words: string, members: string, by?: string, producer = ''): NodeProbe[] {
   const list = members.split(' ').map((id, at) => ({ id, incarnation: 'boot', url: `redis://127.0.0.1:${7000 + at}` }));
   const first = firstConfiguration(list);
-  const config = configurationText({ ...first, settings: { ...first.settings, producer } });
+  const config = configurationText({ ...first, settings: { ...first.settings, level: 5, producer } });
   return words.split(' ').map((word, at) => {
     const probe = node(word, at);
     const view = probe.reply.outcome === 'accepted' ? probe.reply.value : null;
@@ -579,7 +583,7 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
     for (const { reply } of recovered)
       if (reply.outcome === 'accepted') reply.value.config = reply.value.config.replace(/^\d+\.\d+/, '4.0');
     expect(pending(recovered)).toBe(
-      'block 9 is not confirmed yet; it was written in epoch 3, before the last recovery, re-admission or resize, so ' +
+      "block 9 is not confirmed yet; it was written in epoch 3, before the last change of the cluster's configuration, so " +
         'the next leader writes it again',
     );
   });
@@ -830,4 +834,61 @@ describe('inspect: the nodes know who the members are → the list decides nothi
   test('inspect: nodes of two clusters in equal number → neither one is taken for the whole', () => {
     expect(shown(knows('x9@3 x9@3f', 'r1'))).toMatch(/^CRIT CLUSTER_MIXED 2\/2 quorum=2/);
   });
+});
+
+/** Nodes with a configuration of this format level, whose views are changed by `edit`. */
+function atLevel(words: string, level: number, edit: Partial<NodeView>): NodeProbe[] {
+  const probes = knows(words, 'r1 r2 r3');
+  for (const { reply } of probes) {
+    if (reply.outcome !== 'accepted') continue;
+    const known = parseConfiguration(reply.value.config)!;
+    Object.assign(
+      reply.value,
+      { config: configurationText({ ...known, settings: { ...known.settings, level } }) },
+      edit,
+    );
+  }
+  return probes;
+}
+
+const NO_LOCKS = '-x9@3 -x9@3 -x9@3';
+const STOPPED = { sequencers: [], absent: [{ id: 'seq-a', seenAtMs: 900_000 }] };
+const STOPPED_FLEET = { sequencers: [], absent: [{ id: 'seq-a', seenAtMs: 900_000, lanes: 'many' as const }] };
+
+test.each<[string, string, number, Partial<NodeView>, string, string | undefined]>([
+  ['no known sequencer', NO_LOCKS, 3, { sequencers: [] }, '', 'seq cluster upgrade'],
+  ['a stopped sequencer', NO_LOCKS, 3, STOPPED, '', 'seq cluster upgrade'],
+  ['a lane of its own', NO_LOCKS, 3, STOPPED, 'x', 'seq cluster upgrade --lane x'],
+  ['a lane of a fleet', NO_LOCKS, 4, STOPPED_FLEET, 'x', 'seq cluster upgrade'],
+  ['the current level', NO_LOCKS, 5, STOPPED, '', undefined],
+  ['no quorum', '-x9@3 ? ?', 3, STOPPED, '', undefined],
+  ['a sequencer that is about to lead', NO_LOCKS, 3, {}, '', undefined],
+])(
+  'inspect: the upgrade precedes a step that the format level refuses, %s',
+  (_name, words, level, edit, lane, first) => {
+    const lines = summarize(atLevel(words, level, edit), { lane }).next.map((step) => stepLine(step, { lane }).text);
+    if (first === undefined) expect(lines.join()).not.toContain('cluster upgrade');
+    else expect(lines[0]).toBe(first);
+  },
+);
+
+test.each([
+  [3, ['START_BLOCKED']],
+  [5, []],
+])('inspect: a FORMAT_TOO_LOW report at format level %i → %j', (level, codes) => {
+  const text = JSON.stringify({ id: 'old', state: 'exited', code: 'FORMAT_TOO_LOW' });
+  const { notices } = summarize(atLevel(NO_LOCKS, level, { ...STOPPED, startReports: [{ ageMs: 5, text }] }));
+  expect(notices.map(({ code }) => code)).toEqual(codes);
+});
+
+// The lease was renewed 499 ms ago.
+test.each<[Presence['role'], number, boolean]>([
+  ['follower', 600, false],
+  ['promoting', 600, false],
+  ['follower', 100, true],
+  ['leader', 600, true],
+])('inspect: the holder was an unready %s %i ms ago → LEADER_STALLED is %s', (role, ageMs, isStalled) => {
+  const extra = { ready: 'false', seenAtMs: String(1_000_000 - ageMs) };
+  const view = summarize(atLevel('x9@3 x9@3 x9@3', 5, { sequencers: [announced('seq-a', role, { extra })] }));
+  expect(view.reasonCode).toBe(isStalled ? 'LEADER_STALLED' : 'OK');
 });
