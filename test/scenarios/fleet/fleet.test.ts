@@ -58,7 +58,7 @@ function readerOf({ clock }: VirtualFleet, ports: MemoryNode[]): LaneReader {
     signal: new AbortController().signal,
     openLane: () => ports,
     nodes: [],
-    wanted: () => true,
+    wanted: (lane) => lane !== '',
     openLaneNode: () => Promise.reject(new Error('no other member')),
   });
 }

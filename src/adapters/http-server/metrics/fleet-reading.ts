@@ -94,7 +94,7 @@ export class FleetReader {
       nodes,
       cluster,
       openLane: (lane, expected) => (expected === '' ? ofAnyCluster : nodes).map((node) => node.inLane!(lane)),
-      wanted: () => true,
+      wanted: (lane) => lane !== DEFAULT_LANE,
       pattern: '*',
       signal: new AbortController().signal,
     });
