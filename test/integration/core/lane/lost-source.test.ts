@@ -42,7 +42,7 @@ test.each([
   await expectAt('status', { role: 'leader' });
   await eventually(async () => {
     const listing = await cluster.command(['store', 'forget', '--dry-run', '--lane', 't', '-o', 'table']);
-    expect(listing).toMatch(/waits for: +a\b/);
+    expect(listing).toMatch(/sequencers wait for: +a\b/);
     expect(listing).toMatch(/stopped sequencers: +a\b/);
   });
   await eventually(async () =>
