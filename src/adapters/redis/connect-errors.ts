@@ -35,8 +35,7 @@ export function lossCause(error: unknown): string {
   if (!(error instanceof Error)) return 'the connection was lost';
   const code = (error as NodeJS.ErrnoException).code;
   if (typeof code === 'string' && code !== '') return tlsCause(code) ?? code;
-  if (/Protocol error|Unknown RESP type/.test(error.message))
-    return wrongServerCause('SERVER_IS_NOT_REDIS');
+  if (/Protocol error|Unknown RESP type/.test(error.message)) return wrongServerCause('SERVER_IS_NOT_REDIS');
   // ioredis quotes the reply of the last Sentinel that it has asked.
   if (/Last error: ERR unknown command/.test(error.message)) return wrongServerCause('SERVER_IS_NOT_SENTINEL');
   if (/Last error: ERR No such master/.test(error.message)) return wrongServerCause('SENTINEL_LACKS_MASTER');

@@ -73,7 +73,8 @@ export const OPERATOR = {
   OLDER_SEQUENCER: {
     meaning:
       'A running sequencer has a release older than 0.9.0. A sequencer of this release does not start beside it. ' +
-      'Those that already run continue. `--lanes` with `_default` is also refused beside a 0.9.0 process with `--lanes`.',
+      'Those that already run continue. `--lanes` with `_default` is also refused beside a 0.9.0 process with ' +
+      '`--lanes`.',
     causes: [
       'a host has not been upgraded yet',
       'the sequencer stopped a few seconds ago, and its heartbeat has not expired yet',

@@ -31,8 +31,8 @@ export default class LabUp extends SeqCommand<'lab.up'> {
     'Running it again adds sequencers or lanes if you ask for more. It also restarts sequencers that exited because ' +
       'their cluster was recovered. Processes that you killed stay dead.',
     'The nodes are named r1, r2, … and the sequencers seq-a, seq-b, …. With the default --persist none, a restart ' +
-      'erases the data of a node. The lab has automatic recovery, which waits for every sequencer, including any that ' +
-      'you started yourself.',
+      'erases the data of a node. The lab has automatic recovery, which waits for every sequencer, including any ' +
+      'that you started yourself.',
     'The state is in $XDG_STATE_HOME/seq/lab, so each home directory has its own lab. SEQ_REDIS_SERVER selects the ' +
       'Redis executable.',
     'After seq lab down --keep, it recovers the lab as after a power cut. It starts the Redis servers, shows the ' +

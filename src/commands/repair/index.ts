@@ -11,8 +11,8 @@ export default class Repair extends RepairLanesCommand<'repair'> {
       'digits of the plan digest, typed on a terminal or given with --confirm.',
     'If there is a leader, the leader does the repair. Otherwise this command takes the lease, writes the blocks and ' +
       'releases the lease.',
-    'It covers every lane unless --lane or --lanes selects some. One confirmation covers them all, and --timeout applies to each. A lane that cannot ' +
-      'be repaired does not stop the others.',
+    'It covers every lane unless --lane or --lanes selects some. One confirmation covers them all, and --timeout ' +
+      'applies to each. A lane that cannot be repaired does not stop the others.',
     'The digest of many lanes changes with the steps of a lane or the restart of a node, but not with new ' +
       'blocks or another leader. Each lane is planned again before its first write, and is left alone if its plan ' +
       'has changed (PLAN_STALE). After 32 failed plans, the remaining lanes are not tried. If some lanes were ' +

@@ -1,4 +1,4 @@
-// The pattern of `--lanes` on the command line. Unlike the patterns of the HTTP API, it can name the default lane. Pure.
+// The pattern of `--lanes` on the command line. Unlike the patterns of the HTTP API, it can name the default lane.
 import { HELD_LANE } from '../format/heartbeat/process-lane.js';
 import { SeqError } from '../errors/errors.js';
 import { seq } from '../errors/steps.js';

@@ -1,5 +1,5 @@
-// One hand-over that a process makes by itself (docs/PROTOCOL.md): checks that the successor could lead, steps down in its
-// favour, and watches until a quorum shows its lock and its first block.
+// One hand-over that a process makes by itself (docs/PROTOCOL.md): checks that the successor could lead, steps down in
+// its favour, and watches until a quorum shows its lock and its first block.
 import { factOf } from '../format/heartbeat/presence.js';
 import { pause } from '../base/pause.js';
 import { admittedViews, askMembers, type Members } from '../nodes/probe.js';

@@ -45,7 +45,8 @@ interface Around {
 
 const PURGE_EFFECTS = [
   "every store deletes the lanes' blocks, keys, history and snapshots",
-  'the writer of each backup deletes the lanes from it; a point-in-time restore loses them, even to a time before the purge',
+  'the writer of each backup deletes the lanes from it; a point-in-time restore loses them, even to a time before ' +
+    'the purge',
 ];
 
 export function removeText({ lanes, purge }: RemovePlan): string {

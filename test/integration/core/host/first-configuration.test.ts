@@ -86,7 +86,8 @@ test('nothing starts or changes until all nodes are adopted with their settings'
 
 test('two lists that have no node in common are adopted → every verb that judges says so', async () => {
   const nodes = await formerCluster();
-  const [first, second] = [only(nodes, 'r1', 'r2', 'r3'), only(nodes, 'r4', 'r5')];
+  const first = only(nodes, 'r1', 'r2', 'r3');
+  const second = only(nodes, 'r4', 'r5');
   for (const list of [first, second]) expect(await said(list, ...ADOPT)).toMatch(/^0 /);
   const a = await start('a', first);
   const b = await start('b', second);

@@ -1,10 +1,13 @@
 // Text that a user types stays text in the files that `seq` generates.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { alertRules } from '../../../../src/cli/deploy/alerts.js';
 import { dashboard } from '../../../../src/cli/deploy/dashboard.js';
 import { serviceOf } from '../../../../src/cli/deploy/service.js';
 import { systemdUnit } from '../../../../src/cli/deploy/systemd.js';
 import type { ClusterSettings } from '../../../../src/cli/cluster/settings.js';
+import { newHome } from '../../../support/spawn-seq.js';
 
 const TEXTS = [
   'a"b',
@@ -71,6 +74,8 @@ test('alerts: a runbook URL with braces → Prometheus does not run it as a temp
   expect(rule!.annotations.runbook_url).toMatch(/^http:\/\/wiki\/\{\{ "\{\{" \}\}x\}\}#/);
 });
 
-test.each(['/a\nUser=root', '/a\\', '/a '])('systemd: the secret file %j, which a unit cannot name → USAGE', (token) =>
-  expect(() => unitWith({ token })).toThrow(expect.objectContaining({ code: 'USAGE' })),
-);
+test.each(['a\nUser=root', 'a\\', 'a '])('systemd: the secret file %j, which a unit cannot name → USAGE', (name) => {
+  const token = join(newHome(), name);
+  writeFileSync(token, 'token');
+  expect(() => unitWith({ token })).toThrow(expect.objectContaining({ code: 'USAGE' }));
+});
