@@ -55,7 +55,6 @@ export default tseslint.config(
           property: 'exit',
           message: 'set process.exitCode and return: process.exit loses piped output',
         },
-        { object: 'AbortSignal', property: 'any', message: 'It may lose a timeout. Use core/base/any-signal.ts.' },
       ],
       'no-restricted-syntax': [
         'error',

@@ -1,6 +1,5 @@
 import { defineConfig, type TestProjectInlineConfiguration as Project } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { INK_PACKAGES, readPatched } from './scripts/package-patches.mjs';
 import { watchedPool } from './scripts/test-pool.mjs';
 import { listTestFiles } from './scripts/test-projects.mjs';
 import { scaledTimeout } from './test/support/scale.js';
@@ -29,14 +28,12 @@ const PROJECTS: Record<string, Project['test']> = {
 };
 
 const projects = Object.entries(PROJECTS).map(([name, settings]): Project => ({
-  plugins: [{ name: 'package-patches', enforce: 'pre', load: readPatched }],
   // React's production build has no development runtime for JSX.
   oxc: { jsx: { development: false } },
   test: {
     name,
     include: files.filter(({ project }) => project === name).map(({ file }) => file),
     tags: [{ name: 'slow', description: 'Runs in CI, but not in npm test.' }],
-    server: { deps: { inline: [INK_PACKAGES] } },
     setupFiles: ['test/support/setup.ts', 'test/support/check-responses.ts'],
     disableConsoleIntercept: true,
     testTimeout: 5 * MINUTE_MS,

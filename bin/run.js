@@ -5,6 +5,8 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import module from 'node:module';
 import { fileURLToPath } from 'node:url';
 
+const MIN_NODE = 26;
+
 // Before anything is loaded: on SIGUSR1, Node.js would open its debugger. SIGUSR2 would end a sequencer, or the backup
 // process that it supervises, without a word.
 process.on('SIGUSR1', () => undefined);
@@ -26,6 +28,15 @@ if (isForCoreutils(argv)) {
   const misused = argv.length === 0 && !process.stdout.isTTY;
   (misused ? process.stderr : process.stdout).write(quick);
   if (misused) process.exitCode = 1;
+} else if (Number.parseInt(process.versions.node) < MIN_NODE) {
+  // An older Node.js would fail only when it reaches a function that it lacks, perhaps in the middle of a change.
+  process.stderr.write(
+    'NODE_JS_TOO_OLD: seq cannot start with this version of Node.js\n' +
+      `  why:     it needs Node.js ${MIN_NODE} or newer, and ${process.execPath} is ${process.version}\n` +
+      '  changed: nothing\n' +
+      `  next:    install Node.js ${MIN_NODE} from https://nodejs.org, then install seqctl again\n`,
+  );
+  process.exitCode = 78;
 } else {
   const descriptors = argv[0] === 'lock' ? (await import('./descriptors.js')).inheritedDescriptors() : [];
   keepCompiled();
@@ -77,13 +88,12 @@ function endBySignal() {
 }
 
 /**
- * Caches compiled code where Node can (22.1 and later). The cache is in the user's own cache folder, never in a folder
- * that others may write to.
+ * Caches compiled code in the user's own cache folder, never in a folder that others may write to.
  */
 function keepCompiled() {
   const { HOME, XDG_CACHE_HOME } = process.env;
   const cache = XDG_CACHE_HOME?.startsWith('/') ? XDG_CACHE_HOME : `${HOME}/.cache`;
-  if (cache.startsWith('/')) module.enableCompileCache?.(`${cache}/seq/compiled`);
+  if (cache.startsWith('/')) module.enableCompileCache(`${cache}/seq/compiled`);
 }
 
 /** An answer that needs nothing but a file, or null. */

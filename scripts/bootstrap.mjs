@@ -17,7 +17,7 @@ import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { root } from './paths.mjs';
 
-const NODE_LEAST = '20.17';
+const NODE_LEAST = '26';
 const say = (text) => process.stderr.write(`bootstrap: ${text}\n`);
 
 export class BootstrapError extends Error {}
@@ -87,7 +87,7 @@ function installFromLock() {
   if (!done.ok)
     throw new BootstrapError(
       done.missing
-        ? 'npm is not on PATH: install Node 20 with npm'
+        ? `npm is not on PATH: install Node ${NODE_LEAST} with npm`
         : 'npm ci failed (see above): check the network and the registry, then run it again',
     );
 }

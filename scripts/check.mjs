@@ -11,7 +11,7 @@ import { root } from './paths.mjs';
 
 const fast = process.argv.includes('--fast');
 const say = (text) => process.stdout.write(`${text}\n`);
-const TSC = 'node_modules/typescript/bin/tsc';
+const TSC = 'node_modules/@typescript/native/bin/tsc';
 const ESLINT = 'node_modules/eslint/bin/eslint.js';
 const PRETTIER = 'node_modules/prettier/bin/prettier.cjs';
 const VITEST = 'node_modules/vitest/vitest.mjs';

@@ -32,7 +32,7 @@ await build({
   bundle: true,
   platform: 'node',
   format: 'esm',
-  target: 'node20',
+  target: 'node26',
   plugins: process.argv.includes('--stray') ? [noLeap] : [],
   logLevel: 'error',
 });

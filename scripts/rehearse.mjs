@@ -70,7 +70,7 @@ await build({
   packages: 'external',
   platform: 'node',
   format: 'esm',
-  target: 'node20',
+  target: 'node26',
   logLevel: 'error',
   plugins: [putBack, keepLocations],
 });

@@ -52,7 +52,7 @@ await build({
   bundle: true,
   platform: 'node',
   format: 'esm',
-  target: 'node20',
+  target: 'node26',
   logLevel: 'error',
   sourcemap: 'inline',
   plugins: [plugin],

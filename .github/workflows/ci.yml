@@ -16,13 +16,9 @@ jobs:
   test:
     runs-on: ubuntu-latest
     timeout-minutes: 90
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 24]
     container:
       # .ci/run installs Debian packages as root.
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       # The tests create network, mount and PID namespaces, and leave orphans for init to reap.
       options: --privileged --init
     steps:

@@ -20,7 +20,7 @@ jobs:
       SEQ_TEST_SCALE: ${{ inputs.scale || '0.5' }}
     # ci.yml gives the reasons for the container and the checkout.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4

@@ -69,7 +69,6 @@ export const CHECKED_PATHS = [
   'src/adapters',
   'lua',
   'package-lock.json',
-  'scripts/package-patches.mjs',
 ];
 
 /** @type {Run[]} */

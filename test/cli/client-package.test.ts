@@ -65,7 +65,7 @@ beforeAll(() => {
 
 /** Compiles the project. What is wrong is what the compiler wrote. */
 function compile(options: string[]): string {
-  const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
+  const tsc = join(root, 'node_modules', '.bin', 'tsc');
   const strict = ['--strict', '--exactOptionalPropertyTypes', '--noUncheckedIndexedAccess', '--types', 'node'];
   const files = ['example.ts', 'types.ts'];
   const ran = spawnSync(process.execPath, [tsc, ...strict, '--target', 'es2022', ...options, ...files], {
@@ -95,7 +95,7 @@ describe('a project that uses the package', () => {
     writeFileSync(join(project, 'bare.ts'), entries.map((name, at) => `export * as e${at} from '${name}';`).join('\n'));
     const compilerOptions = { strict: true, module: 'node16', lib: ['es2022'], types: [], noEmit: true };
     writeFileSync(join(project, 'bare.json'), JSON.stringify({ compilerOptions, files: ['bare.ts'] }));
-    const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
+    const tsc = join(root, 'node_modules', '.bin', 'tsc');
     const ran = spawnSync(process.execPath, [tsc, '-p', 'bare.json'], { cwd: project, encoding: 'utf8' });
     expect([ran.status, ran.stdout]).toEqual([0, '']);
   });

@@ -68,6 +68,16 @@ describe('launcher', () => {
     ]);
   });
 
+  test('a Node.js older than package.json requires → 78 and the version to install', () => {
+    const required = Number(JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).engines.node.slice(2));
+    const older = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '${required - 1}.9.0' })`;
+    const { status, stderr } = spawnSync(process.execPath, ['--import', older, join(root, 'bin', 'run.js'), 'status']);
+    expect([status, stderr.toString()]).toEqual([
+      78,
+      expect.stringMatching(`^NODE_JS_TOO_OLD: [^]* ${required} or newer`),
+    ]);
+  });
+
   test('hand-over: our own link, a shim and another copy on PATH → passed over', async () => {
     const link = join(newHome(), 'link');
     mkdirSync(link);

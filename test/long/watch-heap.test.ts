@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
-import { packagePatches } from '../../scripts/package-patches.mjs';
 import { scaled, scaledTimeout } from '../support/scale.js';
 import { newHome } from '../support/spawn-seq.js';
 
@@ -26,7 +25,6 @@ test.each([1, 1000])(
       external: ['react-devtools-core'],
       define: { 'process.env.NODE_ENV': '"production"' },
       banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
-      plugins: [packagePatches],
     });
     const args = ['--expose-gc', join(outdir, 'watch-soak.mjs'), String(FRAMES), String(lanes)];
     const heapsMb = (await promisify(execFile)(process.execPath, args)).stdout.trim().split('\n').map(Number);

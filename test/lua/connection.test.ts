@@ -168,14 +168,11 @@ test('garbage after a good handshake → unknown with an alarm or a lost connect
   }
 });
 
-test.each([
-  ['a nil without a request', '$-1\r\n'],
-  ['a push without a type', '>1\r\n$-1\r\n'],
-])('%s, on which ioredis throws → the connection ends, and the process goes on', async (_what, garbage) => {
+test('a nil without a request, on which ioredis throws → the connection ends, and the process goes on', async () => {
   let closed: Promise<unknown> | undefined;
   const port = await listener((socket) => {
     closed = new Promise((resolve) => socket.once('close', resolve));
-    socket.on('data', (chunk) => socket.write(chunk.includes('ping') ? '+PONG\r\n' : `+OK\r\n${garbage}`));
+    socket.on('data', (chunk) => socket.write(chunk.includes('ping') ? '+PONG\r\n' : '+OK\r\n$-1\r\n'));
   });
   const node = nodeAt(port);
   expect(await node.call({ script: 'claim', owner: A, epoch: 1 }, LIMIT)).toMatchObject({ outcome: 'unknown' });

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Parser, type Command } from '@oclif/core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { askedFormat } from '../../src/cli/command/asked-format.js';
 import { toSeqError } from '../../src/cli/support/terminal/failure.js';
@@ -90,12 +90,12 @@ async function refusal(command: Command.Class, argv: string[]): Promise<string> 
   }
 }
 
-test('fuzz: no command at all, any words → refused as usage with a next step, no secret shown', () => {
+test('fuzz: no command at all, any words → refused as usage with a next step, no secret shown', async () => {
   const config = {
     commands: commands.map(({ id, args, flags }) => ({ id, args, flags, hidden: false })),
   } as unknown as Parameters<typeof unknownCommand>[2];
   const word = fc.oneof(fc.constantFrom(...HOSTILE, '--node', 'statsu', 'stream'), fc.constantFrom(...SECRETS));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom('', 'stream', 'lab'),
       fc.array(word, { minLength: 1, maxLength: 4 }),
@@ -131,7 +131,7 @@ test(
         .tuple(fc.constantFrom('--node', '-n', '--peer', ''), fc.constantFrom(...SECRETS))
         .map((words) => words.filter(Boolean));
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc
             .array(fc.oneof({ arbitrary: word.map((one) => [one]), weight: 3 }, { arbitrary: secret, weight: 1 }), {
               maxLength: 6,

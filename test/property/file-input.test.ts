@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
 import { BundleFile } from '../../src/adapters/bundle/file.js';
 import { admitPlan, urlOfPlan } from '../../src/core/nodes/records/requests.js';
@@ -89,7 +89,7 @@ describe('bundle', () => {
   });
   test('fuzz: any bytes → refused', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), async (bytes) => {
+      fc.property(fc.uint8Array({ maxLength: 300 }), async (bytes) => {
         expect(await opened(bytes)).not.toBe('read');
       }),
       { numRuns: 100 },
@@ -98,22 +98,17 @@ describe('bundle', () => {
   test('fuzz: one byte changed or the end cut off → refused', async () => {
     const good = Buffer.from(sealed([HEAD, LINE, FACTS]));
     await fc.assert(
-      fc.asyncProperty(
-        fc.nat(good.length - 1),
-        fc.integer({ min: 1, max: 255 }),
-        fc.boolean(),
-        async (at, flip, cut) => {
-          const bytes = Buffer.from(good);
-          bytes[at]! ^= flip;
-          expect(await opened(cut ? good.subarray(0, at) : bytes)).not.toBe('read');
-        },
-      ),
+      fc.property(fc.nat(good.length - 1), fc.integer({ min: 1, max: 255 }), fc.boolean(), async (at, flip, cut) => {
+        const bytes = Buffer.from(good);
+        bytes[at]! ^= flip;
+        expect(await opened(cut ? good.subarray(0, at) : bytes)).not.toBe('read');
+      }),
       { numRuns: 200 },
     );
   });
   test('fuzz: any value in any place, under a digest that fits → read, or refused', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.constantFrom(0, 1, 2),
         fc.nat(1_000_000),
         fc.oneof(fc.anything(), fc.constantFrom(-1, 1e300, 2 ** 53, '\u001b[2J', '__proto__')),
@@ -134,7 +129,7 @@ describe('bundle', () => {
   });
 });
 
-test('fuzz: plans in requests, any text or JSON → understood, or null', () => {
+test('fuzz: plans in requests, any text or JSON → understood, or null', async () => {
   const words = fc.constantFrom(
     'digest',
     'limitMs',
@@ -155,7 +150,7 @@ test('fuzz: plans in requests, any text or JSON → understood, or null', () => 
       .dictionary(words, fc.oneof(fc.jsonValue(), fc.array(fc.dictionary(words, fc.jsonValue()))))
       .map((value) => JSON.stringify(value)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(plan, (text) => {
       const order = readOrder(text);
       const admit = admitPlan(text);
@@ -208,7 +203,7 @@ describe('input of submit', () => {
         .array(fc.string({ maxLength: 70, unit: fc.constantFrom('a', '\r', '\n', '\0', 'é') }), { maxLength: 6 })
         .map((all) => Buffer.from(all.join('\n')));
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.oneof(frames, lines),
           fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 4 }),
           fc.boolean(),
@@ -251,7 +246,7 @@ describe('what was left on disk', () => {
         .tuple(fc.nat(1_000_000), fc.oneof(fc.jsonValue(), fc.constantFrom(null, -1, 0, 1e300, 'x')))
         .map(([at, other]) => JSON.stringify(bent(good, at, other)));
       await fc.assert(
-        fc.asyncProperty(fc.oneof(text, changed), async (content) => {
+        fc.property(fc.oneof(text, changed), async (content) => {
           writeFileSync(join(dir, 'lab.json'), content);
           try {
             const state = readLab(dir);
@@ -275,7 +270,7 @@ describe('what was left on disk', () => {
       .tuple(fc.nat(1_000_000), fc.oneof(fc.jsonValue(), fc.constantFrom(null, -1, 1e300, 'x')))
       .map(([at, other]) => JSON.stringify(bent(good, at, other)));
     await fc.assert(
-      fc.asyncProperty(fc.oneof(text, changed), async (content) => {
+      fc.property(fc.oneof(text, changed), async (content) => {
         writeFileSync(join(dir, 'submission'), content);
         const { state } = await readSubmission(join(dir, 'submission'));
         if (state) expect([state.items >= 0, state.bytes >= 0, typeof state.keyPrefix]).toEqual([true, true, 'string']);

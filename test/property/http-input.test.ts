@@ -4,7 +4,7 @@ import '../support/fuzz-seed.js';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   decodeBlockData,
@@ -68,12 +68,12 @@ describe('fuzz: submissions', () => {
       '{"data":"a","key":"\\u0000"}',
     ),
   );
-  test('fuzz: NDJSON, any bytes → all items as they were sent, or a refusal; never some', () => {
+  test('fuzz: NDJSON, any bytes → all items as they were sent, or a refusal; never some', async () => {
     const body = fc.oneof(
       fc.array(line, { maxLength: 6 }).map((lines) => Buffer.from(lines.join('\n'))),
       fc.uint8Array({ maxLength: 200 }).map((bytes) => Buffer.from(bytes)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(body, (bytes) => {
         const items = refusedOr(() => runToCompletion(parseLines(bytes, limits)));
         if (!items) return;
@@ -90,8 +90,8 @@ describe('fuzz: submissions', () => {
       { numRuns: 1500 },
     );
   });
-  test('fuzz: a raw item with any key headers → that item, or a refusal', () => {
-    fc.assert(
+  test('fuzz: a raw item with any key headers → that item, or a refusal', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 5000 }),
         fc.array(fc.string({ maxLength: 300, unit: 'binary' }), { maxLength: 3 }),
@@ -116,7 +116,7 @@ describe('fuzz: submissions', () => {
         fc.constantFrom('-5', '1e3', 'x', '', '99999999999999999999', '0x10'),
       );
       await fc.assert(
-        fc.asyncProperty(fc.array(fc.tuple(chunks, declared), { minLength: 1, maxLength: 5 }), async (requests) => {
+        fc.property(fc.array(fc.tuple(chunks, declared), { minLength: 1, maxLength: 5 }), async (requests) => {
           const reader = new BodyReader();
           const to = { lane: '', limits: { maxBodyBytes: 200, maxHeldBytes: 300 } };
           await Promise.all(
@@ -149,7 +149,7 @@ describe('fuzz: submissions', () => {
 });
 
 describe('fuzz: block data', () => {
-  test('fuzz: any bytes behind either tag → the same answer from every reader, and no exception', () => {
+  test('fuzz: any bytes behind either tag → the same answer from every reader, and no exception', async () => {
     const tagged = fc
       .tuple(fc.constantFrom('seq/items/1\0', 'seq/exec/1\0', 'seq/items/2\0', ''), fc.uint8Array({ maxLength: 120 }))
       .map(([tag, rest]) => Buffer.concat([Buffer.from(tag), Buffer.from(rest)]));
@@ -164,7 +164,7 @@ describe('fuzz: block data', () => {
         if (data.length > 0) data[at % data.length] = byte;
         return data;
       });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(tagged, bent), (data) => {
         const content = decodeBlockData(data);
         const count =
@@ -227,7 +227,7 @@ describe('fuzz: a peer’s feed', () => {
         to: fc.anything(),
       });
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.constantFrom(200, 200, 200, 404, 500, 301),
           fc.option(bend),
           fc.option(fc.tuple(fc.nat(6), junk)),
@@ -360,7 +360,7 @@ describe('fuzz: the HTTP server', () => {
           ),
         );
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.oneof(
             { arbitrary: request, weight: 6 },
             { arbitrary: fc.uint8Array({ maxLength: 200 }).map((bytes) => Buffer.from(bytes)), weight: 1 },
@@ -425,7 +425,7 @@ describe('fuzz: what a sequencer answers', () => {
       .tuple(fc.constantFrom(...Object.keys(good)), fc.jsonValue())
       .map(([name, value]) => JSON.stringify({ ...good, [name]: value }));
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.oneof(bent, fc.json(), fc.string({ maxLength: 60, unit: 'binary' })),
         fc.constantFrom(200, 200, 200, 404, 500, 503),
         async (text, code) => {

@@ -1,6 +1,6 @@
 // The check of JSON's syntax agrees with JSON.parse, and a child's large answer never reaches JSON.parse.
 import '../support/fuzz-seed.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { UnparsedAnswer, parseLine } from '../../src/core/child/child-line.js';
 import { runToCompletion } from '../../src/core/ports/interruptible.js';
@@ -39,9 +39,9 @@ const damaged = fc
     return text.slice(0, at) + added + text.slice(at + removed);
   });
 
-test('json syntax: any text → a fault exactly where JSON.parse refuses it', () => {
+test('json syntax: any text → a fault exactly where JSON.parse refuses it', async () => {
   const texts = fc.oneof(fc.json(), damaged, fc.string({ unit: piece, maxLength: 8 }));
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => (syntaxFaultOf(text) === undefined) === parses(text)),
     { numRuns: 20_000 },
   );

@@ -5,7 +5,7 @@ import '../support/fuzz-seed.js';
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { laneFile, type Environment } from '../../src/adapters/store/lmdb/environment.js';
 import { LaneStores } from '../../src/adapters/store/lane-stores.js';
@@ -180,7 +180,7 @@ const steps = fc.array(fc.tuple(fc.constantFrom(...names), fc.noBias(fc.nat(1e6)
 
 test.each([96, 8])('key index: %d-bit fingerprints → the answers of a plain map', async (bits) => {
   fingerprints.bytes = bits / 8;
-  const property = fc.asyncProperty(steps, async (story) => {
+  const property = fc.property(steps, async (story) => {
     const on = new Scenario();
     await on.open();
     try {

@@ -1,7 +1,7 @@
 // History keeps the kit's digests, so they must stay those of release 0.3.0 for every state.
 import '../support/fuzz-seed.js';
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { hashCanonical } from '../../src/app/canonical.js';
 
@@ -37,7 +37,7 @@ const KEYS = [
   '"',
 ];
 
-test('any value → the digest and the length of 0.3.0', () => {
+test('any value → the digest and the length of 0.3.0', async () => {
   const key = fc.oneof(fc.constantFrom(...KEYS), fc.string({ unit: 'binary' }));
   const kinds = { withBigInt: true, withBoxedValues: true, withDate: true, withMap: true, withSet: true };
   const more = { withNullPrototype: true, withSparseArray: true, withTypedArray: true, stringUnit: 'binary' } as const;
@@ -45,7 +45,7 @@ test('any value → the digest and the length of 0.3.0', () => {
     fc.object({ key, ...kinds, ...more, maxDepth: 3 }),
     fc.object({ key, maxKeys: 50, maxDepth: 1 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(states, (state) => {
       const hashed = hashCanonical(state);
       expect(hashed).toMatchObject(released(state));

@@ -4,7 +4,7 @@ import '../support/fuzz-seed.js';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { kitProgram, PYTHON } from '../support/children/kit.js';
 import { newHome } from '../support/spawn-seq.js';
@@ -95,9 +95,9 @@ for (const language of ['js', 'py'] as const)
       ['no save', ''],
       ['a save that wraps the state', kit.wraps],
       ['a save that copies the state', kit.copies],
-    ])('generated states, %s → the restored state behaves as the saved one', (_, options) => {
+    ])('generated states, %s → the restored state behaves as the saved one', async (_, options) => {
       const home = newHome();
-      const stories = fc.sample(fc.tuple(edits, edits), STATES);
+      const stories = await fc.sample(fc.tuple(edits, edits), { numRuns: STATES });
       const messages = stories.flatMap(([before, after], at) => {
         const snapshot = { height: 1, path: join(home, String(at)) };
         mkdirSync(snapshot.path);

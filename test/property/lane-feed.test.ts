@@ -4,7 +4,7 @@
 // Every item that it may read arrives once, or its lane is named in a problem. A fully read lane raises none.
 // SEQ_TEST_SEEDS sets the number of histories.
 import '../support/fuzz-seed.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { saveCursor } from '../../src/client/lane-feed.js';
 import { lanePattern } from '../../src/core/fleet/pattern.js';
@@ -145,7 +145,7 @@ class World {
 test('a consumer gets each readable item once, or its lane is named', { timeout: HISTORIES * 60_000 }, async () => {
   vi.useFakeTimers({ toFake: ['Date'] });
   onTestFinished(() => void vi.useRealTimers());
-  const property = fc.asyncProperty(fc.noBias(history), async (rounds) => {
+  const property = fc.property(fc.noBias(history), async (rounds) => {
     const fleet = await startFleet({ tokens: tokensFor(...SCOPES), bounds: { holdMs: 0, headMs: 100 } });
     const world = new World(fleet);
     for (const [changes, options] of rounds) {

@@ -1,7 +1,7 @@
 // Placement of lanes over sequencers: everybody computes the same order, each has its share, and who comes or goes
 // moves its own share alone.
 import '../support/fuzz-seed.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lanePattern } from '../../src/core/fleet/pattern.js';
 import { placementOrder, type Candidate } from '../../src/core/fleet/placement.js';
@@ -22,16 +22,16 @@ const orderOf = (name: string, all: string[]) =>
     all.map((id) => candidate(id)),
   ).map(({ id }) => id);
 
-test('placement: the order does not depend on the order in which sequencers are named', () => {
-  fc.assert(
+test('placement: the order does not depend on the order in which sequencers are named', async () => {
+  await fc.assert(
     fc.property(lane, ids, (name, all) => {
       expect(orderOf(name, [...all].reverse())).toEqual(orderOf(name, all));
     }),
   );
 });
 
-test('placement: without one sequencer, the others keep their order', () => {
-  fc.assert(
+test('placement: without one sequencer, the others keep their order', async () => {
+  await fc.assert(
     fc.property(lane, ids, fc.nat(), (name, all, which) => {
       const gone = all[which % all.length]!;
       const rest = all.filter((id) => id !== gone);
@@ -40,7 +40,7 @@ test('placement: without one sequencer, the others keep their order', () => {
   );
 });
 
-test('placement: a pin comes first, a standby last, and who drains or does not run the lane not at all', () => {
+test('placement: a pin comes first, a standby last, and who drains or does not run the lane not at all', async () => {
   const all = [
     candidate('standby', { priority: 1 }),
     candidate('pinned', { priority: 2 }),
@@ -48,7 +48,7 @@ test('placement: a pin comes first, a standby last, and who drains or does not r
     candidate('leaving', { draining: true }),
     candidate('other', { runs: () => false }),
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(lane, (name) => {
       expect(placementOrder(name, all, 'pinned').map(({ id }) => id)).toEqual(['pinned', 'plain', 'standby']);
       expect(placementOrder(name, all, 'leaving')[0]!.id).toBe('plain');
@@ -63,8 +63,8 @@ test('placement: capacities 1, 2 and 5 → shares in that proportion, within a t
     expect(Math.abs(firsts.filter((first) => first === one).length / one.capacity - 1000)).toBeLessThan(100);
 });
 
-test('pattern: it fits what the regular expression fits, and many stars take no time', () => {
-  fc.assert(
+test('pattern: it fits what the regular expression fits, and many stars take no time', async () => {
+  await fc.assert(
     fc.property(fc.stringMatching(/^[ab*?]{1,6}$/), fc.stringMatching(/^[ab]{1,6}$/), (pattern, name) => {
       expect(lanePattern(pattern)(name)).toBe(
         new RegExp(`^${pattern.replaceAll('*', '.*').replaceAll('?', '.')}$`).test(name),

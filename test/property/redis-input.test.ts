@@ -1,7 +1,7 @@
 // Hostile Redis servers: whatever a reply, an entry or INFO looks like, the answer is accepted, refused or unknown,
 // and never an exception.
 import '../support/fuzz-seed.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { makeBlock } from '../../src/core/format/chain/block.js';
 import { parseEntries } from '../../src/adapters/redis/entries.js';
@@ -52,8 +52,8 @@ const scripts = Object.keys(SCRIPTS) as ScriptName[];
 const bytes = (text: string) => Buffer.from(text);
 
 describe('fuzz: replies', () => {
-  test.each(scripts)('fuzz: %s, any reply → one of the three outcomes, bounded words', (script) => {
-    fc.assert(
+  test.each(scripts)('fuzz: %s, any reply → one of the three outcomes, bounded words', async (script) => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           resp,
@@ -74,7 +74,7 @@ describe('fuzz: replies', () => {
     );
   });
 
-  test('fuzz: inspect, a real view with anything in one place → never an exception, numbers are whole', () => {
+  test('fuzz: inspect, a real view with anything in one place → never an exception, numbers are whole', async () => {
     const names = [
       'cluster',
       'node',
@@ -116,7 +116,7 @@ describe('fuzz: replies', () => {
             : ['lock', 'handover', 'why', 'run'].includes(name)
               ? bytes('')
               : bytes('1');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...fields), resp, fc.constantFrom(...names), resp, (at, odd, inner, odder) => {
         const view = fields.flatMap((name) => [
           bytes(name),
@@ -141,9 +141,9 @@ describe('fuzz: replies', () => {
     );
   });
 
-  test('fuzz: error replies → refused only for Redis’ own words, one bounded line', () => {
+  test('fuzz: error replies → refused only for Redis’ own words, one bounded line', async () => {
     const words = ['LOADING', 'BUSY', 'READONLY', 'NOREPLICAS', 'MISCONF', 'OOM', 'NOPERM', 'NOAUTH', 'WRONGPASS'];
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.string({ maxLength: 400, unit: 'binary' }),
@@ -167,8 +167,8 @@ describe('fuzz: replies', () => {
     );
   });
 
-  test('fuzz: INFO → a plain table of strings', () => {
-    fc.assert(
+  test('fuzz: INFO → a plain table of strings', async () => {
+    await fc.assert(
       fc.property(fc.string({ maxLength: 300, unit: 'binary' }), (raw) => {
         for (const value of Object.values(parseInfo(raw))) expect(typeof value).toBe('string');
       }),
@@ -190,8 +190,8 @@ describe('fuzz: stream entries', () => {
     ['owner', bytes('a/1')],
   ];
 
-  test('fuzz: any answer → entries, damage, or unreadable; through the reader never an exception', () => {
-    fc.assert(
+  test('fuzz: any answer → entries, damage, or unreadable; through the reader never an exception', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           resp,
@@ -226,14 +226,14 @@ describe('fuzz: stream entries', () => {
   test(
     'fuzz: a good entry with one field replaced, lost, doubled or one bit changed → damaged, and the ' +
       'one beside it is read',
-    () => {
+    async () => {
       const good = fields().flat();
       expect(
         parseEntries([[bytes('7-3'), good.map((part) => (typeof part === 'string' ? bytes(part) : part))]], {
           data: true,
         }).entries,
       ).toHaveLength(1);
-      fc.assert(
+      await fc.assert(
         fc.property(fc.nat(6), fc.constantFrom('replace', 'lose', 'flip'), resp, fc.nat(), (at, how, odd, where) => {
           const changed = fields();
           const [name, value] = changed[at]!;

@@ -2,7 +2,7 @@
 // Hostile texts on the command line, in files and from the producer's child: an error of ours or a value, in bounded
 // time and memory, and no secret in anything that is said.
 import '../support/fuzz-seed.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseConfig } from '../../src/cli/config/schema.js';
 import { parseNodeFlag } from '../../src/cli/support/flags/node-url.js';
@@ -108,8 +108,8 @@ describe('fuzz: addresses', () => {
       .map((parts) => parts.join('')),
     fc.constantFrom('redis://h:1?', 'redis://h/?x=1', 'unix:/s?', 'h:1/0?').map((text) => `${text}&password=${SECRET}`),
   );
-  test('fuzz: --node, whatever it holds → an address without a secret, or a refusal that shows none', () => {
-    fc.assert(
+  test('fuzz: --node, whatever it holds → an address without a secret, or a refusal that shows none', async () => {
+    await fc.assert(
       fc.property(address, (text) => {
         const found = refusedOr(() => parseNodeFlag(text));
         expect(JSON.stringify(found) ?? '').not.toContain(SECRET);
@@ -122,8 +122,8 @@ describe('fuzz: addresses', () => {
       { numRuns: 2000 },
     );
   });
-  test('fuzz: node url of the engine → its redacted form and its errors show no password', () => {
-    fc.assert(
+  test('fuzz: node url of the engine → its redacted form and its errors show no password', async () => {
+    await fc.assert(
       fc.property(address, (text) => {
         const found = refusedOr(() => parseNodeUrl(text));
         if (!found) return;
@@ -133,8 +133,8 @@ describe('fuzz: addresses', () => {
       { numRuns: 2000 },
     );
   });
-  test('fuzz: --http → a host and a port, or a refusal', () => {
-    fc.assert(
+  test('fuzz: --http → a host and a port, or a refusal', async () => {
+    await fc.assert(
       fc.property(soup('127.0.0.1', '[::1]', 'localhost', ':', '0', '65535', '99999', '[', ']', ' '), (text) => {
         const found = refusedOr(() => parseListen(text));
         if (found)
@@ -172,8 +172,8 @@ describe('fuzz: durations, sizes, counts', () => {
     ['duration', parseDuration],
     ['size', parseSize],
     ['count', parseCount],
-  ] as const)('fuzz: %s → a whole number within 2^53, or a refusal', (_, parse) => {
-    fc.assert(
+  ] as const)('fuzz: %s → a whole number within 2^53, or a refusal', async (_, parse) => {
+    await fc.assert(
       fc.property(value, (text) => {
         const found = refusedOr(() => parse(text));
         if (found !== undefined) expect(Number.isSafeInteger(found) && found >= 0).toBe(true);
@@ -181,14 +181,14 @@ describe('fuzz: durations, sizes, counts', () => {
       { numRuns: 1500 },
     );
   });
-  test('fuzz: a duration that is printed reads back', () => {
-    fc.assert(
+  test('fuzz: a duration that is printed reads back', async () => {
+    await fc.assert(
       fc.property(fc.nat(59_999), (ms) => {
         expect(parseDuration(formatDuration(ms))).toBe(ms);
       }),
       { numRuns: 500 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 60, max: 10_000_000 }), (s) => {
         expect(parseDuration(formatDuration(s * 1000))).toBe(s * 1000);
       }),
@@ -270,8 +270,8 @@ describe('fuzz: the config file', () => {
         }
       }),
   );
-  test('fuzz: any text → a checked configuration, or a refusal without secrets', () => {
-    fc.assert(
+  test('fuzz: any text → a checked configuration, or a refusal without secrets', async () => {
+    await fc.assert(
       fc.property(yaml, (text) => {
         const found = refusedOr(() => parseConfig(text, '/c.yaml'));
         if (found) expect(Object.getPrototypeOf(found)).toBe(Object.prototype);
@@ -308,7 +308,7 @@ describe('fuzz: the config file', () => {
 });
 
 describe('fuzz: the producer’s child', () => {
-  test('fuzz: any line → a message or garbage that quotes little of it', () => {
+  test('fuzz: any line → a message or garbage that quotes little of it', async () => {
     const fields = fc.record(
       {
         type: fc.oneof(fc.constantFrom('hello', 'ack', 'block'), fc.anything()),
@@ -338,7 +338,7 @@ describe('fuzz: the producer’s child', () => {
         `{"type":"${'x'.repeat(5000)}"}`,
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(line, (text) => {
         const message = parseChildLine(text);
         if (message.type === 'garbage') expect(message.why.length).toBeLessThan(600);
@@ -353,8 +353,8 @@ describe('fuzz: the producer’s child', () => {
   test(
     'fuzz: a stream cut anywhere → the lines within the bound, one report for each that is longer, ' +
       'nothing held back',
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(
           fc.array(fc.string({ maxLength: 30, unit: fc.constantFrom('a', 'b', 'é', '\r') }), { maxLength: 12 }),
           fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 8 }),
@@ -402,7 +402,7 @@ describe('fuzz: the producer’s child', () => {
   });
 });
 
-test('fuzz: the log’s masking → no configured secret is left, wherever it stands', () => {
+test('fuzz: the log’s masking → no configured secret is left, wherever it stands', async () => {
   const redact = redactor([SECRET]);
   const around = fc
     .tuple(
@@ -417,7 +417,7 @@ test('fuzz: the log’s masking → no configured secret is left, wherever it st
     fc.record({ a: around, b: fc.array(around, { maxLength: 3 }) }),
     around.map((text) => new Error(text)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(nested, (value) => {
       const clean = redact(value as unknown);
       expect(typeof clean === 'string' ? clean : JSON.stringify(clean)).not.toContain(SECRET);

@@ -2,7 +2,7 @@
 // One judge for all verbs: over generated states of a cluster, no verb contradicts another one, and none says OK where
 // the generator knows that nothing can be committed (docs/PROTOCOL.md section 9).
 import '../support/fuzz-seed.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { given } from '../../src/core/errors/steps.js';
 import { epochResult } from '../../src/cli/present/cluster/epoch.js';
@@ -55,10 +55,10 @@ const RANK: Record<Verdict, number> = { OK: 0, WARN: 1, UNKNOWN: 2, CRIT: 3 };
 const LIMITS: Thresholds = { marginWarn: 1, marginCrit: 0, lagWarn: 10, lagCrit: 100, nodesWarn: 1, nodesCrit: 99 };
 const LIMIT_MS = 100;
 
-test('verdicts: 3,000 generated states → no verb contradicts another, none says OK while nothing can be committed', () => {
+test('verdicts: 3,000 generated states → no verb contradicts another, none says OK while nothing can be committed', async () => {
   const seen = new Map<string, number>();
   let stuck = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(cluster, (made) => {
       const probes = made.nodes.map((node, at) => probeOf(node, at, made));
       const view = summarize(probes);
@@ -190,7 +190,7 @@ test('verdicts: 1,000 generated states → recover, repair plan, watch and ready
   const reached = new Map<string, number>();
   const count = (what: string) => reached.set(what, (reached.get(what) ?? 0) + 1);
   await fc.assert(
-    fc.asyncProperty(cluster, fc.boolean(), async (made, isShown) => {
+    fc.property(cluster, fc.boolean(), async (made, isShown) => {
       const ports = made.nodes.map((node, at) => portOf(node, at, made));
       const probes = made.nodes.map((node, at) => probeOf(node, at, made));
       const asked = { nodes: ports, limitMs: LIMIT_MS, clock: stillClock };
@@ -298,7 +298,7 @@ async function ofStreams(nodes: readonly NodePort[]) {
 
 test('verdicts: 1,000 generated states → history, check all, stream verify, inspect and diff agree with status', async () => {
   await fc.assert(
-    fc.asyncProperty(cluster, async (made) => {
+    fc.property(cluster, async (made) => {
       const nodes = made.nodes.map((node, at) => portOf(node, at, made));
       const status = await inspectCluster({ nodes, limitMs: LIMIT_MS, clock: stillClock, twice: true });
       fc.pre(status.answered > 0);

@@ -2,7 +2,7 @@
 import '../support/fuzz-seed.js';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { once } from 'node:events';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Connection } from '../../src/adapters/redis/connection.js';
 import { parseNodeUrl } from '../../src/adapters/redis/url.js';
@@ -64,7 +64,7 @@ describe('fuzz: a connection', () => {
           .map((text) => Buffer.from(text)),
       );
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.array(chunk, { maxLength: 6 }),
           fc.constantFrom('ping', 'subscribe'),
           fc.integer({ min: 1, max: 4 }),

@@ -16,7 +16,7 @@ function compiled(program: string): string {
   mkdirSync(join(project, 'node_modules'));
   symlinkSync(program, join(project, 'node_modules', 'seqctl'));
   copyFileSync(SOURCE, join(project, 'program.mts'));
-  const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
+  const tsc = join(root, 'node_modules', '.bin', 'tsc');
   const strict = ['--strict', '--exactOptionalPropertyTypes', '--module', 'node16', '--target', 'es2022'];
   const { stdout } = spawnSync(process.execPath, [tsc, ...strict, 'program.mts'], {
     cwd: project,

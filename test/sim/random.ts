@@ -54,8 +54,8 @@ export class Prng implements Random {
   }
 
   /**
-   * A binary insertion sort whose comparisons are coin tosses. Every order is possible, but not equally likely. It draws
-   * as the built-in sort of Node.js 20 does, so that the seeds of fixed bugs keep their histories.
+   * A binary insertion sort whose comparisons are coin tosses. Every order is possible, but not equally likely. The
+   * seeds of fixed bugs depend on its draws, so it must not change with the built-in sort.
    */
   shuffled<T>(from: readonly T[]): T[] {
     if (from.length < 2) return [...from];

@@ -17,7 +17,7 @@ export function compileProgram(source: string): string {
     bundle: true,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     packages: 'external',
   });
   return outfile;

@@ -74,8 +74,6 @@ function evidenceOf(bucket: string): ListingEvidence {
 export async function openS3Target(name: string, abortSignal: AbortSignal, clock: Clock): Promise<BackupTarget> {
   const [Bucket, ...path] = name.slice('s3://'.length).split('/').filter(Boolean);
   const base = path.map((part) => `${part}/`).join('');
-  // The SDK would print a notice about Node 20 between this program's own lines.
-  process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';
   const settings = await s3Settings(abortSignal).catch((error: unknown) =>
     Promise.reject(targetFailed(name, 'read', error)),
   );

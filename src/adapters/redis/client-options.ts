@@ -32,6 +32,8 @@ export function clientOptions(endpoint: Endpoint, connectLimitMs: number, attemp
     autoResendUnfulfilledCommands: false,
     autoResubscribe: false,
     maxRetriesPerRequest: 0,
+    // A server's notice would otherwise move the connection to another address.
+    maintNotifications: 'disabled',
     enableReadyCheck: false,
     disableClientInfo: true,
     connectTimeout: connectLimitMs,

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { Redis } from 'ioredis';
 import dataHandlerModule from 'ioredis/built/DataHandler.js';
 
-// ioredis 6.0 rethrows outside any call stack what it throws on a reply of an unexpected shape, such as a nil without a
+// ioredis 6.2 rethrows outside any call stack what it throws on a reply of an unexpected shape, such as a nil without a
 // request. One flipped bit would end the process. Thrown in place, the error ends only the connection.
 const { default: DataHandler = dataHandlerModule } = dataHandlerModule as { default?: unknown };
 (DataHandler as { prototype: { dispatch(handle: () => void): void } }).prototype.dispatch = (handle) => handle();

@@ -51,6 +51,11 @@ export const SHELL = {
     causes: ['a node in the context has a sentinel entry with credentials'],
     todo: ['start `seq run` with SEQ_CONFIG set to a config file that has those credentials'],
   },
+  NODE_JS_TOO_OLD: {
+    meaning: 'The version of Node.js that runs the program is older than the program requires.',
+    causes: ['the program was upgraded before Node.js', 'PATH or a service file names an older Node.js'],
+    todo: ['install the version of Node.js that the error names, then install the package again'],
+  },
   NOT_BUILT: {
     meaning: 'This directory contains the source code of the program, but it has not been built.',
     causes: ['the repository was cloned and not built yet'],

@@ -1,5 +1,4 @@
 // Writes YAML. It is a module of its own, so that it can be loaded late.
-import { isLosslessNumber } from 'lossless-json';
 import { stringify, type ScalarTag } from 'yaml';
 
 export { stringify } from 'yaml';
@@ -8,9 +7,9 @@ export { stringify } from 'yaml';
 const VERBATIM_NUMBER: ScalarTag = {
   tag: '!verbatim-number',
   default: true,
-  identify: isLosslessNumber,
+  identify: JSON.isRawJSON,
   resolve: (text) => text,
-  stringify: ({ value }) => String(value),
+  stringify: ({ value }) => (value as RawJSON).rawJSON,
 };
 
 /** The output of `-o yaml`. */

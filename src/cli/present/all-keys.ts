@@ -15,7 +15,7 @@ type AllKeys<T, Keys extends PropertyKey = KeysOfAny<T>> = unknown extends T
 // `-?` would also remove `undefined` from a value, which the box prevents. Both types must map over `keyof T`, or
 // the compiler takes their instances for one recursive type, and stops comparing at the third level.
 type Boxed<T> = { [Key in keyof T]-?: [T[Key]] };
-type Unboxed<T extends Record<keyof T, [unknown]>> = { [Key in keyof T]: AllKeys<T[Key][0]> };
+type Unboxed<T> = { [Key in keyof T]: T[Key] extends [infer Value] ? AllKeys<Value> : never };
 
 /**
  * Returns an engine's value unchanged, typed as if its optional fields were all named, at any depth. A presenter must

@@ -3,7 +3,7 @@
 import { EXIT, SeqError } from '../../core/errors/errors.js';
 import { csvText, printable, printableDocument, printableJson } from '../../core/text/printable.js';
 import { advice } from '../../core/errors/steps.js';
-import { hasFragileNumber, parseVerbatim, stringifyVerbatim } from '../../core/format/json/exact-json.js';
+import { hasFragileNumber, parseVerbatim } from '../../core/format/json/exact-json.js';
 import { fieldOf } from '../../core/format/json/json-text.js';
 import type { Outgoing, Settled } from '../../core/submit/call.js';
 import type { OutputFormat } from '../support/flags/flags.js';
@@ -101,7 +101,7 @@ function rowOf(number: number, key: string, outcome: Settled): Line<'submit'> {
 function jsonLineOf(number: number, key: string, outcome: Settled, fields: string[]): string {
   const line = wireLine('submit', rowOf(number, key, outcome));
   const row = fields.length > 0 ? (pickFields(line, fields) ?? {}) : line;
-  return printableDocument(fragileLineOf(outcome) === undefined ? JSON.stringify(row) : stringifyVerbatim(row));
+  return printableDocument(JSON.stringify(row));
 }
 
 /** The sequencer's line, if its result has a number that must be printed from its text. */

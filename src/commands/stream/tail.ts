@@ -15,7 +15,6 @@ import { warnOfAcceptedLoss } from '../../cli/compose/stores.js';
 import { nodesAfterRecovery } from '../../core/read/tail-recovered.js';
 import { TailWriter } from '../../cli/stream/tail-writer.js';
 import type { TailLanesOptions } from '../../cli/stream/tail-lanes.js';
-import { anySignal } from '../../core/base/any-signal.js';
 import { namesDefaultLane, runPattern, withoutDefaultLane } from '../../core/fleet/run-pattern.js';
 import { DEFAULT_LANE, DEFAULT_LANE_NAME } from '../../core/text/default-lane.js';
 import { parseCursor } from '../../core/format/chain/cursor.js';
@@ -296,7 +295,7 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
 /** A reader ends at --limit or with an error, and either ends the command. */
 async function followUntilOneEnds(readers: readonly Reader[], signal: AbortSignal): Promise<void> {
   const ended = new AbortController();
-  await Promise.race(readers.map((read) => read(anySignal(signal, ended.signal)))).finally(() => ended.abort());
+  await Promise.race(readers.map((read) => read(AbortSignal.any([signal, ended.signal])))).finally(() => ended.abort());
 }
 
 function untilBelowFloor({ height, timestamp }: CommittedBlock): string {

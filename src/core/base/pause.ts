@@ -3,7 +3,6 @@ import type { Clock } from '../ports/ports.js';
 
 /**
  * Resolves after `ms`, or as soon as one of the signals is aborted. It never rejects: the caller checks the signals.
- * A loop passes them one by one, because on Node 20 each `anySignal` stays in its signals while they live.
  */
 export function pause(clock: Clock, ms: number, ...signals: (AbortSignal | undefined)[]): Promise<void> {
   return new Promise((resolve) => {

@@ -111,7 +111,7 @@ export type SeqMessage =
 
 /** With its newline. '' for a message that this version does not have. */
 export function lineOf(message: SeqMessage, protocol: 1 | 2, lane: string): string {
-  // JSON allows these raw, but the line reader of Node 24 ends a line at them.
+  // JSON allows these raw, but the line reader of Node.js ends a line at them.
   return rawLineOf(message, protocol, lane).replace(LINE_SEPARATORS, (one) => `\\u${one.charCodeAt(0).toString(16)}`);
 }
 

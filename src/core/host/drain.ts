@@ -1,6 +1,5 @@
 // How a fleet's process leaves: it hands its lanes over, waits for its callers, and logs what remains. A signal begins
 // a drain and limits it to --drain-timeout. An operator's drain has no limit, and can be taken back.
-import { anySignal } from '../base/any-signal.js';
 import { namesText } from '../text/names-text.js';
 import type { FleetProcess } from './fleet/fleet-process.js';
 import { remainingText } from '../fleet/processes.js';
@@ -46,7 +45,7 @@ export class Drain {
       const undone = new AbortController();
       this.undone = asked.aborted ? null : undone;
       this.tellRemaining();
-      const stopped = anySignal(over, undone.signal);
+      const stopped = AbortSignal.any([over, undone.signal]);
       const drained = this.process.drain(stopped, () => !asked.aborted);
       await this.watch(drained, stopped);
       this.undone = null;

@@ -116,7 +116,6 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
     // with.
     configDigest: nodeListDigest(parts.membership.nodes),
     facts: {
-      // A plain field comes first, because Node 20 builds a literal that begins with a spread ten times more slowly.
       ready,
       ...hostFacts,
       ...facts,

@@ -29,7 +29,7 @@ export const establishedSockets = new WeakSet<Socket>();
 
 const unpooledAgents = new Map<boolean, Agent>();
 
-/** From Node.js 22 on, an `import` of node:http also loads undici, whose WebAssembly fails under `ulimit -v`. */
+/** An `import` of node:http also loads undici, whose WebAssembly fails under `ulimit -v`. */
 export function httpModule(isSecure: boolean): Pick<typeof import('node:http'), 'Agent' | 'request'> {
   return isSecure ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http');
 }

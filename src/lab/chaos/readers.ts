@@ -1,7 +1,6 @@
 // The readers, which read during the whole run: the feed of every sequencer, the nodes' streams by quorum, confirmed
 // heads, and status. A reader that was cut off continues at the next height. A reader whose next block is no longer
 // available starts over under a new name.
-import { anySignal } from '../../core/base/any-signal.js';
 import { pause } from '../../core/base/pause.js';
 import { systemClock } from '../../core/base/system-clock.js';
 import { tailBlocks } from '../../core/read/tail.js';
@@ -54,7 +53,7 @@ export async function readNodes(
 ): Promise<void> {
   let from: number | 'floor' = 1;
   for (let session = 1; !end.aborted;) {
-    const signal = anySignal(end, power.untilCut);
+    const signal = AbortSignal.any([end, power.untilCut]);
     try {
       for await (const block of tailBlocks({ nodes, limitMs, clock: systemClock, signal, from, follow: true })) {
         if (signal.aborted) break;

@@ -2,7 +2,6 @@
 // that leads most of them is killed under that load. Then every lane is read from the nodes and compared with its
 // lines. Each lane gets its lines in three parts: one before the kill, one that is under way at the kill, one after it.
 import { setMaxListeners } from 'node:events';
-import { anySignal } from '../../core/base/any-signal.js';
 import { seq } from '../../core/errors/steps.js';
 import { EXIT, SeqError } from '../../core/errors/errors.js';
 import type { OpenLane } from '../../core/change/lanes/lane-nodes.js';
@@ -108,7 +107,7 @@ async function killUnderLoad(
 ) {
   // When one lane fails, the submissions of the others end too.
   const over = new AbortController();
-  const signal = anySignal(interrupted, over.signal);
+  const signal = AbortSignal.any([interrupted, over.signal]);
   setMaxListeners(0, signal);
   const second = gate();
   const third = gate();

@@ -39,8 +39,10 @@ export function Badge({ verdict }: { verdict: Verdict | undefined }): ReactNode 
   return <Label tone={`${verdict ?? 'UNKNOWN'} badge`}>{` ${verdict ?? '?'} `}</Label>;
 }
 
+type LineProps = Omit<BoxProps, 'right'> & { children: ReactNode; right?: ReactNode };
+
 /** A row of the screen. The text on the left is cut off to make room for `right`. */
-export function Line({ children, right, ...box }: BoxProps & { children: ReactNode; right?: ReactNode }): ReactNode {
+export function Line({ children, right, ...box }: LineProps): ReactNode {
   return (
     <Box height={1} flexShrink={0} paddingX={1} columnGap={2} {...box}>
       <Box flexGrow={1} flexBasis={0}>

@@ -407,7 +407,7 @@ test('kit seqctl/app: a project without @types/node → its types check, and wro
     serve({ initial: () => ({}), apply() {}, querry() {} });`,
   );
   const options = '--strict --noEmit --module node16 --lib es2022'.split(' ');
-  const tsc = join(root, 'node_modules/typescript/bin/tsc');
+  const tsc = join(root, 'node_modules/.bin/tsc');
   const { stdout, status } = spawnSync(process.execPath, [tsc, ...options, file!], {
     cwd: newHome(),
     encoding: 'utf8',

@@ -1,7 +1,7 @@
 // Generated JSON values and item bytes go through a real sequencer, and come back unchanged from the client and from
 // every output format. CSV may put an apostrophe before a cell that a spreadsheet would run as a formula.
 import '../../support/fuzz-seed.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parse, stringify } from 'lossless-json';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
@@ -61,7 +61,7 @@ async function startEcho() {
 
 test('generated JSON values → the same results and answers, in the client and in every format', async () => {
   const { client, seq } = await startEcho();
-  const values = [2n ** 53n + 1n, 2 ** 53 - 1, ...fc.sample(value, 200)];
+  const values = [2n ** 53n + 1n, 2 ** 53 - 1, ...(await fc.sample(value, { numRuns: 200 }))];
   const texts = values.map((one) => stringify(one)!);
   const receipts = await client.submit(withKeys(texts), { wait: 'result' });
   expect(receipts.map(({ result }) => result)).toEqual(values);
@@ -95,9 +95,9 @@ test('generated JSON values → the same results and answers, in the client and 
 test('generated item bytes → the same bytes, in the client and in every format', async () => {
   const { client, seq } = await startEcho();
   const bytes = fc.oneof(fc.uint8Array(), text).map((data) => Buffer.from(data));
-  const items = fc.sample(
+  const items = await fc.sample(
     bytes.filter(({ length }) => length > 0),
-    300,
+    { numRuns: 300 },
   );
   await client.submit(withKeys(items));
   const followed: Buffer[] = [];

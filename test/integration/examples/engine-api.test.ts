@@ -63,7 +63,7 @@ async function child(url: string, snapshot?: object) {
   const lines = createInterface(running.stdout)[Symbol.asyncIterator]();
   const ask = async (message: object) => {
     running.stdin.write(`${JSON.stringify({ lane: '', ...message })}\n`);
-    return JSON.parse((await lines.next()).value);
+    return JSON.parse((await lines.next()).value!);
   };
   await lines.next();
   await ask({ type: 'open', snapshot });

@@ -1,6 +1,6 @@
 // Generated states of a cluster, for tests that compare what the commands say about them. The way in which a state was
 // made tells what can be committed, not the code under test. The nodes answer like real ones but keep no state.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Clock, NodePort } from '../../../src/core/ports/ports.js';
 import { FORMAT_LEVEL } from '../../../src/core/format/versions/level.js';
 import { configurationText, DEFAULT_AGREED, firstConfiguration } from '../../../src/core/protocol/configuration.js';

@@ -82,7 +82,10 @@ export function openEnvironment(dir: string, path: string, opening: Opening): En
     onDisk: {
       stat() {
         // The open file keeps its identity when it is deleted, moved or replaced.
-        const now = statSync(path, { bigint: true, throwIfNoEntry: stats === undefined });
+        const now =
+          stats === undefined
+            ? statSync(path, { bigint: true })
+            : statSync(path, { bigint: true, throwIfNoEntry: false });
         if (now !== undefined && now.ino === (stats ?? now).ino) stats = now;
         return stats!;
       },

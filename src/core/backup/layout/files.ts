@@ -126,7 +126,7 @@ export function segmentsFrom(folder: string, height: Height): string {
 
 export async function digestOf(bytes: Uint8Array): Promise<string> {
   if (bytes.length < SMALL_BYTES) return createHash('sha256').update(bytes).digest('hex').slice(0, 32);
-  return Buffer.from(await subtle.digest('SHA-256', bytes)).toString('hex', 0, 16);
+  return Buffer.from(await subtle.digest('SHA-256', bytes as Uint8Array<ArrayBuffer>)).toString('hex', 0, 16);
 }
 
 export async function matchesName(name: string, bytes: Uint8Array): Promise<boolean> {

@@ -2,7 +2,6 @@
 // acknowledged. A store answers "this block", "my chain ends below that height", or it gives no answer. A store without
 // an answer may hold the block that would be set aside. So the operator must name that store explicitly to continue
 // without it.
-import { anySignal } from '../../base/any-signal.js';
 import { shellWord } from '../../errors/step-lines.js';
 import { withFlags } from '../../errors/given-step.js';
 import { advice, manual, type GivenStep } from '../../errors/steps.js';
@@ -69,7 +68,7 @@ export async function askStores(
 }
 
 async function askStore(archive: Archive, height: Height, signal: AbortSignal | undefined): Promise<StoreCopy> {
-  const limit = anySignal(AbortSignal.timeout(STORE_MS), signal);
+  const limit = AbortSignal.any([AbortSignal.timeout(STORE_MS), ...(signal ? [signal] : [])]);
   const none = { store: archive.name, id: archive.id ?? archive.name, height, hash: null };
   try {
     for await (const block of archive.read(height, height, limit))

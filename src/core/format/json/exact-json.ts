@@ -1,15 +1,18 @@
-// JSON for the values of an application, whose numbers may not fit into a double. The native functions are several
-// times faster than the library, so they get every value that they cannot change.
-import { isInteger, LosslessNumber, parse, stringify, type NumberStringifier } from 'lossless-json';
+// JSON for the values of an application, whose numbers may not fit into a double. A reviver or a replacer makes the
+// native functions several times slower, so only values that need one get one.
 
 /** 2^53 has 16 digits. Digits after a quote or a decimal point do not begin an integer. */
 const LONG_INTEGER = /(?:^|[\s,:[])-?\d{16}/;
 /** Any number but a short integer may be printed in another way than it was written. */
 const LONG_OR_FRACTIONAL = /(?:^|[\s,:[])(?:-0|-?\d+[.eE]|-?\d{16})/;
+const INTEGER = /^-?\d+$/;
 
 /** Like JSON.parse, but an integer outside the safe range becomes a bigint. Throws RangeError for deep nesting. */
 export function parseExact(text: string): unknown {
-  return hasLongInteger(text) ? parseWith(text, toNumberOrBigInt) : JSON.parse(text);
+  if (!hasLongInteger(text)) return JSON.parse(text);
+  return parseNumbers(text, (number, literal) =>
+    Number.isSafeInteger(number) || !INTEGER.test(literal) ? number : BigInt(literal),
+  );
 }
 
 /** False proves that JSON.parse keeps every integer of this text. */
@@ -17,16 +20,11 @@ export function hasLongInteger(text: string): boolean {
   return LONG_INTEGER.test(text);
 }
 
-/** JavaScript prints such a number with trailing zeros in place of its last digits, which is another integer. */
-const UNSAFE_INTEGER: NumberStringifier = {
-  test: (value) => typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER && Math.abs(value) < 1e21,
-  stringify: (value) => BigInt(value as number).toString(),
-};
-
 /** Like `stringifyWithBigInts`, and `parseExact` gives every number its value back. */
 export function stringifyExact(value: unknown): string | undefined {
   const text = stringifyWithBigInts(value);
-  return text !== undefined && hasLongInteger(text) ? stringify(value, null, undefined, [UNSAFE_INTEGER]) : text;
+  if (text === undefined || !hasLongInteger(text)) return text;
+  return JSON.stringify(value, (_, part: unknown) => withAllDigits(isPrintedRounded(part) ? BigInt(part) : part));
 }
 
 /** Like JSON.stringify, but a bigint becomes a JSON number. */
@@ -34,9 +32,7 @@ export function stringifyWithBigInts(value: unknown): string | undefined {
   try {
     return JSON.stringify(value);
   } catch {
-    // The library has no error for a cycle, so the native function looks for one first.
-    JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? null : part));
-    return stringify(value);
+    return JSON.stringify(value, (_, part: unknown) => withAllDigits(part));
   }
 }
 
@@ -45,26 +41,23 @@ export function hasFragileNumber(text: string): boolean {
   return LONG_OR_FRACTIONAL.test(text);
 }
 
-/** For a value that is only printed again, by `stringifyVerbatim`. Each number keeps its text. */
+/** For a value that is only printed again. JSON.stringify gives each of its numbers its original text. */
 export function parseVerbatim(text: string): unknown {
-  return hasFragileNumber(text) ? parseWith(text, toNumberOrText) : JSON.parse(text);
+  if (!hasFragileNumber(text)) return JSON.parse(text);
+  return parseNumbers(text, (number, literal) => (String(number) === literal ? number : JSON.rawJSON(literal)));
 }
 
-export function stringifyVerbatim(value: unknown, indent?: number): string {
-  return stringify(value, null, indent) ?? 'null';
+function parseNumbers(text: string, convert: (number: number, literal: string) => unknown): unknown {
+  return JSON.parse(text, (_, value: unknown, { source }: { source?: string }) =>
+    typeof value === 'number' ? convert(value, source!) : value,
+  );
 }
 
-function parseWith(text: string, parseNumber: (literal: string) => unknown): unknown {
-  // Of two fields with one name the last counts, as in JSON.parse.
-  return parse(text, null, { parseNumber, onDuplicateKey: ({ newValue }) => newValue });
+/** JavaScript prints such a number with trailing zeros in place of its last digits, which is another integer. */
+function isPrintedRounded(value: unknown): value is number {
+  return typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER && Math.abs(value) < 1e21;
 }
 
-function toNumberOrBigInt(literal: string): number | bigint {
-  const number = Number(literal);
-  return Number.isSafeInteger(number) || !isInteger(literal) ? number : BigInt(literal);
-}
-
-function toNumberOrText(literal: string): number | LosslessNumber {
-  const number = Number(literal);
-  return String(number) === literal ? number : new LosslessNumber(literal);
+function withAllDigits(value: unknown): unknown {
+  return typeof value === 'bigint' ? JSON.rawJSON(String(value)) : value;
 }

@@ -1,6 +1,5 @@
 // The lanes that a command surveys: those of `--lanes`, the one that is selected, or else the default lane and all
 // others.
-import { anySignal } from '../../base/any-signal.js';
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { seq } from '../../errors/steps.js';
 import { isWorse, type Finding, type Verdict } from '../../errors/verdicts.js';
@@ -198,10 +197,12 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     // A warning may be about a node that hangs. It must still be shown within the time of the command.
     const late = AbortSignal.timeout(own === 'OK' ? SURVEY_MS : Math.ceil(Math.min(SURVEY_MS, this.timeoutMs / 4)));
     const notRead = { survey: null, sources: own === 'OK' ? [{ lane: null, findings: [NOT_READ] }] : [] };
-    const reading = this.readOthers(own, coverage, hosts, anySignal(this.signal, late)).catch((error: unknown) => {
-      if (error !== late.reason) throw error;
-      return notRead;
-    });
+    const reading = this.readOthers(own, coverage, hosts, AbortSignal.any([this.signal, late])).catch(
+      (error: unknown) => {
+        if (error !== late.reason) throw error;
+        return notRead;
+      },
+    );
     // A call to a node is not interrupted.
     return Promise.race([reading, aborted(late).then(() => notRead)]);
   }

@@ -183,8 +183,6 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     ),
     ...facts,
   };
-  // The spreads come last. In Node 20, an object that begins with a spread and gets further fields has a hidden class
-  // of its own, which slows down the code that reads a thousand of them.
   const { verdict, reason, reasonCode, next, findings, serviceFindings, notices, untoldFailures } = judge(
     allFacts,
     options,

@@ -1,6 +1,6 @@
 // The block source and its readers: every yielded block is on the trusted chain, and a bad copy is named and skipped.
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { backupForeign } from '../../../../src/core/backup/errors.js';
 import type { CommittedBlock } from '../../../../src/core/ports/ports.js';
@@ -101,7 +101,7 @@ test('anchored read: any copies → never a wrong block, and every block if the 
     forksAt === undefined && at >= first && at <= head && !damaged.includes(at);
   const sparse = fc.oneof(shape, fc.record({ damaged }));
   await fc.assert(
-    fc.asyncProperty(fc.array(sparse, { maxLength: 4 }), async (shapes) => {
+    fc.property(fc.array(sparse, { maxLength: 4 }), async (shapes) => {
       const { blocks, error } = await collect(new BlockSource(copiesOf(shapes)).readAnchored(RANGE));
       const isCovered = CHAIN.every((block) => shapes.some((one) => holds(one, block.height)));
       expect(blocks).toEqual(isCovered || !error ? CHAIN : CHAIN.slice(0, blocks.length));

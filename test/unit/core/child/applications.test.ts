@@ -1,6 +1,6 @@
 // The pure parts of results and reads: cutting JSON, the bound on remembered results, and the checkers of chaos.
 import '../../../support/fuzz-seed.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseChildLine } from '../../../../src/core/child/child-messages.js';
 import { ResultMemory, Results } from '../../../../src/core/child/results.js';
@@ -9,8 +9,8 @@ import { resultsAndAnswers } from '../../../../src/lab/chaos/checkers/applicatio
 import { linearizable } from '../../../../src/lab/chaos/checkers/linearizable.js';
 import type { Entry, History } from '../../../../src/lab/chaos/history.js';
 
-test('json text: any values, with any spacing → each is cut out whole', () => {
-  fc.assert(
+test('json text: any values, with any spacing → each is cut out whole', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue()), fc.nat(2), (values, indent) => {
       const line = JSON.stringify({ before: { results: 1 }, results: values, after: '"results":2' }, null, indent);
       const cut = partsOf(fieldOf(line, 'results')!).map((text) => JSON.stringify(JSON.parse(text)));

@@ -1,6 +1,6 @@
 // The codec of block data: every content has one encoding, and hostile bytes are malformed, never an exception.
 import '../../../support/fuzz-seed.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   decodeBlockData,
@@ -32,8 +32,8 @@ const anItem: fc.Arbitrary<Item> = fc.record(
 const plain = (items: Item[]) => items.map((item) => [item.key, Buffer.from(item.data).toString('hex')]);
 
 describe('items: what is written is read back', () => {
-  test('items: any items → the same items, and the size foretold', () => {
-    fc.assert(
+  test('items: any items → the same items, and the size foretold', async () => {
+    await fc.assert(
       fc.property(fc.array(anItem, { maxLength: 40 }), (items) => {
         const data = encodeItems(items);
         const foretold =
@@ -55,8 +55,8 @@ describe('items: what is written is read back', () => {
     );
   });
 
-  test('exec: any taken items and child data → the same', () => {
-    fc.assert(
+  test('exec: any taken items and child data → the same', async () => {
+    await fc.assert(
       fc.property(fc.array(anItem, { maxLength: 20 }), fc.uint8Array({ maxLength: 400 }), (items, own) => {
         const taken = items.map((item) => ({
           ...(item.key === undefined ? {} : { key: item.key }),
@@ -107,8 +107,8 @@ describe('items: hostile bytes are malformed, never an exception', () => {
     expect(itemCountOf(data)).toBe(0);
   });
 
-  test('items: any bytes behind either tag → an answer, and what is accepted encodes to the same bytes', () => {
-    fc.assert(
+  test('items: any bytes behind either tag → an answer, and what is accepted encodes to the same bytes', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(TAG, EXEC, ''), fc.uint8Array({ maxLength: 200 }), (tag, rest) => {
         const data = new Uint8Array(Buffer.concat([Buffer.from(tag, 'hex'), rest]));
         const content = decodeBlockData(data);
@@ -121,8 +121,8 @@ describe('items: hostile bytes are malformed, never an exception', () => {
     );
   });
 
-  test('items: a valid block with one byte changed or cut → an answer', () => {
-    fc.assert(
+  test('items: a valid block with one byte changed or cut → an answer', async () => {
+    await fc.assert(
       fc.property(
         fc.array(anItem, { minLength: 1, maxLength: 5 }),
         fc.nat(),

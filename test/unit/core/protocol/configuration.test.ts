@@ -1,5 +1,5 @@
 import '../../../support/fuzz-seed.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   compareVersions,
@@ -62,7 +62,7 @@ describe('configuration: text', () => {
     expect(parseConfiguration(text)).toBeNull();
   });
 
-  test('configuration: any configuration survives its text', () => {
+  test('configuration: any configuration survives its text', async () => {
     const word = fc.stringMatching(/^[a-zA-Z0-9_.:-]{1,20}$/);
     const whole = fc.nat();
     const configuration = fc.record({
@@ -88,20 +88,20 @@ describe('configuration: text', () => {
         )
         .map((members) => members.sort((a, b) => (a.id < b.id ? -1 : 1))),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(configuration, (one) => {
         expect(parseConfiguration(configurationText(one))).toEqual(one);
       }),
     );
   });
 
-  test('configuration: any text is read or refused, and what is read is written back the same', () => {
+  test('configuration: any text is read or refused, and what is read is written back the same', async () => {
     const part = fc.oneof(
       fc.constantFrom('|', ' ', '=', '@', '1.0', 'dedup-ms=1', 'dedup-items=1', 'max-block=1024', 'r1=a@u'),
       fc.string({ maxLength: 5 }),
     );
     const soup = fc.array(part, { maxLength: 12 }).map((parts) => parts.join(' '));
-    fc.assert(
+    await fc.assert(
       fc.property(soup, (text) => {
         const read = parseConfiguration(text);
         if (read) expect(parseConfiguration(configurationText({ ...read }))).toEqual(read);

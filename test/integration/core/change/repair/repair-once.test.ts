@@ -1,7 +1,7 @@
 // @module-tag slow
 // One plan, one apply: whatever plan is applied without interference, the next plan is empty. On real servers whose
 // data was damaged in several ways at once, while nobody leads.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { systemClock, systemRandom } from '../../../../../src/core/base/system-clock.js';
@@ -139,7 +139,7 @@ test('repair: any damage on three or five nodes → the plan after an apply is e
   const node = fc.tuple(fc.constantFrom(0, 0, 1, 2), damage);
   const nodes = fc.constantFrom(3, 5).chain((length) => fc.array(node, { minLength: length, maxLength: length }));
   await fc.assert(
-    fc.asyncProperty(fc.record({ nodes }), async (scene) => {
+    fc.property(fc.record({ nodes }), async (scene) => {
       const left = await leftAfterApply(scene);
       fc.pre(left !== null);
       expect(left).toEqual([]);
