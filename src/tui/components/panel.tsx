@@ -27,8 +27,6 @@ export function Panel({ title, notes = [], contentRef, children, ...box }: Panel
   return (
     <Box flexDirection="column" flexGrow={1} flexBasis={0} {...box}>
       <Box
-        // Ink does not lay a box out again when only the sides of its border change.
-        key={String(isBoxed)}
         flexDirection="column"
         flexGrow={1}
         flexBasis={0}

@@ -17,7 +17,9 @@ export interface MountedApp {
 
 const KEY = /\u001b\[[0-?]*[ -/]*[@-~]|\u001bO[A-Z]|./gsu;
 const MAX_QUEUED_KEYS = 100;
-/** Ink holds Esc back for a turn of the event loop, and React takes one turn for a focus change and one for effects. */
+/** Ink would hold a bare Esc back, and join it with the next key. The kitty protocol has a complete sequence for it. */
+const KITTY_ESCAPE = '\u001b[27u';
+/** Turns of the event loop: Ink reads the key, then React changes the focus and runs the effects. */
 const TURNS_PER_KEY = 4;
 const noop = (): void => undefined;
 
@@ -60,7 +62,7 @@ export function mount(
   const drain = async (): Promise<void> => {
     while (isMounted && queue.length > 0) {
       const next = queue.shift()!;
-      if (typeof next === 'string') stdin.push(next);
+      if (typeof next === 'string') stdin.push(next === '\u001b' ? KITTY_ESCAPE : next);
       else next();
       await settle();
     }

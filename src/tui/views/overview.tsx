@@ -157,11 +157,13 @@ function FleetPanels({ height, isRoomy }: LayoutProps): ReactNode {
   );
 }
 
-/** During an outage, the findings need the row. */
+/** During an outage, the findings need the row, and so does a long list of nodes. */
 function CopiesLine(): ReactNode {
   const { fleet, cluster, verdict } = useReading();
+  const { rows } = useWatch().state.size;
   const lanes = fleet ? (fleet.copies ?? []) : [laneCopies(cluster)];
   if (lanes.length === 0 || verdict === 'CRIT' || verdict === 'UNKNOWN') return null;
+  if (cluster.nodes.length > rows / 3) return null;
   return (
     <Line>
       <Label tone="dim">copies</Label> <Label>{copiesText(lanes)}</Label>
