@@ -1,16 +1,17 @@
 // The agents of node:http that open and keep the connections of every request.
 import type { Agent, AgentOptions, ClientRequest, RequestOptions } from 'node:http';
 import { connect, type Socket } from 'node:net';
+import { resolver } from './resolver.js';
 import { connectTls, type ClientTls, type TlsContext } from './tls-connect.js';
 
 export type { ClientTls };
 
 export interface AgentRequestOptions extends RequestOptions {
-  tlsContext: TlsContext | undefined;
+  tlsContext?: TlsContext;
 }
 
 /** What an agent passes to its own methods, after it has completed the options of a request. */
-interface ConnectOptions extends Pick<AgentRequestOptions, 'lookup' | 'tlsContext'> {
+interface ConnectOptions extends Pick<AgentRequestOptions, 'tlsContext'> {
   host: string;
   port: number;
   servername?: string;
@@ -49,8 +50,8 @@ export function createAgent(isSecure: boolean, options: AgentOptions): Agent {
     }
 
     /** The session cache of https.Agent would resume a session after the server's certificate has expired. */
-    override createConnection({ host, port, lookup, servername, tlsContext }: ConnectOptions): Socket {
-      const target = { host, port, lookup };
+    override createConnection({ host, port, servername, tlsContext }: ConnectOptions): Socket {
+      const target = { host, port, lookup: resolver.lookup };
       const socket = tlsContext ? connectTls({ ...target, servername }, tlsContext) : connect(target);
       // A socket whose request was cancelled may finish connecting in the pool.
       socket.once(tlsContext ? 'secureConnect' : 'connect', () => establishedSockets.add(socket));
