@@ -4,6 +4,7 @@ import { advice } from '../../core/errors/steps.js';
 import type { SeqError } from '../../core/errors/errors.js';
 import type { CommittedBlock } from '../../core/ports/ports.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
+import { limitHeapGrowth } from '../../cli/support/process/heap-growth.js';
 import { usageError } from '../../cli/support/terminal/failure.js';
 import { BUNDLE_FLAG, heightFlag, LANES_FLAG, positiveFlag } from '../../cli/support/flags/flags.js';
 import type { ResultOf } from '../../cli/present/result.js';
@@ -32,6 +33,9 @@ interface TailRange {
   cursor: Exclude<ReturnType<typeof parseCursor>, string> | undefined;
   windowAt: ReturnType<typeof parseTimeWindow>;
 }
+
+/** The items of a block are garbage once they are printed. */
+const HEAP_GROWTH_PERCENT = 50;
 
 export default class StreamTail extends SeqCommand<'stream.tail'> {
   static override summary = 'Print committed blocks, or their items, in order';
@@ -255,6 +259,7 @@ export default class StreamTail extends SeqCommand<'stream.tail'> {
                 view,
               }),
           });
+    limitHeapGrowth(HEAP_GROWTH_PERCENT);
     let isAtFloor = start === undefined;
     for await (const block of blocks) {
       if (block.timestamp > until) {
