@@ -1,4 +1,5 @@
 // The program of an I/O process (io-process.ts). It executes the calls of its sequencer, and ends with that sequencer.
+import { access } from 'node:fs/promises';
 import { refuseDebuggerSignal } from '../../core/base/no-debugger.js';
 import type { SeqError } from '../../core/errors/errors.js';
 import type { Failure, Reply, Request, Service } from './messages.js';
@@ -49,6 +50,8 @@ process.on('message', (request: Request) => {
   running.add(call);
 });
 process.once('disconnect', endAfterLastCalls);
+// Node.js creates its thread pool for the first call, and aborts if it cannot. That must count as a failed start.
+await access('/');
 // No call has the id 0. This tells the sequencer that the process has started.
 if (process.connected) process.send!({ id: 0 } satisfies Reply, undefined, undefined, () => undefined);
 else setImmediate(endAfterLastCalls);
