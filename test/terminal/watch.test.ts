@@ -212,7 +212,7 @@ describe('watch: a real terminal', () => {
   test.each([
     ['directly', (line: string) => line],
     ['under a script', (line: string) => `sh -c '${line}; true'`],
-  ])('watch: started %s, Ctrl-Z → the shell; fg → the screen again', async (_, wrapped) => {
+  ])('watch: started %s, Ctrl-Z → the shell; a resize and fg → the screen again', async (_, wrapped) => {
     const t = await open(80, 24);
     t.type('set -m');
     t.type(wrapped(command()));
@@ -224,8 +224,10 @@ describe('watch: a real terminal', () => {
     );
     t.type('echo here-$((40+2))');
     await t.until('an answer', (s) => s.some((row) => row.includes('here-42')));
+    t.resize(120, 30);
     t.type('fg');
     await t.until('back', (s) => t.fact('alternate_on') === '1' && verdict(s) === 'OK');
+    await t.until('the new size', (s) => s[29]?.includes('q quit'));
     t.keys('q');
     await t.until('the end', () => t.fact('alternate_on') === '0');
   });

@@ -176,6 +176,8 @@ export class LiveTerminal {
 
   private readonly resume = (): void => {
     this.options.stdin.setRawMode(true);
+    // A job in the background is not told of a resize. This signal makes Node.js read the size again.
+    process.kill(process.pid, 'SIGWINCH');
     this.screen.enter();
     this.redraw();
     this.listener.onResume();
