@@ -4,7 +4,7 @@ import { advice } from '../../../core/errors/steps.js';
 import { usageError } from '../terminal/failure.js';
 
 export function unknownFieldsError(unknown: readonly string[], choices: readonly string[]): SeqError {
-  const step = choices.length > 0 ? `choose from: ${choices.join(', ')}` : 'omit --fields: this output has no fields';
+  const step = choices.length > 0 ? `choose from: ${choices.join(', ')}` : 'omit --fields, or try it with -o json';
   return usageError(`--fields: there is no field ${unknown.join(', ')}`, [advice(step)]);
 }
 
