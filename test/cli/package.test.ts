@@ -185,12 +185,12 @@ function expectToSequence(command: string[], home: string): void {
   expect(run('submit -c lab')).toMatchObject({ status: 0, stderr: expect.not.stringContaining('Warning') });
 }
 
-test.for(['22', '24'])('package: under Node %s → the client is imported, and a lab takes an item', (major, context) => {
-  const node = condaTool(`nodejs=${major}`, 'node') ?? context.skip('this release of Node cannot be had here');
-  const script = "import('seqctl').then((api) => console.log(process.version, typeof api.SequencerClient))";
-  const { stdout } = spawnSync(node, ['-e', script], { cwd: prefix, encoding: 'utf8' });
-  expect(stdout).toMatch(new RegExp(`^v${major}\\.\\S+ function`));
-  expectToSequence([node, join(prefix, 'node_modules/seqctl/bin/run.js')], newHome());
+test('package: under Node 24 → NODE_JS_TOO_OLD, but --version answers', (context) => {
+  const node = condaTool('nodejs=24', 'node') ?? context.skip('this release of Node cannot be had here');
+  const run = (word: string) =>
+    spawnSync(node, [join(prefix, 'node_modules/seqctl/bin/run.js'), word], { encoding: 'utf8' });
+  expect(run('status')).toMatchObject({ status: 78, stderr: expect.stringMatching(/^NODE_JS_TOO_OLD: /) });
+  expect(run('--version')).toMatchObject({ status: 0, stdout: expect.stringContaining('node-v24.') });
 });
 
 test('package: npm install -g → the program and its manual pages; npx → the program', () => {

@@ -77,7 +77,10 @@ async function follow(
       continue;
     }
     const slow = ['backup', 'explain', 'context'].includes(words[0]!) ? [] : ['--node-timeout', '1s'];
-    const { code, stdout, stderr } = await runSeq(home, [...words, ...slow], { cwd: home });
+    const run = () => runSeq(home, [...words, ...slow], { cwd: home });
+    // The first heartbeat of a sequencer may lack the free space of its disk.
+    if (words[0] === 'doctor') await expect.poll(async () => (await run()).stdout).toContain('the disk of the store');
+    const { code, stdout, stderr } = await run();
     expect([code, stdout + stderr], line).toEqual([exits, expect.stringContaining(filled(shows ?? ''))]);
     digest = /--confirm (\w+)/.exec(stdout + stderr)?.[1] ?? digest;
   }

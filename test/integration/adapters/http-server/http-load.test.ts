@@ -1,9 +1,13 @@
 // @module-tag slow
 // What one request may cost: the event loop keeps turning, memory stays bounded, and a slow caller is not cut off.
 import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { Readable } from 'node:stream';
+import { finished } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { paceChunks } from '../../../../src/adapters/http-server/limits/body.js';
 import { TimeSlicer, EventLoopCooldown } from '../../../../src/adapters/http-server/limits/time-slicer.js';
 import { withResults } from '../../../../src/adapters/http-server/submit/submit-results.js';
 import { encodeItems } from '../../../../src/core/format/chain/items.js';
@@ -180,19 +184,29 @@ test('pace: a turn of the event loop was long → the next work waits until the 
 test.each([
   ['is taken whole', '/v1/submit', 200],
   ['is read behind its refusal', '/v1/nowhere', 404],
-])('load: a body of one chunk for each byte → it takes turns, and %s', async (_, path, status) => {
+])('load: a body of one chunk for each byte → it %s', async (_, path, status) => {
   const api = new FakeSequencer();
   const { port } = await serveLanes(api);
-  const turns = vi.spyOn(TimeSlicer.prototype, 'turn');
-  onTestFinished(() => turns.mockRestore());
   const text = '0123456789'.repeat(5000);
   const head = `POST ${path} HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n`;
   const socket = call(port, `${head}${text.replace(/./g, '1\r\n$&\r\n')}0\r\n\r\n${get('/livez')}`);
   let said = '';
   socket.on('data', (chunk: Buffer) => (said += chunk.toString()));
-  await until('the next answer, and the turns', () => said.includes('"live"') && turns.mock.calls.length >= 48);
+  await until('the next answer', () => said.includes('"live"'));
   expect(said.slice(0, 12)).toBe(`HTTP/1.1 ${status}`);
   expect(api.calls.flat().map(({ data }) => Buffer.from(data).toString())).toEqual(status === 200 ? [text] : []);
+});
+
+// No socket is used, because the parser of Node.js may join small chunks.
+test('pace: a body arrives in 50,000 chunks → it takes a turn after every 1,024', async () => {
+  const pace = new TimeSlicer(5, new EventLoopCooldown());
+  const turns = vi.spyOn(pace, 'turn');
+  const request = Object.assign(Readable.from('x'.repeat(50_000).split('')), {
+    headers: { 'transfer-encoding': 'chunked' },
+  });
+  paceChunks(request as IncomingMessage, pace);
+  await finished(request);
+  expect(turns).toHaveBeenCalledTimes(48);
 });
 
 test('load: a feed passes over blocks without items, which never end → other requests are answered', async () => {

@@ -122,7 +122,7 @@ test('every command is in a table', () => {
 test.each(FIND_DAMAGE)('%s finds the damaged lane, and exits with %i', async (line, exit) => {
   const { code, kind, data } = await json(line);
   expect(kind).not.toBe('lanes');
-  expect({ code, verdict: data.verdict }).toEqual({ code: exit, verdict: 'WARN' });
+  expect({ code, verdict: data.verdict }, data.reason).toEqual({ code: exit, verdict: 'WARN' });
   expect(data.reason).toMatch(NAMES_LANE);
   expect(data.lanes).toContainEqual(expect.objectContaining({ name: DAMAGED, verdict: 'WARN' }));
 });

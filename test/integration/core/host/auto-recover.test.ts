@@ -315,9 +315,10 @@ test(
     withLab({ ...AUTO, lanes: 2 }, async (lab) => {
       await allOnRoster(lab);
       // A store joins the roster before its process is ready in any lane.
-      const refusal = async () => (await seq(lab, 'lane', 'drain', 'seq-b', '--dry-run')).error;
-      await expect.poll(refusal, { timeout: 60_000 }).toBeNull();
-      expect((await seq(lab, 'lane', 'drain', 'seq-b', '--yes')).error).toBeNull();
+      const drain = async () => (await seq(lab, 'lane', 'drain', 'seq-b', '--yes')).error;
+      let error = await drain();
+      while (error?.code === 'NO_SUCCESSOR') error = await drain();
+      expect(error).toBeNull();
       await lab.waitForLog('seq-b', /store \S+ is no longer registered/, { timeoutMs: 120_000 });
       // Until seq-a runs the default lane, the drained store may have the only copy of its blocks.
       expect((await seq(lab, 'wait', '--for', 'leader', '--timeout', '1m')).data.result).toBe('met');
