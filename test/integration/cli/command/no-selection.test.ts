@@ -102,7 +102,8 @@ beforeAll(async () => {
   const url = `${await sequencer.url()}/v1/lanes/${DAMAGED}/submit`;
   for (let item = 0; item < 8; item++)
     await eventually(async () => expect((await fetch(url, { method: 'POST', body: 'item' })).status).toBe(200));
-  await seq('wait --for leader --lane _default');
+  // The first heartbeat in a lane follows its first block.
+  await eventually(async () => expect(await client.zcard('seq:sequencers')).toBe(1));
   await seq('wait --for leader');
   await corruptBlock(client, DAMAGED, 4);
 });
