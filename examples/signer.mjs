@@ -30,7 +30,7 @@ async function sign(text, timeoutMs) {
 
 /** Callers see the reason, so it does not quote the signer's command line. */
 function reportUnavailable(error, reply = {}) {
-  const reason = error.killed ? 'the signer timed out' : `the signer failed (${error.code ?? error.signal})`;
+  const reason = error.killed ? 'signing timed out' : `signing failed (${error.code ?? error.signal})`;
   isAvailable = false;
   say({ type: 'unavailable', reason, ...reply });
 }

@@ -25,10 +25,15 @@ test('under the released rule → a lane and a fleet commit, and a standby takes
     expect(code, stderr).toBe(0);
   }
   for (const lane of [null, 'x']) {
-    const sequencers = ['a', 'b'].map((name) => {
-      const id = `${name}${lane ?? ''}`;
+    const sequencers = ['a', 'b'].map((id) => {
       const own = ['--id', id, '--store', join(home, id), '--http', '127.0.0.1:0', '--node-timeout', '1s'];
-      const flags = [...own, '--ttl', '4s', ...node, ...(lane === null ? [] : ['--lanes', lane])];
+      const flags = [
+        ...own,
+        '--ttl',
+        '4s',
+        ...node,
+        ...(lane === null ? [] : ['--lanes', lane, '--intended', 'lanes']),
+      ];
       const sequencer = startSequencer(home, flags, { env });
       onTestFinished(() => void sequencer.child.kill('SIGKILL'));
       return sequencer;

@@ -20,7 +20,7 @@ test('every signer is down → status gives the reason, and a waiting item is co
     writeFileSync(down, '');
     await eventually(async () => {
       const { stdout } = await seq('status');
-      for (const part of ['NO_LEADER', 'PRODUCER_UNAVAILABLE', 'the signer failed (7)']) expect(stdout).toContain(part);
+      for (const part of ['NO_LEADER', 'PRODUCER_UNAVAILABLE', 'signing failed (7)']) expect(stdout).toContain(part);
     });
     writeFileSync(items, 'transfer\n');
     const submitted = seq('submit', items);
