@@ -153,6 +153,8 @@ describe.skipIf(!mayDeploy)('the runbooks of DEPLOYING.md and SECURITY.md', () =
     agents = new ConnectionPool({ ca: readFileSync(nodeCa) });
     // A standby listens before it has caught up.
     await eventually(async () => expect((await statusData())['reasonCode']).toBe('OK'));
+    // The first leader of a new cluster renews its term once.
+    await eventually(async () => expect(await statusData()).toMatchObject({ leader: { epoch: '2' } }));
     load.push(...[0, 1].map(submitAll));
     await more();
     expect(failures).toEqual([]);

@@ -203,7 +203,8 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
   });
 
   test('set-up with 0.9.0 → a leader and a standby, with TLS and a child', async () => {
-    await on('r1', bodiesOf('DEPLOYING.md', 'A TLS cluster on Debian')[0]!);
+    // The ACL rule must be the one that 0.9.0 prints.
+    await on('r1', `${install('earlier')}\n${bodiesOf('DEPLOYING.md', 'A TLS cluster on Debian')[0]!}`);
     for (const name of NODES) {
       await on(name, 'mkdir /var/lib/node; install -t /etc/redis ca.pem tls.crt tls.key seq.conf users.acl');
       await startRedis(name);
@@ -214,6 +215,8 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
     await operator(blockWith('docs/DEPLOYING.md', 'seq cluster init').body);
     for (const name of ['seq-a', 'seq-b']) await on(name, installUnit(name));
     await operator('seq wait --for follower=seq-b --timeout 1m');
+    // It is not the default of 0.9.0.
+    await operator('seq cluster set --auto-recover on --yes');
     const urls = Object.keys(ADDRESSES).flatMap((name) =>
       NODES.includes(name) ? [] : `https://${ADDRESSES[name]}:7070`,
     );

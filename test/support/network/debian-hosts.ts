@@ -68,9 +68,7 @@ export class DebianHosts {
 
   /** Runs lines of the page there as root, one after the other, and returns what they wrote. The first failure is told. */
   run(name: string, lines: string, env: Record<string, string> = {}): Promise<string> {
-    const line = this.located(lines)
-      .replaceAll(/^(npm install -g .*) \S+\.tgz$/gm, `$1 ${PACKAGE}`)
-      .replace(' nodejs npm ', NPM_INSIDE ? ' nodejs ' : ' nodejs npm ');
+    const line = this.located(lines).replaceAll(/^(npm install -g .*) \S+\.tgz$/gm, `$1 ${PACKAGE}`);
     const script = `cd /root/seq-files 2>/dev/null || cd /root\n${line}`;
     return output('nsenter', [...this.inside(name, env), 'bash', '-ec', script]);
   }
@@ -100,9 +98,6 @@ export class DebianHosts {
     rmSync(this.folder, { recursive: true, force: true });
   }
 }
-
-/** The package nodejs of NodeSource has npm inside, and refuses Debian's npm beside it. */
-const NPM_INSIDE = spawnSync('dpkg', ['-S', '/usr/bin/npm'], { encoding: 'utf8' }).stdout.startsWith('nodejs:');
 
 const NAMESPACES = ['--net', '--mount', '--uts', '--ipc', '--pid'];
 
