@@ -1,3 +1,4 @@
+import { getPriority, setPriority } from 'node:os';
 import * as Flags from '@oclif/core/flags';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { CALLER_FLAGS } from '../cli/compose/caller.js';
@@ -11,6 +12,8 @@ import { completes } from '../cli/support/flags/completes.js';
 import { LANES_FLAG } from '../cli/support/flags/flags.js';
 import { DEFAULT_LANE } from '../core/text/default-lane.js';
 
+/** The command keeps a core busy, often on a sequencer's host, where commits come first. */
+const NICENESS = 10;
 const REPEATED = { multiple: true, multipleNonGreedy: true } as const;
 
 export default class Verify extends SeqCommand<'verify'> {
@@ -19,7 +22,8 @@ export default class Verify extends SeqCommand<'verify'> {
     "Checks the hash and the link of every block of every lane: on the nodes, in each running sequencer's store, and " +
       "in the context's backup. It then checks that they hold one chain without a gap. A sequencer reads its own " +
       'store, which needs --http there and a token with the read scope here.',
-    'Exits with 1 if anything is damaged, and otherwise with 3 if anything could not be checked.',
+    'Exits with 1 if anything is damaged, and otherwise with 3 if anything could not be checked. The command runs at ' +
+      'a low CPU priority.',
   ].join('\n');
   static override examples = ['<%= config.bin %> verify -c lab', '<%= config.bin %> verify --store /var/lib/seq'];
   static override deadline = false;
@@ -43,6 +47,7 @@ export default class Verify extends SeqCommand<'verify'> {
 
   protected async perform(): Promise<ResultOf<'verify'>> {
     const { flags } = await this.parse(Verify);
+    if (this.machine === undefined) setPriority(Math.max(getPriority(), NICENESS));
     const backups = flags.backup ?? [(await this.setting('backup')).value].filter(Boolean);
     const stores = [...new Set(flags.store)];
     for (const dir of stores) warnOfAcceptedLoss(dir, (text) => this.warning(text));
