@@ -1,4 +1,3 @@
-import { getPriority, setPriority } from 'node:os';
 import * as Flags from '@oclif/core/flags';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { CALLER_FLAGS } from '../cli/compose/caller.js';
@@ -10,10 +9,9 @@ import { presentVerification } from '../cli/present/verify.js';
 import { checkTarget } from '../cli/support/flags/backup-target.js';
 import { completes } from '../cli/support/flags/completes.js';
 import { LANES_FLAG } from '../cli/support/flags/flags.js';
+import { lowerPriority } from '../cli/support/process/low-priority.js';
 import { DEFAULT_LANE } from '../core/text/default-lane.js';
 
-/** The command keeps a core busy, often on a sequencer's host, where commits come first. */
-const NICENESS = 10;
 const REPEATED = { multiple: true, multipleNonGreedy: true } as const;
 
 export default class Verify extends SeqCommand<'verify'> {
@@ -47,7 +45,7 @@ export default class Verify extends SeqCommand<'verify'> {
 
   protected async perform(): Promise<ResultOf<'verify'>> {
     const { flags } = await this.parse(Verify);
-    if (this.machine === undefined) setPriority(Math.max(getPriority(), NICENESS));
+    if (this.machine === undefined) lowerPriority(process.pid);
     const backups = flags.backup ?? [(await this.setting('backup')).value].filter(Boolean);
     const stores = [...new Set(flags.store)];
     for (const dir of stores) warnOfAcceptedLoss(dir, (text) => this.warning(text));

@@ -2,10 +2,10 @@
 // at a low priority, so that compressing, a hung disk or a slow bucket is never in the way of a commit.
 import type { ChildProcess } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
-import { setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
 import { parseObject } from '../../core/net/http-answer.js';
 import { spawnHelper } from '../../adapters/isolation/helper-process.js';
+import { lowerPriority } from '../support/process/low-priority.js';
 import { noteProcessFailure } from '../../core/base/task-limit.js';
 import type { SeqLog } from '../../adapters/log/log.js';
 import type { HostFacts } from '../../core/format/heartbeat/presence.js';
@@ -34,7 +34,6 @@ import {
 import { BackupMark } from './backup-mark.js';
 import type { BackupSettings } from './settings.js';
 
-const NICENESS = 10;
 /** A backup is behind after this many rounds without a success, and never before this time. */
 const BEHIND = { rounds: 3, leastMs: 10_000 };
 /** By then the host has opened its first lanes. */
@@ -261,7 +260,7 @@ export class RunningBackup {
     this.earlyRoundAt = Infinity;
     this.unresponsiveAt = systemClock.now() + UNRESPONSIVE_MS.firstRound;
     if (this.isFinishing) this.requestLastRound();
-    else lowerPriority(child);
+    else child.once('spawn', () => lowerPriority(child.pid!));
     child.on('message', (message: SupervisedMessage) => {
       if (message === 'vanished') return void (this.host.facts.backupVanished = true);
       this.unresponsiveAt = systemClock.now() + UNRESPONSIVE_MS.laterRound + (message === 'ended' ? everyMs : 0);
@@ -321,7 +320,8 @@ export class RunningBackup {
         for (const text of warnings) warn(text);
       },
     );
-    lowerPriority(this.pruner);
+    const { pruner } = this;
+    pruner.once('spawn', () => lowerPriority(pruner.pid!));
     this.pruner.on('error', (error) =>
       warn(noteProcessFailure(`could not start pruning the backup: ${error.message}`)),
     );
@@ -459,14 +459,4 @@ function startCommand<Data>(
   if (child.stdout)
     createInterface({ input: child.stdout }).on('line', (line) => answered(parseObject(Buffer.from(line)) ?? {}));
   return child;
-}
-
-function lowerPriority(child: ChildProcess): void {
-  child.once('spawn', () => {
-    try {
-      setPriority(child.pid!, NICENESS);
-    } catch {
-      // It has ended already, or this process runs at a lower priority still.
-    }
-  });
 }
