@@ -104,6 +104,14 @@ export function inEachLane<Done extends { warnings: string[] }>(
 }
 
 export function replacing(to: NodeAt, oldIsGone: boolean): LaneUseCase<ReplaceDone> {
+  /** A process reaches the server in all its lanes or in none, and each check waits for a lane's next write. */
+  const reachingLeaders = new Set<string>();
+  const checkReach = async (leader: string, successor: NodePort, options: SharedOptions): Promise<string[]> => {
+    if (reachingLeaders.has(leader)) return [];
+    const warnings = await requireLeaderReaches(successor, options);
+    if (warnings.length === 0) reachingLeaders.add(leader);
+    return warnings;
+  };
   return {
     isDone: ({ configuration, members, cluster }) => {
       const member = memberOf(configuration, to.id);
@@ -117,7 +125,7 @@ export function replacing(to: NodeAt, oldIsGone: boolean): LaneUseCase<ReplaceDo
       const confirm = async (plan: ReplaceDone['plan']): Promise<void> => {
         if (planned !== undefined && plan.digest !== planned.plan.digest)
           throw refused('PLAN_STALE', 'the old or the new server changed since the plan was made', STALE);
-        if (needsReachCheck(plan)) warnings.push(...(await requireLeaderReaches(successor, options)));
+        if (needsReachCheck(plan)) warnings.push(...(await checkReach(plan.leader, successor, options)));
       };
       const done = await replaceNode({ ...options, id: to.id, successor, oldIsGone, confirm });
       return { ...done, warnings: [...warnings, ...done.warnings] };

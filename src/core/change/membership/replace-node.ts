@@ -31,8 +31,10 @@ import {
 import { bounded } from '../../nodes/ask-all.js';
 
 const EVERY_MS = 100;
-/** The leader may refuse because it does not know yet that the old server is out. Then the request is made again. */
+/** A request without an answer, or whose admission has stopped, is repeated after this time. */
 const ASK_AGAIN_MS = 1500;
+/** An idle leader refuses until its next write has shown it that the old server is retired. */
+const ASK_AFTER_REFUSAL_MS = 400;
 
 export interface ReplaceOptions extends OperatorChange<ReplacePlan> {
   id: string;
@@ -266,6 +268,7 @@ async function untilAdmitted(options: ReplaceOptions, plan: ReplacePlan, endAt: 
   const asker = new LeaderAsker({ ...options, nodes: others });
   let told = '';
   let seen = '';
+  let refusal = '';
   let stillSince = clock.now();
   const wish = { kind: 'replace', to: id, plan: JSON.stringify({ url: plan.to }) };
   const counting = await asker.until(wish, { everyMs: EVERY_MS, endAt, ttlMs: ASK_AGAIN_MS }, async () => {
@@ -281,7 +284,7 @@ async function untilAdmitted(options: ReplaceOptions, plan: ReplacePlan, endAt: 
     // know the new address.
     const ask =
       view !== null &&
-      asker.sinceAskedMs > ASK_AGAIN_MS &&
+      asker.sinceAskedMs > (refusal === '' ? ASK_AGAIN_MS : ASK_AFTER_REFUSAL_MS) &&
       (view.admission !== 'admitting' || clock.now() - stillSince > ASK_AGAIN_MS);
     // Once the new server is admitted, its lock is one of those that show who leads.
     const present = admitted ? [...others, successor] : nodes;
@@ -296,7 +299,7 @@ async function untilAdmitted(options: ReplaceOptions, plan: ReplacePlan, endAt: 
         ? describeReply(reply)
         : `height ${view.head}, ` +
           `${admissionText(view.admission)}${admitted ? ', but the current leader does not use it yet' : ''}`;
-    const refusal = view?.admission === 'pristine' ? await asker.readRefusal() : '';
+    refusal = view?.admission === 'pristine' ? await asker.readRefusal() : '';
     if (refusal !== '') told += `; ${refusal}`;
     options.step(`waiting for the leader to backfill and admit ${plan.to}: ${told}`);
     return { ask: ask ? leader : null };
