@@ -1,4 +1,5 @@
 // Runs a command that is written for one lane in each of many: those of `--lanes`, or all of them.
+import type { LaneEntry } from '../../core/fleet/entries.js';
 import { EXIT, SeqError } from '../../core/errors/errors.js';
 import { unconfirmed, withFlags, withoutFlags } from '../../core/errors/given-step.js';
 import type { GivenStep, NextStep } from '../../core/errors/steps.js';
@@ -32,6 +33,7 @@ export class EachLane {
   private readonly warnings = new Map<string, Set<string>>();
   /** The cluster that each lane named when it was read. */
   private readonly clusters = new Map<string, string>();
+  private readonly entries = new Map<string, LaneEntry>();
   /** Why lanes may be missing from the last reading. */
   private doubt: SeqError | null = null;
   /** Of the last result. */
@@ -53,8 +55,9 @@ export class EachLane {
     let done = 0;
     const { lanes, doubt } = await this.fleet
       .lanes(listing)
-      .survey(async ({ name, nodes, view }, total) => {
+      .survey(async ({ name, nodes, view, entry, isListed }, total) => {
         this.clusters.set(name, view.cluster);
+        if (isListed) this.entries.set(name, entry);
         const answer = await this.answer(name, () => work(this.open(name, nodes)));
         progress.at((done += 1), total);
         return answer;
@@ -124,6 +127,7 @@ export class EachLane {
       quorum: quorumOf(nodes.length),
       nodeTimeoutMs: reader.options.limitMs,
       identity: { cluster, lane },
+      entry: this.entries.get(lane),
       settings: { ...home.settings, lane, cluster },
     };
   }

@@ -2,6 +2,7 @@
 // (cluster/settings.ts), how a node is reached (cluster/address.ts), and who the members are
 // (core/nodes/discovery/discovery.ts).
 import type { LinePool } from '../../adapters/redis/shared/lines.js';
+import type { LaneEntry } from '../../core/fleet/entries.js';
 import { quorumOf } from '../../core/timings/config.js';
 import type { BenchServer, ClusterIdentity, NodeCheckup, NodePort } from '../../core/ports/ports.js';
 import { isRetired } from '../../core/format/chain/generation.js';
@@ -30,6 +31,8 @@ export interface Cluster extends OpenCluster {
   addresses: NodeAddress[];
   /** The warning that every listed node has been replaced, with the new list. */
   replaced?: string | undefined;
+  /** Of a lane that a survey has listed. Without it, each of many lanes may read the whole list again. */
+  entry?: LaneEntry | undefined;
 }
 
 /**

@@ -24,7 +24,7 @@ export function startCommands(settings: ClusterSettings): Pick<SummarizeOptions,
 
 /** All commands that judge the members name the same command for the same trouble. */
 export function askOptions(cluster: Cluster) {
-  return { ...askingOf(cluster), ...startCommands(cluster.settings) };
+  return { ...askingOf(cluster), ...startCommands(cluster.settings), entry: cluster.entry };
 }
 
 /** A recovery ends the sequencers of the old generation. The lab knows how to start them. */
