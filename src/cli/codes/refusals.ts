@@ -20,9 +20,10 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   HANDOVER: {
     meaning:
-      'A planned leader change is in progress. For one lease period, only the named successor can become leader.',
+      'A planned leader change is in progress. Only the named successor can become leader, for at most one lease ' +
+      'period, or for 2 s after `--revoke`.',
     causes: ['an operator ran `seq stepdown --to ID`'],
-    todo: ['no action is needed: any sequencer can be elected again after one lease period (--ttl)'],
+    todo: ['no action is needed: any sequencer can be elected again after that time'],
   },
   CONFIG_STALE: {
     meaning:
