@@ -7,17 +7,18 @@ import { buildPreviousRelease } from './harness/previous-release.js';
 import { digits } from './harness/report.js';
 import { atLeast, type Bench, type Measuring } from './harness/words.js';
 import { startBuild, type Build } from './support/build.js';
-import { load } from './support/load.js';
+import { load, type LoadSide } from './support/load.js';
 import { peakMb } from './support/process.js';
 import { runNode } from './support/program.js';
 
 const CROWD_CALLS = 100_000;
+const LANES = 64;
 
 type Release = Build & { library: string };
 
-async function startRelease(name: string, folder: string): Promise<Release> {
+async function startRelease(name: string, folder: string, lanes: number): Promise<Release> {
   const library = join(folder, 'dist/index.js');
-  return { ...(await startBuild({ name, bin: join(folder, 'bin/run.js'), library })), library };
+  return { ...(await startBuild({ name, bin: join(folder, 'bin/run.js'), library, lanes })), library };
 }
 
 /** The chain must be empty. Memory is compared after the same work, because a store's mapped pages count too. */
@@ -31,15 +32,24 @@ async function measureMemory(on: Measuring, { name, library, urls, pids }: Relea
     on.figure({ what: `${digits(CROWD_CALLS)} calls at once, ${name}: peak memory of the ${part}`, value, unit: 'MB' });
 }
 
-async function compare(on: Measuring, builds: [old: Release, current: Release]): Promise<void> {
+type Workloads = Record<string, (build: Build) => Promise<LoadSide>>;
+
+const separateSide = async (build: Build): Promise<LoadSide> => ({
+  name: build.name,
+  clients: await build.connect(64),
+});
+
+const ON_ONE_LANE: Workloads = {
+  '1 caller': async (build) => sharingSide(build, 1),
+  '64 callers, shared client': async (build) => sharingSide(build, 64),
+  '1,024 callers, shared client': async (build) => sharingSide(build, 1024),
+  '64 separate callers': separateSide,
+};
+const ON_FLEET: Workloads = { '64 callers with a lane each': separateSide };
+
+async function compare(on: Measuring, builds: [old: Release, current: Release], workloads: Workloads): Promise<void> {
   const [old, current] = builds;
-  if (on.wants('memory')) for (const build of builds) await measureMemory(on, build);
-  const workloads = {
-    '1 caller': async (build: Build) => sharingSide(build, 1),
-    '64 callers, shared client': async (build: Build) => sharingSide(build, 64),
-    '1,024 callers, shared client': async (build: Build) => sharingSide(build, 1024),
-    '64 separate callers': async (build: Build) => ({ name: build.name, clients: await build.connect(64) }),
-  };
+  if (workloads === ON_ONE_LANE && on.wants('memory')) for (const build of builds) await measureMemory(on, build);
   for (const [what, sideOf] of Object.entries(workloads).filter(([name]) => on.wants(name))) {
     await warmAll(on, builds);
     const sides = await Promise.all(builds.map(sideOf));
@@ -57,8 +67,11 @@ export const bench: Bench = {
   limitS: 300,
   async run(on) {
     const { version, folder } = await buildPreviousRelease();
-    await using(startRelease(version, folder), (old) =>
-      using(startRelease('this build', resolve()), (current) => compare(on, [old, current])),
-    );
+    const compareWith = (lanes: number, workloads: Workloads): Promise<void> =>
+      using(startRelease(version, folder, lanes), (old) =>
+        using(startRelease('this build', resolve(), lanes), (current) => compare(on, [old, current], workloads)),
+      );
+    await compareWith(0, ON_ONE_LANE);
+    await compareWith(LANES, ON_FLEET);
   },
 };
