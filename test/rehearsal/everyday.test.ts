@@ -32,13 +32,14 @@ const APPLICATIONS_FAILED_BEFORE = {
   'the leader has lost its child during a hold': 1449,
   'a group is lost, and the children of the other are unavailable': 1487,
   'a snapshot succeeds again in a resting lane': 1714,
+  'a store without its earlier --backup exceeds --keep': 28,
   'the keys of a frozen lane keep its stores over their bound': 1031,
   'a group is lost, and the child of a standby in the other group is unavailable': 836,
 };
 
 test('faults of an application: the operator follows the first step → every story ends well', async () => {
   const seeds = Object.values(APPLICATIONS_FAILED_BEFORE).join();
-  expect(await rehearse('--everyday', '--applications', '--only', seeds)).toMatch(/^13 passed, 0 failed\n$/m);
+  expect(await rehearse('--everyday', '--applications', '--only', seeds)).toMatch(/^14 passed, 0 failed\n$/m);
 });
 
 test('everyday faults: the order of the steps is reversed → a story fails', async () => {

@@ -143,7 +143,8 @@ export class EverydayOperator {
       return this.restoreNodes(nodes(match[1]!));
     if ((match = /^free up space on the disk of (\S+),/.exec(text))) return this.freeDisk(match[1]!);
     if ((match = /^start (\w) on |^seq run .*--id (\w) /.exec(text))) return this.start(match[1] ?? match[2]!);
-    if ((match = /^(?:restart|stop) (\w) .*?with (--\w+)/.exec(text))) return this.correctFlag(match[1]!, match[2]!);
+    if ((match = /^(?:restart|stop) (\w) .*?with (?:its earlier )?(--\w+)/.exec(text)))
+      return this.correctFlag(match[1]!, match[2]!);
     if ((match = /^restart (\w) with a larger --keep/.exec(text))) return this.raiseKeep(match[1]!);
     if ((match = /^seq run .*<NEW>.* --group (\S+)/.exec(text))) return this.addProcess(match[1]!);
     if (text.startsWith('start a sequencer whose store has')) {

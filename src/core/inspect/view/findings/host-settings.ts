@@ -123,7 +123,7 @@ function nameOf({ id, host }: SettingsSummary): string {
   return id === host ? id : `${id} on ${host}`;
 }
 
-function lossOf({ lost }: SettingsSummary, name: string): SettingsSummary['lost'][number] | undefined {
+export function lossOf({ lost }: SettingsSummary, name: string): SettingsSummary['lost'][number] | undefined {
   return lost.find((one) => one.name === name);
 }
 

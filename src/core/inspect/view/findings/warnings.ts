@@ -14,7 +14,7 @@ import { AGREED_PRODUCERS } from '../../../protocol/producers.js';
 import { idsOf, list, members, type Facts } from './facts.js';
 import { deniedForwarding } from './credentials.js';
 import { withHostReports } from './hand-over.js';
-import { serves } from './host-settings.js';
+import { lossOf, restartWith, serves } from './host-settings.js';
 import { needsManualRepair } from './remedies.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { fact, time } from '../text/statements.js';
@@ -358,24 +358,26 @@ export function resumeBackup({
   return [advice(`check ${writer}the --backup target of ${id}; the sequencer retries by itself`)];
 }
 
-function overBound({ id, overBound: why, overBoundBy: by }: SequencerRow): Observation {
+function overBound({ id, overBound: why, overBoundBy: by, summary }: SequencerRow): Observation {
   const raise = restartRunning(id, `restart ${id} with a larger --keep that covers the de-duplication window`);
   const wait = advice(
     `check that the disk of ${id} has space for that hour; the blocks are then deleted automatically`,
   );
-  const restore = restartRunning(id, `restart ${id} with its earlier --backup, or once with --intended backup`);
+  const restore =
+    summary && lossOf(summary, 'backup')
+      ? restartWith(summary, 'backup')
+      : [restartRunning(id, `restart ${id} with its earlier --backup, or once with --intended backup`)];
   const resume = advice(
     `start the sequencer that has --backup, or give ${id} the same --backup; if that sequencer is gone for good, ` +
       'run seq store forget with its id',
   );
-  const remedies: Partial<Record<string, NextStep>> = {
-    keys: raise,
-    rollback: wait,
+  const remedies: Partial<Record<string, NextStep[]>> = {
+    keys: [raise],
+    rollback: [wait],
     'dropped-backup': restore,
-    'peer-backup': resume,
+    'peer-backup': [resume],
   };
-  const remedy = remedies[by ?? ''];
-  const next = [...(remedy ? [remedy] : []), seq('explain', 'STORE_OVER_BOUND')];
+  const next = [...(remedies[by ?? ''] ?? []), seq('explain', 'STORE_OVER_BOUND')];
   const isResult = by === 'backup' || by === 'child';
   return {
     ...observed('STORE_OVER_BOUND', `the store of ${id} holds ${why}`, [], next),
