@@ -16,6 +16,7 @@ type Head = Pick<Cut, 'height' | 'epoch'>;
 
 export class Power {
   private cut = new AbortController();
+  private storedAtLastCut: readonly Head[] = [];
 
   constructor(
     private readonly cluster: PrivateCluster,
@@ -40,15 +41,20 @@ export class Power {
     );
   }
 
-  /** Call it while no process runs. Records and returns what a recovery must keep of each lane. */
-  async noteCut(): Promise<Head[]> {
+  /**
+   * Call it while no process runs. Records and returns what a recovery must keep of each lane. `mayBeRecovering`: a
+   * lane has had no block since the last cut, so the round of that cut's recovery may be open.
+   */
+  async noteCut(): Promise<{ stored: Head[]; mayBeRecovering: boolean }> {
     const stored = await this.storedHeads();
+    const mayBeRecovering = this.storedAtLastCut.some(({ height }, at) => stored[at]!.height <= height);
+    this.storedAtLastCut = stored;
     for (const { name } of this.cluster.sequencers)
       appendFileSync(this.cluster.logFile(name), `\n${JSON.stringify({ event: CUT_EVENT })}\n`);
     this.cut.abort();
     this.cut = new AbortController();
     this.lanes.forEach(({ record }, at) => record.add({ is: 'cut', t: record.now(), ...stored[at]! }));
-    return stored;
+    return { stored, mayBeRecovering };
   }
 
   /** Throws unless the cluster stands still, and says that it waits for this sequencer's store. */

@@ -24,9 +24,11 @@ export const POWER_CUT: Fault = {
     const losses = cluster.nodes.map(({ name }) => intact.lose(name));
     await Promise.all(all.map((name) => cluster.kill(name))).finally(() => losses.forEach((gone) => gone()));
     for (const pipe of logPipes.values()) pipe.copy();
-    const stored = await power.noteCut();
+    const { stored, mayBeRecovering } = await power.noteCut();
     const wiped = servers.filter((name) => prng.chance(share) && cluster.state(name) === 'dead');
     for (const name of wiped) cluster.removeData(name);
+    // A store's answer to a round outlasts its process on a server that keeps its data, and the round may end with it.
+    const mayHaveAnswered = mayBeRecovering && wiped.length < servers.length;
     const powerOn = (except: string | null) =>
       Promise.all(all.flatMap((name) => (name === except ? [] : revive(cluster, name))));
     if (away !== null) await powerOn(away);
@@ -36,7 +38,7 @@ export const POWER_CUT: Fault = {
       mustHeal: true,
       heal: async () => {
         try {
-          if (away !== null) await power.checkWaitsFor(away, stored);
+          if (away !== null && !mayHaveAnswered) await power.checkWaitsFor(away, stored);
         } finally {
           await powerOn(null);
         }
