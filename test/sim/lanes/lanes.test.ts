@@ -2,6 +2,7 @@
 // Do random faults in a fleet break a promise of any lane, or move one too often? A few seeds: `npm run sim -- --lanes`
 // is the search, and broken.test.ts shows that it finds a broken rule.
 import { expect, test } from 'vitest';
+import { withFleetDefaults } from '../defaults.js';
 import { mistakeNote } from './differing.js';
 import { stepNote } from './groups.js';
 import { WAITED } from './lost-store.js';
@@ -18,6 +19,12 @@ test.each([1, 2, 3, 4, 5, 6, 66, 5007, 7260, 9784, 11214, 14164, 19494])(
     expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
   },
 );
+
+// A lone leader holds blocks in a resting lane, and then a standby joins. 1000: it joins during a recovery.
+test.each([576, 1000])('npm run sim -- --lanes --seed %i → the nodes release the held blocks', async (seed) => {
+  const { lanes } = await runFleet(withFleetDefaults(drawFleet(seed)));
+  expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
+});
 
 // 5011: the recovery gives out an epoch again that only the nodes knew.
 // 700999: the caller's disk is slow, and another store takes the call for over before the caller has its answer.

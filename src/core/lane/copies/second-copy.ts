@@ -227,8 +227,8 @@ export class SecondCopy implements ExtraRetention {
     const { schedule, timing } = this.options;
     const { singleCopy, appendedShare, safeTo = 0 } = tenure;
     const tail = tenure.tails.longest;
-    const awaitsCopy = tail.blocks > 0 && !this.isAlone;
-    const mayLackCopy = awaitsCopy || singleCopy || tail.floor > Math.max(safeTo, this.coverage.copiedTo);
+    // A lone leader looks too, because a standby may join while the lane rests.
+    const mayLackCopy = tail.blocks > 0 || singleCopy || tail.floor > Math.max(safeTo, this.coverage.copiedTo);
     if (!this.isInFleet || mayLackCopy || appendedShare >= PROBE_SHARE)
       tenure.cancelCheck = schedule.tick(() => this.check(tenure), timing.pollMs);
   }
