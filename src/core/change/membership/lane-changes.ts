@@ -104,7 +104,7 @@ export function inEachLane<Done extends { warnings: string[] }>(
 }
 
 export function replacing(to: NodeAt, oldIsGone: boolean): LaneUseCase<ReplaceDone> {
-  /** A process reaches the server in all its lanes or in none, and each check waits for a lane's next write. */
+  /** A process reaches the server in all its lanes or in none, so one check for each leader is enough. */
   const reachingLeaders = new Set<string>();
   const checkReach = async (leader: string, successor: NodePort, options: SharedOptions): Promise<string[]> => {
     if (reachingLeaders.has(leader)) return [];
