@@ -1,8 +1,9 @@
 // The settings of `seq run` as other commands see them: which ones a printed service gets, and what is wrong with them.
 import { SeqError } from '../../core/errors/errors.js';
+import { checkTiming, DEFAULT_TIMING, type Timing } from '../../core/timings/config.js';
 import { findViolations, lowValues } from '../config/rules.js';
 import { logLevelOf } from './settings.js';
-import { settingAs, settingText, type Sources } from '../config/settings.js';
+import { setting, settingAs, settingText, type Sources } from '../config/settings.js';
 import { checkAddressSetting } from '../support/flags/address-flags.js';
 import {
   declarationOf,
@@ -12,6 +13,8 @@ import {
   type DeclaredSetting,
   type SettingName,
 } from '../support/flags/settings-table.js';
+import { shortBackupAgeWarning, shortStoreAgeWarning } from '../support/flags/short-age.js';
+import { parseBound } from '../support/flags/units.js';
 
 /** As text by flag name. Throws for a value that cannot be parsed, because the service would fail with it. */
 export function runFlagsOf(sources: Sources): Record<string, string> {
@@ -68,12 +71,36 @@ export function configFileWarnings(sources: Sources): string[] {
 }
 
 function valueWarnings(sources: Sources, names: readonly SettingName[]): string[] {
-  const low = lowValues(sources, names);
+  const timing: Timing = {
+    ...DEFAULT_TIMING,
+    ttlMs: setting(sources, 'ttl').value,
+    blockTimeMs: setting(sources, 'block-time').value,
+    nodeTimeoutMs: setting(sources, 'node-timeout').value,
+  };
+  return [
+    ...lowValues(sources, names),
+    ...shortAgeWarnings(sources),
+    ...refusalWarnings(() => logLevelOf(sources)),
+    ...refusalWarnings(() => checkTiming(timing)),
+  ];
+}
+
+/** A running sequencer can only log these, when it may already have deleted the blocks. */
+function shortAgeWarnings(sources: Sources): string[] {
+  const keepText = setting(sources, 'keep').value;
+  const keep = keepText === undefined ? undefined : parseBound(keepText, '--keep');
+  return [
+    shortStoreAgeWarning(keep?.unit === 'ms' ? keep.amount : Infinity),
+    shortBackupAgeWarning('--backup-keep', setting(sources, 'backup-keep').value ?? Infinity),
+  ].filter((text) => text !== undefined);
+}
+
+function refusalWarnings(check: () => unknown): string[] {
   try {
-    logLevelOf(sources);
-    return low;
+    check();
+    return [];
   } catch (error) {
     if (!(error instanceof SeqError)) throw error;
-    return [...low, `seq run will not start: ${error.message}`];
+    return [`seq run will not start: ${error.message}`];
   }
 }

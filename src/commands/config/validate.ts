@@ -8,8 +8,8 @@ export default class ConfigValidate extends SeqCommand<'config.validate'> {
   static override summary = 'Check the config file and every context in it';
   static override description = [
     'Checks the syntax, keys and values. An invalid combination of settings is only a warning, because a flag ' +
-      'of seq run may still supply the missing one. The command contacts no server and does not check the minimum ' +
-      '--ttl, so also run seq doctor, and restart a follower first.',
+      'of seq run may still supply the missing one. The command contacts no server, so also run seq doctor, and ' +
+      'restart a follower first.',
     'The file may be UTF-8, or UTF-16 with a byte-order mark. A file in the current directory is never used ' +
       'implicitly.',
   ].join('\n');

@@ -118,10 +118,26 @@ describe.each(ORIGINS.slice(1))('from a %s', (origin) => {
     [{ 'dedup-items': '0' }, 'warning', 'accepted', 'accepted', 'warning'],
     [{ 'retain-blocks': '0' }, 'BAD_RETENTION', 'accepted', 'warning', 'warning'],
     [{ capacity: '0', lanes: '*' }, 'USAGE', 'accepted', 'warning', 'warning'],
+    [{ 'block-time': '2s' }, 'TTL_TOO_SHORT', 'accepted', 'warning', 'warning'],
+    [{ 'block-time': '2s', ttl: '4100ms' }, 'accepted', 'accepted', 'accepted', 'accepted'],
+    [{ keep: '6m' }, 'warning', 'accepted', 'warning', 'warning'],
+    [{ keep: '6000' }, 'accepted', 'accepted', 'accepted', 'accepted'],
   ])('%j → run: %s, submit: %s, service print: %s, config validate: %s', async (values, ...expected) => {
     const commands = [run, submit, print, configFileWarnings];
     const outcomes = await Promise.all(commands.map((one) => outcomeOf(() => one(sourcesOf([origin, values])))));
     expect(outcomes.map((outcome) => outcome.split(':')[0])).toEqual(expected);
+  });
+
+  test.each<[Values, number]>([
+    [{ backup: '/backup', 'backup-keep': '6m' }, 1],
+    [{ backup: '/backup', 'backup-keep': '0' }, 1],
+    [{ backup: '/backup', 'backup-keep': '1d' }, 0],
+    [{ backup: '/backup', 'backup-keep': 'all' }, 0],
+    [{ 'node-timeout': '1001ms' }, 1],
+    [{ 'node-timeout': '1s' }, 0],
+  ])('%j → %i warnings from service print and from config validate', (values, count) => {
+    const sources = sourcesOf([origin, values]);
+    expect([print(sources).length, configFileWarnings(sources).length]).toEqual([count, count]);
   });
 });
 
