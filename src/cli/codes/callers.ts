@@ -212,8 +212,9 @@ export const CALLERS = {
       'a retry came so late that its idempotency key may have left the de-duplication window',
     ],
     todo: [
-      'send the item again under the same idempotency key; within the de-duplication window, this is safe',
-      'if the key may have been forgotten, first look for the item with `seq trace KEY --search`',
+      'if the error is `retryable`, send the item again under the same idempotency key; within the de-duplication ' +
+        'window, this is safe',
+      'otherwise, or if the key may have been forgotten, first look for the item with `seq trace KEY --search`',
       'for a file, run `seq submit --resume`',
       'if the item had no key, or came from a pipe without --key-prefix, look for it in the chain before you ' +
         'resend it',

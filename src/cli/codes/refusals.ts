@@ -218,7 +218,11 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   READONLY: {
     meaning: 'The Redis server is a replica, so it rejects writes.',
-    causes: ["the node's address points to a replica", 'a managed Redis service has failed over'],
+    causes: [
+      "the node's address points to a replica",
+      'a managed Redis service has failed over',
+      "the replica's link with its master is down (Redis replies MASTERDOWN)",
+    ],
     todo: ["change the node's address to that of the primary"],
   },
   NOREPLICAS: {
@@ -261,7 +265,10 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   NOAUTH: {
     meaning: 'Redis authentication failed. The password is missing or wrong.',
-    causes: ['no password is configured', 'the password was changed on the server'],
+    causes: [
+      'no password is configured',
+      'the password was changed on the server, or the user is unknown or disabled (Redis replies WRONGPASS)',
+    ],
     todo: [
       'set SEQ_PASSWORD_FILE to a file that contains the password',
       "or save the password file's path in the context with `seq context set NAME --password-file FILE`",

@@ -60,6 +60,10 @@ describe('explain', () => {
     ['connection refused', 'ECONNREFUSED'],
     ['out of memory', 'OOM'],
     ['the port is in use', 'PORT_IN_USE'],
+    ['WRONGPASS', 'NOAUTH'],
+    ['WRONGPASS invalid username-password pair or user is disabled.', 'NOAUTH'],
+    ['MASTERDOWN', 'READONLY'],
+    ["MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.", 'READONLY'],
     ['the backup in /mnt/backup is damaged', 'BACKUP_DAMAGED'],
   ])('explain: the text "%s" → %s comes first', (text, code) => {
     expect(explain(text)[0]?.code).toBe(code);
