@@ -14,6 +14,7 @@ import { formatDuration } from '../cli/support/flags/units.js';
 import { systemClock } from '../core/base/system-clock.js';
 import {
   parseCondition,
+  pendingDefaultLeader,
   pendingReadmission,
   waitFor,
   type Condition,
@@ -89,6 +90,8 @@ export default class Wait extends SeqCommand<'wait'> {
           unused = null;
         }
         const round = await readOnce(scope, home);
+        if (round.met && unused !== null)
+          return (await pendingDefaultLeader(unused.ownLane(), scope.lanes('as shown'))) ?? round;
         if (round.met || !(await scope.wasRecovered())) return round;
         ({ scope, home, unused } = await this.scopes(condition, flags.lanes));
         return readOnce(scope, home);

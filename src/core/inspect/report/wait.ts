@@ -8,6 +8,7 @@ import { SeqError } from '../../errors/errors.js';
 import type { Clock } from '../../ports/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import { runsLane } from '../../fleet/groups.js';
+import { onlyHolds } from '../../fleet/run-pattern.js';
 import type { ListedLane } from '../survey/reader.js';
 import type { InspectedLane, LaneSet, Survey } from '../survey/survey.js';
 import { laneVerdict, worstFirst, type LaneVerdict } from '../survey/whole.js';
@@ -174,7 +175,10 @@ export async function readFollowerRound(defaultLane: LaneSet, others: LaneSet<Li
     const isServed = process ? lane.isListed && runsLane(process, lane.entry) : rowIn(lane) !== undefined;
     return isServed ? [evaluate(lane)] : [];
   });
-  const lanes = [...(process ? [evaluate(own)] : []), ...survey.lanes.flat()];
+  // A process without `_default` leaves the default lane to the sequencers that serve it.
+  const hasServers = own.view.sequencers.some(({ lanes }) => lanes !== 'many');
+  const runsDefaultLane = process !== undefined && !(hasServers && onlyHolds(process.pattern, DEFAULT_LANE));
+  const lanes = [...(runsDefaultLane ? [evaluate(own)] : []), ...survey.lanes.flat()];
   return lanes.length === 0 ? roundOfOne(own.view, condition) : roundOfMany({ ...survey, lanes }, condition);
 }
 
@@ -187,6 +191,14 @@ export function pendingReadmission({ leader, nodes }: Pick<ClusterView, 'leader'
   if (leader === null || waiting.length === 0) return undefined;
   const next = [{ ...seq('status'), lane: DEFAULT_LANE }];
   return { met: false, now: `the default lane has not re-admitted ${waiting.join(', ')} yet`, next };
+}
+
+/** A fleet takes an unused default lane seconds after its own lanes, and every check reports NO_LEADER until then. */
+export async function pendingDefaultLeader(defaultLane: LaneSet, others: LaneSet): Promise<Round | undefined> {
+  const { processes = [] } = (await others.outside('OK', 'availability')) ?? {};
+  if (processes.length === 0) return undefined;
+  const round = await readRound(defaultLane, { is: 'leader' });
+  return round.met ? undefined : { ...round, now: `the default lane: ${round.now}` };
 }
 
 /** While the list of lanes is not certain, the condition is not met. */
