@@ -53,7 +53,7 @@ export async function verifyCluster(request: VerifyRequest): Promise<VerifyRepor
   await readLanes(verification, progress, request).finally(() => bar.end());
   for (const name of request.backups) await readBackup(verification, name, request);
   await forgetRemovedLanes(verification, request);
-  return verification.finish();
+  return verification.finish(request.backups);
 }
 
 async function readLanes(verification: Verification, progress: BlockProgress, request: VerifyRequest): Promise<void> {

@@ -137,11 +137,12 @@ export class Verification {
     this.lanes.delete(lane);
   }
 
-  async finish(): Promise<VerifyReport> {
+  /** `givenBackups`: the targets that the command was asked to read. */
+  async finish(givenBackups: readonly string[]): Promise<VerifyReport> {
     const lanes = [...this.lanes.values()].sort((a, b) => (a.lane < b.lane ? -1 : 1));
     const hasFailedBackup = this.others.some((copy) => copy.location.kind === 'backup' && isUnchecked(copy));
-    for (const lane of lanes)
-      lane.copies.push(...unreadStore(lane), ...(hasFailedBackup ? [] : this.unreadBackup(lane)));
+    for (const lane of lanes) lane.copies.push(...unreadStore(lane));
+    if (!hasFailedBackup) this.addUnreadBackups(lanes, givenBackups);
     await mapConcurrently(lanes, LANES_AT_ONCE, ({ copies, nodes }) => checkOneChain(copies, nodes));
     for (const { dir } of this.stopped.filter((store) => !lanes.some(({ lane }) => store.holds(lane)))) {
       const next = [advice('point --store to a store of these lanes, or leave it out')];
@@ -154,13 +155,19 @@ export class Verification {
     return { copies, warnings: this.warningsOf(lanes, copies) };
   }
 
-  /** The backup of a lane, if its sequencers write one and none that was read has the lane. */
-  private unreadBackup({ lane, copies, backups }: ReadLane): LaneCopy[] {
-    const unread = backups.find(({ target, savedTo }) => savedTo > 0 && !this.readBackups.has(target));
-    if (unread === undefined || copies.some(({ location }) => location.kind === 'backup')) return [];
-    const next = [seq('verify', { backup: unread.target })];
-    const error = notChecked('the backup was not read', 'neither the context nor --backup names it', next);
-    return [emptyCopy({ kind: 'backup', name: unread.target }, lane, problemOf(error))];
+  /** Reports the backup of each lane whose sequencers write one, if none that was read has the lane. */
+  private addUnreadBackups(lanes: readonly ReadLane[], givenBackups: readonly string[]): void {
+    const unread = lanes.flatMap(({ lane, copies, backups }) => {
+      const writer = backups.find(({ target, savedTo }) => savedTo > 0 && !this.readBackups.has(target));
+      const isCovered = writer === undefined || copies.some(({ location }) => location.kind === 'backup');
+      return isCovered ? [] : { lane, copies, target: writer.target };
+    });
+    // `--backup` replaces the context's backup, so a step with fewer targets would only report the others next.
+    const backup = [...new Set([...givenBackups, ...unread.map(({ target }) => target)])];
+    const next = [seq('verify', { backup, store: this.stopped.map(({ dir }) => dir) })];
+    const problem = problemOf(notChecked('the backup was not read', 'this command was not given its target', next));
+    for (const { lane, copies, target } of unread)
+      copies.push(emptyCopy({ kind: 'backup', name: target }, lane, problem));
   }
 
   private warningsOf(lanes: readonly ReadLane[], copies: readonly LaneCopy[]): string[] {

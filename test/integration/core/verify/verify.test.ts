@@ -24,6 +24,7 @@ interface Row {
 }
 interface Verified {
   exit: number | null;
+  next: string[];
   locations: (Row & { heightFrom: string; heightTo: string })[];
   problems: (Row & { code: string; why: string })[];
 }
@@ -298,6 +299,32 @@ describe('the backup that a sequencer writes', { timeout: TIMEOUT_MS }, () => {
     cpSync(older, site.backup, { recursive: true });
     const verified = await site.verify('--backup', site.backup);
     expect([verified.exit, damagedIn(verified)]).toEqual([1, [`backup ${site.backup}`]]);
+  });
+});
+
+describe('a default lane and a fleet, with a backup each', { timeout: TIMEOUT_MS }, () => {
+  const site = new Site('', []);
+  const ofFleet = join(site.home, 'fleet-backup');
+  beforeAll(async () => {
+    await site.open(['cluster', 'init'], ['lane', 'add', 't-1']);
+    await site.start('a', ['--backup', site.backup, '--backup-every', '1s']);
+    await site.commit('a', 1);
+    await site.start('f', ['--lanes', 't-*', '--backup', ofFleet, '--backup-every', '1s']);
+    await eventually(async () =>
+      expect((await site.verify()).problems.map(({ name }) => name)).toEqual([site.backup, ofFleet]),
+    );
+  }, TIMEOUT_MS);
+  afterAll(() => site.close());
+
+  test.each([
+    ['neither', []],
+    ['one', ['--backup', site.backup]],
+    ['the other', ['--backup', ofFleet]],
+  ])('%s is named → exit 3, and one step that checks both', async (_, flags) => {
+    const { exit, next } = await site.verify(...flags);
+    expect([exit, next.length]).toEqual([3, 1]);
+    const { code, stdout } = await runSeq(site.home, next[0]!.split(' ').slice(1), { env: { SEQ_NODE_TIMEOUT: '2s' } });
+    expect(code, stdout).toBe(0);
   });
 });
 
