@@ -25,7 +25,7 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
   static override description = [
     'Copies every lane into immutable, compressed files, together with the newest snapshot of its child ' +
       'process. The sequencer can keep running. Backups are incremental, and several writers can share one ' +
-      'target. It also deletes the lanes that were removed with seq lane rm --purge.',
+      'target. With --store, it also deletes the lanes that were removed with seq lane rm --purge.',
     'For an s3:// target, the endpoint, region and credentials come from AWS_ENDPOINT_URL, AWS_REGION, ' +
       'AWS_ACCESS_KEY_ID and the other standard sources of the AWS SDK.',
     'For a continuous backup, use seq run --backup.',
