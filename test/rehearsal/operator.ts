@@ -331,9 +331,19 @@ export class Operator {
         const [like] = this.named([action.like]);
         return like && (async () => this.start([await site.add(like.duty)]));
       }
-      // These stories change no flags.
-      case 'restart-running':
-        return undefined;
+      // These stories change no flags but the node list.
+      case 'restart-running': {
+        const { listsNode } = action;
+        const [service] = this.named([action.id]);
+        // The advice depends on this alarm. Any other restart would hide a leader that fails to reconnect.
+        if (listsNode === undefined || !service?.running?.alarms?.has('NODE_ADDRESS')) return undefined;
+        return async () => {
+          site.note(`# ${service.id} is restarted with ${listsNode.id} on the list of nodes`);
+          site.listed = new Map(site.listed).set(listsNode.id, listsNode.url);
+          await site.end(service, 'SIGTERM');
+          return this.start([service]);
+        };
+      }
       case 'unlist-node':
         if (!site.listed.has(action.id)) return undefined;
         return async () => {

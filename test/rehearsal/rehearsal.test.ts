@@ -121,6 +121,7 @@ const MENDED = [
   ['a moved store is lost, and the recovery continues the abandoned chain of its original', 752],
   ['all stores are moved while automatic recovery is off in the stores, but on in the lanes', 3237],
   ['a plan names two chains, and --keep has removed their common receipts from the current one', 1564],
+  ['a leader remembers an earlier address of a node, and the server at the recorded one is empty', 2978],
 ] as const;
 
 /** One process runs a batch, which must end before the test runner takes the suite for hung. */

@@ -27,6 +27,8 @@ export interface Running {
   ended: Promise<Ended>;
   /** The URLs of the servers that it has sent a request to. Only a stage in memory knows them. */
   contacted?: ReadonlySet<string>;
+  /** The codes of the alarms in its log, on the same stage. */
+  alarms?: ReadonlySet<string>;
   signal(name: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP' | 'SIGCONT'): void;
 }
 

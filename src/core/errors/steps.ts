@@ -51,8 +51,11 @@ export interface RedisStep {
 export type ManualAction =
   /** Start these sequencers, or all of them, with their existing stores. */
   | { type: 'start-sequencers'; ids?: readonly string[] }
-  /** Stop this running sequencer, and start it with the change that the sentence names, unless it `keepsFlags`. */
-  | { type: 'restart-running'; id: string; keepsFlags?: true }
+  /**
+   * Stop this running sequencer, and start it with the change that the sentence names, unless it `keepsFlags`. With
+   * `listsNode`, the change is that entry in its node list.
+   */
+  | { type: 'restart-running'; id: string; keepsFlags?: true; listsNode?: { id: string; url: string } }
   /** Make the stores of these sequencers readable, by starting them or by passing them with `--store`. */
   | { type: 'read-stores'; ids?: readonly string[] }
   /** Pass this directory, or every store, to `seq cluster recover`. */

@@ -102,6 +102,7 @@ export class MemoryStage implements Stage {
         this.lives.delete(life);
       }),
       contacted: life.contacted,
+      alarms: life.alarms,
       signal: (name) => {
         if (name === 'SIGKILL') life.end();
         else if (name === 'SIGSTOP') life.pause();
@@ -264,6 +265,7 @@ export class MemoryStage implements Stage {
       if (!life.isOver && level !== 'debug' && level !== 'trace') this.tell?.(`${who}: ${message}`);
     };
     const laneEvent = (lane: string, event: SeqEvent) => {
+      if (event.type === 'alarm') life.alarms.add(event.code);
       const said = this.tell && event.type !== 'committed' && lineOf(event);
       if (said) line(said.level, `${lane && `${lane}: `}${said.message}`);
     };

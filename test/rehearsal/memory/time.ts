@@ -17,6 +17,7 @@ export class Life implements Clock {
   isOver = false;
   /** The URLs of the servers that it has sent a request to. */
   readonly contacted = new Set<string>();
+  readonly alarms = new Set<string>();
   private readonly endings = new Set<() => void>();
   /** While it is paused: the timers that have become due. */
   private overdue: (() => void)[] | undefined;

@@ -1,6 +1,6 @@
 // Decides who fixes a node whose stream differs from the committed chain: the leader, the next leader, or `seq repair`.
 // Every command takes the answer from here, so they all name the same step. Pure.
-import { advice, restartRunning, seq, type NextStep } from '../../../errors/steps.js';
+import { advice, essential, manual, restartRunning, seq, type NextStep } from '../../../errors/steps.js';
 import { describeNodeProblem } from '../../../format/heartbeat/node-problems.js';
 import type { NodeRow } from '../cluster-view.js';
 import { activeLeader, connectionProblem, type Leadership } from '../nodes/leader-view.js';
@@ -56,11 +56,18 @@ export function cutOffFromLeader(view: Leadership, node: NodeRow): Obstruction |
   const where = host === '' ? id : `${id} (on ${host})`;
   const fix =
     problem.kind === 'unreachable'
-      ? [advice(`check the firewall, DNS and TLS between ${where} and ${node.url}`)]
+      ? [advice(`check the firewall, DNS and TLS between ${where} and ${node.url}`), ...listEmptyNode(id, node)]
       : [...(problem.code === 'NOAUTH' ? [giveCredentials(id, [leader])] : []), seq('explain', problem.code)];
   const canFollow = view.sequencers.some((one) => one.id !== id && canLead(one) && !one.cordoned);
   const stepdown = canFollow ? [advice('or let another sequencer lead', seq('stepdown'))] : [];
   return { reason: describeNodeProblem(id, problem), next: [...fix, ...stepdown] };
+}
+
+/** A sequencer follows a node to its recorded address by itself, unless the server there is empty. */
+function listEmptyNode(sequencer: string, { id, url, state }: NodeRow): NextStep[] {
+  if (state !== 'EMPTY') return [];
+  const text = `if the log of ${sequencer} reports NODE_ADDRESS, restart it with ${id}=${url} in its node list`;
+  return [essential(manual({ type: 'restart-running', id: sequencer, listsNode: { id, url } }, text))];
 }
 
 /** Set when the leader runs with --no-readmit. Then neither `seq node admit` nor `seq repair` re-admits a node. */
