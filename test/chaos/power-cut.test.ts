@@ -11,19 +11,19 @@ async function checksWait(heightsAtCuts: number[][], wipedServers: number): Prom
     servers,
     nodes: servers,
     sequencers: [{ name: 'seq-a' }, { name: 'seq-b' }],
-    state: (name) => (dead.has(name) ? 'dead' : 'running'),
-    kill: async (name) => dead.add(name),
-    startProcess: async (name) => dead.delete(name),
+    state: (name: string) => (dead.has(name) ? 'dead' : 'running'),
+    kill: async (name: string) => dead.add(name),
+    startProcess: async (name: string) => dead.delete(name),
     removeData: () => {},
     logFile: () => '/dev/null',
-    dataDirectory: (name) => name,
+    dataDirectory: (name: string) => name,
   };
   let heights: number[] = [];
-  const lanes = heightsAtCuts[0].map((_, at) => ({ name: String(at), record: { add: () => {}, now: () => 0 } }));
+  const lanes = heightsAtCuts[0]!.map((_, at) => ({ name: String(at), record: { add: () => {}, now: () => 0 } }));
   const openStore = () => ({
-    chainOf: (lane) => ({
-      head: () => ({ height: heights[lane] }),
-      range: () => [{ height: heights[lane], epoch: 1 }],
+    chainOf: (lane: string) => ({
+      head: () => ({ height: heights[Number(lane)] }),
+      range: () => [{ height: heights[Number(lane)], epoch: 1 }],
     }),
     close: async () => {},
   });
@@ -34,7 +34,7 @@ async function checksWait(heightsAtCuts: number[][], wipedServers: number): Prom
     check.mockClear();
     // The first chance keeps a sequencer away, and the others wipe a server each.
     const chances = [true, ...servers.map((_, at) => at < wipedServers)];
-    const prng = { pick: (from) => from[0], chance: () => chances.shift(), between: () => 0 };
+    const prng = { pick: (from: unknown[]) => from[0], chance: () => chances.shift(), between: () => 0 };
     await (await POWER_CUT.begin(setting as never, 'everything', prng as never)).heal();
   }
   return check.mock.calls.length === 1;

@@ -19,7 +19,7 @@ test.each([
   ['// old\nf(1);', '// new\nf(2);', true],
 ])('evidence: %j becomes %j → the runs are due: %s', (before, after, isDue) => {
   using clone = mkdtempDisposableSync(join(tmpdir(), 'seq-evidence-'));
-  const git = (...args) => execFileSync('git', args, { cwd: clone.path, encoding: 'utf8', stdio: 'pipe' });
+  const git = (...args: string[]) => execFileSync('git', args, { cwd: clone.path, encoding: 'utf8', stdio: 'pipe' });
   git('init');
   writeFileSync(join(clone.path, 'a.ts'), `${before}\n`);
   git('add', 'a.ts');
