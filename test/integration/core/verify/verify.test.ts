@@ -104,6 +104,9 @@ const damagedIn = ({ problems }: Verified): string[] => [
   ...new Set(problems.filter(({ result }) => result === 'damaged').map(({ kind, name }) => `${kind} ${name}`.trim())),
 ];
 
+const heightOf = ({ locations }: Verified, name: string, lane: string): number =>
+  Number(locations.find((row) => row.name === name && row.lane === lane)?.heightTo);
+
 const LAYOUTS: [name: string, lane: string, setUp: string[][], runFlags: string[]][] = [
   ['one lane', '', [['cluster', 'init']], []],
   ['a lane of its own', 'own', [['cluster', 'init', '--lane', 'own']], ['--lane', 'own']],
@@ -207,6 +210,11 @@ describe.each(LAYOUTS)('%s', { timeout: TIMEOUT_MS }, (_, lane, setUp, runFlags)
   });
 
   test('a running store has a corrupt block → exit 1, and then its sequencer has replaced the block', async () => {
+    // The nodes have trimmed the block, so the only other copy is that of a, which may still be catching up from b.
+    await eventually(async () => {
+      const verified = await site.verify();
+      expect(heightOf(verified, 'a', lane)).toBeGreaterThanOrEqual(heightOf(verified, 'b', lane));
+    });
     await site.stop('b');
     await STORE_DAMAGES['corrupt payload']!(site.dirOf('b'), lane, new Prng(2, lane));
     await site.start('b');
@@ -340,10 +348,8 @@ describe.each(LAYOUTS)('the backup of a stopped writer, in %s', { timeout: TIMEO
     await site.succeed('backup', 'create', older, '--store', site.dirOf('a'));
     await site.commit('a', 3);
     await eventually(async () => {
-      const { locations } = await site.verify('--backup', site.backup, '--backup', older);
-      const heightOf = (name: string) =>
-        Number(locations.find((row) => row.name === name && row.lane === lane)?.heightTo);
-      expect(heightOf(site.backup)).toBeGreaterThan(heightOf(older));
+      const verified = await site.verify('--backup', site.backup, '--backup', older);
+      expect(heightOf(verified, site.backup, lane)).toBeGreaterThan(heightOf(verified, older, lane));
     });
     await site.stop('a');
     // On a busy machine, the sequencer's last round may not finish in time.
