@@ -11,11 +11,13 @@ import { Terminal } from '../support/terminal/tmux.js';
 const CLUSTER = 'c0ffee00c0ffee00.1';
 const home = newHome();
 const idOf = (at: number) => `r${at + 1}-${'abcdefghij'.repeat(6)}`.slice(0, 60);
+// No name has a zero-width joiner, because tmux 3.3 drops one that ends a read from the terminal.
+// test/unit/tui/tui-terminal.test.ts covers joined emoji.
 const sequencerAt = (at: number) =>
   at % 3 === 0
     ? `日本-${at}-${'列車'.repeat(20)}`
     : at % 3 === 1
-      ? `👩‍👩‍👧-${at}-${'🚀é'.repeat(12)}`
+      ? `👩-${at}-${'🚀é'.repeat(12)}`
       : `seq-${at}-${'x'.repeat(60)}`.slice(0, 60);
 let servers: RedisServer[] = [];
 let nodes: RedisNode[] = [];

@@ -121,6 +121,14 @@ describe('tui: screen', () => {
     screen.draw(`│ committed 42   0.0s ago${' '.repeat(60)}│`);
     expect(written.at(-1)).toBe('\u001b[1;14H2');
   });
+  test.each(['👩‍👩‍👧', '日本', 'e\u0301'])('screen: a row with %s is written whole, as it is', (name) => {
+    const { written, screen } = open_();
+    const row = (pid: number) => `│ ${name} has restarted (pid ${pid})${' '.repeat(60)}│`;
+    screen.enter();
+    screen.draw(row(41));
+    screen.draw(row(42));
+    expect(written.at(-1)).toBe(`\u001b[1;1H\u001b[K${row(42)}`);
+  });
   test('screen: Ink sets and resets attributes one by one → a changed cell gets all of its own', () => {
     const { written, screen } = open_();
     screen.enter();
