@@ -50,6 +50,15 @@ const ADOPT = ['cluster', 'upgrade', '--yes', '--adopt-nodes', ...SETTINGS];
 const configurations = (nodes: Nodes) =>
   Promise.all(Object.values(nodes).map(async (node) => (await view(node)).config.split(' ')[0]));
 
+/** Version 0.0 lasts only until the leader has recorded its producer, so this waits for the version after it. */
+const producerNoted = (nodes: Nodes) =>
+  until('all nodes to note the producer', async () => {
+    const all = await Promise.all(
+      Object.values(nodes).map(async (one) => parseConfiguration((await view(one)).config)),
+    );
+    return all.every((one) => one?.settings.producer) ? all : undefined;
+  });
+
 test('nothing starts or changes until all nodes are adopted with their settings', async () => {
   const nodes = await formerCluster();
   const early = await start('a', only(nodes, 'r1', 'r2', 'r3'));
@@ -65,13 +74,7 @@ test('nothing starts or changes until all nodes are adopted with their settings'
   expect(await said(nodes, ...ADOPT)).toMatch(/^0 /);
   const c = await start('c', nodes);
   await until('c to lead', c.leads);
-  // Version 0.0 lasts only until the leader has recorded its producer, so the test waits for the version after it.
-  const noted = await until('all nodes to note the producer', async () => {
-    const all = await Promise.all(
-      Object.values(nodes).map(async (one) => parseConfiguration((await view(one)).config)),
-    );
-    return all.every((one) => one?.settings.producer) ? all : undefined;
-  });
+  const noted = await producerNoted(nodes);
   for (const one of noted) expect(one!.members.map(({ id }) => id)).toEqual(Object.keys(nodes));
   const again = await start('a', only(nodes, 'r1', 'r2', 'r3'));
   await until('a to be ready', async () => ((await again.get('/readyz')) === undefined ? undefined : true));
@@ -93,6 +96,8 @@ test('two lists that have no node in common are adopted → every verb that judg
   const b = await start('b', second);
   await until('a to lead', a.leads);
   await until('b to lead', b.leads);
+  // A reader takes the side with the higher version, and the larger side only once both have the same.
+  await producerNoted(nodes);
   expect(await said(only(nodes, 'r1', 'r2', 'r3'), 'check', 'all'), 'nobody sees what nobody names').toMatch(/^0 /);
   const told = /b leads r4 and r5 with its own membership \(r4, r5\)/;
   const verbs = ['check leader', 'check all', 'status', 'history', 'watch --once', 'doctor --exit-code'];
