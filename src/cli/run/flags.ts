@@ -59,7 +59,7 @@ export function checkServiceSettings(given: Sources, used: readonly SettingName[
     if (error && REFUSED_IN_SERVICE.includes(rule.setting)) throw error;
     return error ? `the service will not start: ${text}` : `${text}; --${rule.setting} is ignored`;
   });
-  return [...broken, ...valueWarnings(sources, names)];
+  return [...broken, ...valueWarnings(sources, names, 'the service will not start')];
 }
 
 /** Flags and variables of `seq run` may complete a config file, so nothing here makes the file invalid. */
@@ -67,21 +67,22 @@ export function configFileWarnings(sources: Sources): string[] {
   const broken = findViolations(sources, RUN_SETTINGS)
     .filter(({ rule }) => !('needs' in rule) || declarationOf(rule.needs).file)
     .map(({ text }) => `for seq run, ${text}`);
-  return [...broken, ...valueWarnings(sources, RUN_SETTINGS)];
+  return [...broken, ...valueWarnings(sources, RUN_SETTINGS, 'with this file alone, seq run will not start')];
 }
 
-function valueWarnings(sources: Sources, names: readonly SettingName[]): string[] {
+/** `consequence` introduces each value that `seq run` refuses. */
+function valueWarnings(sources: Sources, names: readonly SettingName[], consequence: string): string[] {
   const timing: Timing = {
     ...DEFAULT_TIMING,
     ttlMs: setting(sources, 'ttl').value,
     blockTimeMs: setting(sources, 'block-time').value,
     nodeTimeoutMs: setting(sources, 'node-timeout').value,
   };
+  const refusals = [() => logLevelOf(sources), () => checkTiming(timing)].flatMap(refusalsOf);
   return [
     ...lowValues(sources, names),
     ...shortAgeWarnings(sources),
-    ...refusalWarnings(() => logLevelOf(sources)),
-    ...refusalWarnings(() => checkTiming(timing)),
+    ...refusals.map((message) => `${consequence}: ${message}`),
   ];
 }
 
@@ -95,12 +96,12 @@ function shortAgeWarnings(sources: Sources): string[] {
   ].filter((text) => text !== undefined);
 }
 
-function refusalWarnings(check: () => unknown): string[] {
+function refusalsOf(check: () => unknown): string[] {
   try {
     check();
     return [];
   } catch (error) {
     if (!(error instanceof SeqError)) throw error;
-    return [`seq run will not start: ${error.message}`];
+    return [error.message];
   }
 }
