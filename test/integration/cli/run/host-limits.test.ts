@@ -214,8 +214,9 @@ test.skipIf(!mayLimit)(
   'the limit has no room for the child → status names it, and nothing outlives the sequencer',
   async () => {
     const site = await openSite();
+    // With 20 to 23 tasks the child hangs. With more or fewer it aborts at once, and leaves nothing to clean up.
     const { pid } = site.start([
-      ...limitedTo(19),
+      ...limitedTo(21),
       process.execPath,
       bin,
       'run',
@@ -225,7 +226,7 @@ test.skipIf(!mayLimit)(
       TALLY,
     ]);
     await eventually(async () =>
-      expect((await site.seq('status', '-o', 'table')).stdout).toMatch(/of 19 allowed tasks/),
+      expect((await site.seq('status', '-o', 'table')).stdout).toMatch(/of 21 allowed tasks/),
     );
     await until('a child', () => descendantsOf(pid).some((one) => commandOf(one) === `${process.execPath} ${TALLY} `));
     const all = descendantsOf(pid);
