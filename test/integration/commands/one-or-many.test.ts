@@ -71,6 +71,8 @@ async function story(stage: Stage, lane: string | null): Promise<unknown[]> {
   execSync(evicting.status.next[0]!);
 
   await Promise.all(stage.servers.map((server) => server.restart({ wipe: true })));
+  // Until its term ends, the leader may refill a node, which would make the plan stale.
+  await eventually(async () => expect((await fetch(`${sequencer.address}/leader`)).status).toBe(503));
   const emptied = await verdicts('NO_QUORUM');
   seen.push(emptied.told);
   const plan = await follow(emptied.status.next[0]!);
