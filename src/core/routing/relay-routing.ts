@@ -11,6 +11,7 @@ import {
   type HttpAnswer,
 } from '../net/http-answer.js';
 import type { Clock } from '../ports/ports.js';
+import { requireTrustedAnswer } from './doubtful-attempt.js';
 import { HttpError, outcomeUnknown, unavailable } from './envelope.js';
 import { firstErrorOf, forwardDenied, readForwarded } from './forwarded-answer.js';
 import { ID_HEADER } from './leader-port.js';
@@ -105,8 +106,10 @@ export async function relayRequest(request: RelayRequest, clock: Clock): Promise
       const relayed = { target, answer: verdict.answer, isRepeated: doubt !== undefined };
       // A process that has the lane says more than one that lacks it.
       if (verdict.outcome === 'declined') declined = declined?.answer.status === 503 ? declined : relayed;
-      else if (doubt === undefined || concernsItems(verdict.answer)) return relayed;
-      else throw new HttpError(outcomeUnknown(doubt, true));
+      else {
+        if (doubt !== undefined) requireTrustedAnswer(verdict.answer, doubt);
+        return relayed;
+      }
     }
     const isWorthWaiting = isTransient || doubt !== undefined;
     if (!isWorthWaiting || clock.now() >= holdUntil || request.isAbandoned()) {
@@ -117,11 +120,6 @@ export async function relayRequest(request: RelayRequest, clock: Clock): Promise
     }
     await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
   }
-}
-
-/** Only the leader gives these answers, after it has looked the keys up. */
-function concernsItems(answer: Answered): boolean {
-  return [200, 207, 409, 422].includes(answer.status) || isBeyondWindow(firstErrorOf(answer));
 }
 
 function classify(answer: HttpAnswer, target: RelayTarget, request: RelayRequest): Verdict {

@@ -7,6 +7,7 @@ import { Cancellation } from '../net/cancellation.js';
 import { isBeyondWindow, type Answered, type HttpAnswer } from '../net/http-answer.js';
 import type { BatchOrder, Clock, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../ports/ports.js';
 import { RETRY_AGE_HEADER } from '../format/http/routes.js';
+import { requireTrustedAnswer, requireTrustedOutcomes } from './doubtful-attempt.js';
 import { failureOf, HttpError, outcomeUnknown, unavailable } from './envelope.js';
 import { firstErrorOf, readForwarded } from './forwarded-answer.js';
 import {
@@ -161,8 +162,10 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
         !outcomes.every(
           (one) => one.outcome === 'refused' && (one.reason === 'not-leader' || one.reason === 'stopping'),
         )
-      )
+      ) {
+        if (mayBeIn !== '') requireTrustedOutcomes(outcomes, mayBeIn);
         return { by: 'self', outcomes };
+      }
       refusal = new HttpError(failureOf(first, keyed));
       continue;
     }
@@ -176,12 +179,10 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
           if (!keyed || submission.caller.isDisconnected) throw new HttpError(outcomeUnknown(why, keyed));
           mayBeIn = why;
           submission.firstSentAt ??= offeredAt;
-        } else if (mayBeIn !== '' && firstErrorOf(answer)?.code === 'BUSY') {
-          // A busy leader may not have looked the keys up, and after BUSY the caller would retry without an age.
-          throw new HttpError(outcomeUnknown(mayBeIn, keyed));
-        } else if (read.outcome === 'final')
+        } else if (read.outcome === 'final') {
+          if (mayBeIn !== '') requireTrustedAnswer(answer, mayBeIn);
           return { by: 'leader', id: taker.leader.id, answer, repeated: mayBeIn !== '' };
-        else if (read.outcome === 'refused') {
+        } else if (read.outcome === 'refused') {
           if (!read.refusal.failure.retryable && mayBeIn === '') throw read.refusal;
           refusal = read.refusal;
         }

@@ -22,7 +22,6 @@ import {
   failureOf,
   HttpError,
   malformed,
-  outcomeUnknown,
   retryAfter,
   unavailable,
   type HttpFailure,
@@ -308,11 +307,7 @@ function handBack(
   { id, answer: answered, repeated }: Extract<RoutedSubmission, { by: 'leader' }>,
   self: string,
 ): Buffer {
-  if (answered.status === 401 || answered.status === 403) {
-    const denied = forwardDenied(answered.status, id, self);
-    // Its 503 would promise that the earlier offer had no effect either.
-    throw repeated ? new HttpError(outcomeUnknown(denied.message, true)) : denied;
-  }
+  if (answered.status === 401 || answered.status === 403) throw forwardDenied(answered.status, id, self);
   for (const name of ['content-type', 'retry-after', ...(repeated ? [] : ['seq-duplicates'])]) {
     const value = answered.headers[name];
     if (typeof value === 'string') reply.header(name, value);
