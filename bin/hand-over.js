@@ -1,16 +1,14 @@
 // Hands `seq 1 5` to the next `seq` on PATH. It skips this program, links to it and the shims of package managers, so
 // that seq never calls itself in an endless loop.
-import { spawn } from 'node:child_process';
 import { accessSync, closeSync, constants, openSync, readSync, realpathSync, statSync } from 'node:fs';
-import { constants as system } from 'node:os';
 import { delimiter, join } from 'node:path';
 
 // Every hop adds its choice to this variable. A wrapper of this program that cannot be recognised is therefore tried
 // only once.
 const TRIED = 'SEQ_HANDED_OVER';
 
-/** Runs that program with our stdin, stdout and stderr. Ends with its exit code or by its signal. */
-export async function handOver(argv, self) {
+/** Replaces this process with that program. It returns only if there is none. */
+export function handOver(argv, self) {
   const tried = (process.env[TRIED] ?? '').split(delimiter).filter(Boolean);
   const next = nextSeq(self, tried);
   if (!next) {
@@ -22,20 +20,14 @@ export async function handOver(argv, self) {
     process.exitCode = 66;
     return;
   }
-  const child = spawn(next, argv, {
-    stdio: 'inherit',
-    env: { ...process.env, [TRIED]: [...tried, next].join(delimiter) },
-  });
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
-  const forward = (signal) => child.kill(signal);
-  for (const signal of signals) process.on(signal, forward);
-  const [code, signal] = await new Promise((resolve) => {
-    child.on('error', () => resolve([126, null]));
-    child.on('exit', (...end) => resolve(end));
-  });
-  for (const name of signals) process.off(name, forward);
-  process.exitCode = code ?? 128 + (system.signals[signal] ?? 0);
-  if (signal && signal !== 'SIGPIPE') process.kill(process.pid, signal);
+  // Node.js ignores these signals, and the program would inherit that. A handled signal gets its default effect back.
+  for (const signal of ['SIGPIPE', 'SIGXFSZ']) process.on(signal, () => undefined);
+  try {
+    process.execve(next, [next, ...argv], { ...process.env, [TRIED]: [...tried, next].join(delimiter) });
+  } catch (error) {
+    process.stderr.write(`seq: cannot run ${next}: ${error.code}\n`);
+    process.exit(126);
+  }
 }
 
 function nextSeq(self, tried) {

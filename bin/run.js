@@ -18,8 +18,9 @@ const argv = process.argv.slice(2);
 const root = fileURLToPath(new URL('..', import.meta.url));
 const quick = quickAnswer(argv);
 
-if (isForCoreutils(argv)) {
-  await (await import('./hand-over.js')).handOver(argv, realpathSync(fileURLToPath(import.meta.url)));
+// A Node.js without execve is reported as too old below.
+if (isForCoreutils(argv) && process.execve) {
+  (await import('./hand-over.js')).handOver(argv, realpathSync(fileURLToPath(import.meta.url)));
 } else if (quick !== null) {
   process.stdout.on('error', (error) => {
     process.exitCode = error.code === 'EPIPE' ? 0 : 74;

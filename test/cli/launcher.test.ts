@@ -104,6 +104,12 @@ describe('launcher', () => {
     expect(signal).toBe('SIGTERM');
   });
 
+  test('hand-over: the other one cannot be run → 126 and its path', async () => {
+    const broken = fakeSeq('broken', '#!/nonexistent\n');
+    const { code, stderr } = await runSeq(home, ['3'], { env: { PATH: [broken, node].join(delimiter) } });
+    expect([code, stderr]).toEqual([126, `seq: cannot run ${join(broken, 'seq')}: ENOENT\n`]);
+  });
+
   test('hand-over: the real one through a pipe that closes early → quiet', () => {
     const { stdout, stderr, status } = spawnSync('/bin/sh', ['-c', `${process.execPath} ${bin} 1 100000 | head -2`], {
       encoding: 'utf8',
