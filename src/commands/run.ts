@@ -1,4 +1,5 @@
 import * as Flags from '@oclif/core/flags';
+import { firstError } from '../core/base/disposable.js';
 import { describeDirectory } from '../core/base/working-directory.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import type { Surroundings } from '../cli/cluster/settings.js';
@@ -143,7 +144,7 @@ export default class Run extends SeqCommand<'run'> {
       );
       await close({ code: 'STOPPED', reason: 'asked to stop' });
     } catch (error) {
-      await close(endOf(error));
+      await close(endOf(firstError(error)));
       throw error;
     }
     const { reason } = this.signal;

@@ -1,7 +1,8 @@
 // What root needs to work in the backup directory of another user, whose sequencer may be running.
-import { closeSync, fchownSync, fstatSync, fsyncSync, lchownSync, mkdirSync, openSync } from 'node:fs';
+import { fchownSync, fstatSync, lchownSync, mkdirSync } from 'node:fs';
 import { lstat, readdir, rmdir, unlink } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
+import { closingDescriptor, syncPath } from '../../core/base/descriptor.js';
 import { descriptorPath, mustCheckLinks, openUnfollowed, withPinnedPath } from '../../core/base/foreign-links.js';
 import { unlessMissing } from '../../core/base/missing-file.js';
 
@@ -38,15 +39,11 @@ export function inPinnedFolder(path: string, use: (path: string) => Promise<void
 
 /** Unlike `rm`, it cannot be led into a link that replaces a directory meanwhile. */
 export async function removeTree(path: string): Promise<void> {
-  const fd = openUnfollowed(path);
-  try {
-    if (!fstatSync(fd).isDirectory()) return await unlink(path);
-    const folder = descriptorPath(fd);
-    for (const name of await readdir(folder)) await removeTree(join(folder, name)).catch(unlessMissing);
-    await rmdir(path);
-  } finally {
-    closeSync(fd);
-  }
+  using file = closingDescriptor(openUnfollowed(path));
+  if (!fstatSync(file.fd).isDirectory()) return await unlink(path);
+  const folder = descriptorPath(file.fd);
+  for (const name of await readdir(folder)) await removeTree(join(folder, name)).catch(unlessMissing);
+  await rmdir(path);
 }
 
 /** Creates one directory durably. Another writer may do so at the same time. */
@@ -57,12 +54,7 @@ export function makeFolderFor(path: string, owner: Owner | undefined): void {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
   }
-  const parent = openSync(dirname(path), 'r');
-  try {
-    fsyncSync(parent);
-  } finally {
-    closeSync(parent);
-  }
+  syncPath(dirname(path));
 }
 
 /** Takes a path or a descriptor. Some file systems, such as NFS with root squashing, choose the owner by themselves. */

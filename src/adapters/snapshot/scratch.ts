@@ -1,15 +1,11 @@
 // Temporary folders for the snapshots that `seq replay` gives to a child, or lets it write.
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ScratchFolder } from '../../core/ports/snapshots.js';
 import { snapshotFolder } from './folder.js';
 
 export async function scratchFolder(): Promise<ScratchFolder> {
-  const path = await mkdtemp(join(tmpdir(), 'seq-replay-'));
-  return {
-    path,
-    snapshots: (chain) => snapshotFolder(path, chain),
-    remove: () => rm(path, { recursive: true, force: true }),
-  };
+  const { path, remove } = await mkdtempDisposable(join(tmpdir(), 'seq-replay-'));
+  return { path, snapshots: (chain) => snapshotFolder(path, chain), remove };
 }

@@ -4,6 +4,7 @@
 import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
+import { syncPath } from '../../core/base/descriptor.js';
 import { amended, EXIT, SeqError } from '../../core/errors/errors.js';
 import { parseObject } from '../../core/net/http-answer.js';
 import { exists } from '../../core/base/missing-file.js';
@@ -14,7 +15,7 @@ import { decodeHistoryRecord } from '../../core/format/chain/state-history.js';
 import { parseConfiguration } from '../../core/protocol/configuration.js';
 import { workingSettings } from '../../core/protocol/open-settings.js';
 import type { Hash, Height } from '../../core/protocol/types.js';
-import { commitReason, syncDirectory, type About } from './chain-file.js';
+import { commitReason, type About } from './chain-file.js';
 import { lanesPath } from './lmdb/environment.js';
 import { chainPath, markFirstChain, openFirstChain } from './migration/first-layout.js';
 import { LaneStores } from './lane-stores.js';
@@ -76,7 +77,7 @@ export async function restoreStore(dir: string, restoring: Restoring): Promise<v
     moveSnapshots(join(draft, SNAPSHOTS_FOLDER), join(dir, SNAPSHOTS_FOLDER));
     await markFirstChain(dir);
     renameSync(lanesPath(draft), lanesPath(dir));
-    syncDirectory(dir);
+    syncPath(dir);
     discard();
     giveStoreTo(dir, findRestoreOwner(dir));
   } catch (error) {

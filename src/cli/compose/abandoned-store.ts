@@ -1,5 +1,6 @@
 // Asks the nodes whether a recovery has given up chains of a store. Neither the store nor its backup knows that until a
 // sequencer has saved the new chain.
+import { closing } from '../../core/base/disposable.js';
 import type { LocalStoreChain } from '../../core/change/recovery/read-store.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
@@ -15,12 +16,9 @@ export async function findAbandonedInStore(
   surroundings: () => Promise<Surroundings>,
   signal: AbortSignal,
 ): Promise<ClusterIdentity[]> {
-  const closers: (() => Promise<void> | void)[] = [];
   try {
-    const cluster = await openCluster(await surroundings(), { signal });
-    closers.push(() => cluster.close());
-    const folder = openStoreFolder(dir);
-    closers.push(() => folder.close());
+    await using cluster = closing(await openCluster(await surroundings(), { signal }));
+    await using folder = closing(openStoreFolder(dir));
     const chainOf = (lane: string): LocalStoreChain | undefined => {
       const chain = folder.chainOf(lane);
       return chain && { ...chain, id: dir, url: dir, cluster: `${chain.cluster}.${chain.generation}` };
@@ -30,7 +28,5 @@ export async function findAbandonedInStore(
   } catch (error) {
     if (!(error instanceof SeqError) || signal.aborted) throw error;
     return [];
-  } finally {
-    for (const close of closers) await close();
   }
 }

@@ -2,6 +2,7 @@
 // imports no Redis client. Its nodes are named by hand here, so that no context, lane or secret of the user's own
 // configuration can reach them.
 import { join } from 'node:path';
+import { closing } from '../../core/base/disposable.js';
 import { mayExist } from '../../core/base/missing-file.js';
 import { addLanes } from '../../core/change/lanes/add-lanes.js';
 import { FORMAT_LEVEL } from '../../core/format/versions/level.js';
@@ -126,37 +127,33 @@ async function recoverLab(
   confirming: LabConfirming & { signal: AbortSignal },
 ): Promise<Recovered> {
   const { signal } = confirming;
-  const closers: (() => Promise<void>)[] = [];
-  try {
-    const flags = { node: nodes.map(({ id, url }) => `${id}=${url}`), 'node-timeout': BEGIN_LIMIT_MS };
-    const found = await openCluster(await surroundings(flags, plainEnvironment(directory)), { signal });
-    closers.push(() => found.close());
-    // A sequencer that never wrote a store of its own has no evidence to give.
-    const written = stores.filter(({ dir }) => mayExist(join(dir, 'chain.mdb')) || mayExist(join(dir, 'lanes.mdb')));
-    const request: RecoveryRequest = {
-      ...confirming,
-      ...(await recoveryOf(found, written, {
-        host: confirming.operator.host,
-        warn: confirming.say,
-        onClose: (close) => closers.push(close),
-      })),
-      wanted: () => true,
-      leavesLanes: false,
-      peers: [],
-      http: {},
-      command: unconfirmed(confirming.command),
-      // The lab knows every server that it ever started.
-      oldGone: nodes.map(({ id }) => id),
-      insteadOf: () => [seq('status', { c: LAB_CONTEXT }), seq('lab down')],
-    };
-    const plan = await planRecovery(request);
-    await confirmRecovery(plan, confirming);
-    const { warnings } = await applyRecovery(plan, request);
-    const { cluster, nodes: rows } = await withLab(directory, openState(directory), inspectLab);
-    return { cluster, head: Math.max(0, ...rows.map(({ head }) => head ?? 0)), warnings };
-  } finally {
-    for (const close of closers.reverse()) await close();
-  }
+  await using closers = new AsyncDisposableStack();
+  const flags = { node: nodes.map(({ id, url }) => `${id}=${url}`), 'node-timeout': BEGIN_LIMIT_MS };
+  const found = await openCluster(await surroundings(flags, plainEnvironment(directory)), { signal });
+  closers.defer(() => found.close());
+  // A sequencer that never wrote a store of its own has no evidence to give.
+  const written = stores.filter(({ dir }) => mayExist(join(dir, 'chain.mdb')) || mayExist(join(dir, 'lanes.mdb')));
+  const request: RecoveryRequest = {
+    ...confirming,
+    ...(await recoveryOf(found, written, {
+      host: confirming.operator.host,
+      warn: confirming.say,
+      onClose: (close) => closers.defer(close),
+    })),
+    wanted: () => true,
+    leavesLanes: false,
+    peers: [],
+    http: {},
+    command: unconfirmed(confirming.command),
+    // The lab knows every server that it ever started.
+    oldGone: nodes.map(({ id }) => id),
+    insteadOf: () => [seq('status', { c: LAB_CONTEXT }), seq('lab down')],
+  };
+  const plan = await planRecovery(request);
+  await confirmRecovery(plan, confirming);
+  const { warnings } = await applyRecovery(plan, request);
+  const { cluster, nodes: rows } = await withLab(directory, openState(directory), inspectLab);
+  return { cluster, head: Math.max(0, ...rows.map(({ head }) => head ?? 0)), warnings };
 }
 
 /** The lab's nodes, open; the caller closes them. */
@@ -193,10 +190,6 @@ export async function resolveName(
 ): Promise<string> {
   if (name !== 'leader') return name;
   const state = openState(directory);
-  const cluster = await openLabCluster(directory, state, signal, lane);
-  try {
-    return leaderOf(state, await inspectLab(cluster));
-  } finally {
-    await cluster.close();
-  }
+  await using cluster = closing(await openLabCluster(directory, state, signal, lane));
+  return leaderOf(state, await inspectLab(cluster));
 }

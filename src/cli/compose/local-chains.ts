@@ -45,15 +45,11 @@ export async function refuseForeignSources(
   { store, backup }: { store?: string | undefined; backup?: string | undefined },
   expected: Omit<ChainRequest, 'onClose'>,
 ): Promise<void> {
-  const closers: (() => Promise<void> | void)[] = [];
-  const request: ChainRequest = { ...expected, onClose: (close) => void closers.push(close) };
+  await using closers = new AsyncDisposableStack();
+  const request: ChainRequest = { ...expected, onClose: (close) => closers.defer(close) };
   const rethrowForeign = (error: unknown): void => {
     if (!(error instanceof SeqError) || error.code === 'STORE_FOREIGN' || error.code === 'BACKUP_FOREIGN') throw error;
   };
-  try {
-    if (store !== undefined) await openStoreChain(store, request).catch(rethrowForeign);
-    if (backup !== undefined) await openBackupChain(backup, request).catch(rethrowForeign);
-  } finally {
-    for (const close of closers) await close();
-  }
+  if (store !== undefined) await openStoreChain(store, request).catch(rethrowForeign);
+  if (backup !== undefined) await openBackupChain(backup, request).catch(rethrowForeign);
 }

@@ -99,7 +99,7 @@ async function runOnce(
   onReady: () => void,
 ): Promise<void> {
   const { listen, files } = settings;
-  const closers: (() => Promise<void> | void)[] = [];
+  await using closers = new AsyncDisposableStack();
   try {
     const machine = await scopedMachine(unscoped, around, settings, log);
     const { scope, clock } = machine;
@@ -122,22 +122,23 @@ async function runOnce(
     });
     if (!found) return;
     const { cluster, agreed } = found;
-    closers.push(() => cluster.close());
+    closers.defer(() => cluster.close());
     for (const text of outdatedWarnings(settings.agreed, agreed)) log.line('warn', text, { event: 'settings' });
     await refuseDroppedDefaultLane(machine, settings, cluster);
     const guard = new InitGuard(cluster, reporter);
     manager?.status('opening the store');
     const store = await openRunStore(machine, settings, cluster.identity, log, signal);
-    closers.push(() => store.close());
+    closers.defer(() => store.close());
     const remembered = rememberStart(store.dir, settings, { records: machine.runRecords, nowMs: clock.wall(), log });
     const { keepNodeList } = store;
     // The first start removes the other signs of a copy.
     if (scope.store.isConfined) await keepNodeList({ urls: [], isCopy: true });
     const closing = new AbortController();
-    closers.push(() => closing.abort());
+    closers.defer(() => closing.abort());
     const facts: HostFacts = { host: settings.hostname, store: store.roster.dir, producer: settings.producer };
-    closers.push(await watchDisk(store.dir, facts), watchDescriptors(facts));
-    if (machine.optionalParts) closers.push(machine.optionalParts.report(facts));
+    closers.defer(await watchDisk(store.dir, facts));
+    closers.defer(watchDescriptors(facts));
+    if (machine.optionalParts) closers.defer(machine.optionalParts.report(facts));
     const hosted = await hostCluster(cluster, agreed, settings);
     const isRunning = (lane: string): boolean => host.lane(lane) !== undefined;
     const backup =
@@ -148,14 +149,14 @@ async function runOnce(
         log,
         findAbandonedChains: () => findAbandonedChains(store.roster.folder(), { ...hosted, clock }, isRunning),
       });
-    closers.push(() => backup?.stop());
+    closers.defer(() => backup?.stop());
     let http: HttpServer | undefined;
     let currentMembers = (): readonly NodePort[] => cluster.nodes;
     let rotation: Rotation | undefined;
-    closers.push(() => rotation?.stop());
+    closers.defer(() => rotation?.stop());
     const certificates = () => rotation?.certificates() ?? [];
     const eventLoop = machine.monitorEventLoop?.();
-    closers.push(() => eventLoop?.stop());
+    closers.defer(() => eventLoop?.stop());
     const snapshots = machine.snapshotsOf?.(settings, { dir: store.dir, parts: machine.optionalParts });
     const peerPort = httpPeers(() => files.access());
     const ports: HostPorts = {
@@ -212,11 +213,11 @@ async function runOnce(
       },
     };
     const host: Host = new Host(settings, ports);
-    closers.push(machine.onUnexpected((error) => host.fail(error)));
+    closers.defer(machine.onUnexpected((error) => host.fail(error)));
     const stop = (): void => host.stop(signal.reason instanceof Interrupted ? signal.reason.signal : 'STOPPED');
     // A start may be retried without end, so each attempt removes its listener.
     signal.addEventListener('abort', stop);
-    closers.push(() => signal.removeEventListener('abort', stop));
+    closers.defer(() => signal.removeEventListener('abort', stop));
     if (signal.aborted) stop();
     const startedAt = clock.now();
     await host.run().catch((error: unknown) => {
@@ -235,8 +236,6 @@ async function runOnce(
   } catch (error) {
     // The signal has ended a migration of the store: that is an ordinary stop.
     if (!signal.aborted || error !== signal.reason) throw error;
-  } finally {
-    for (const close of closers.reverse()) await close();
   }
 }
 

@@ -2,6 +2,7 @@
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { readRunRecordFile } from '../../adapters/store/records/run-record-file.js';
+import { closingAll } from '../../core/base/disposable.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { amended, SeqError } from '../../core/errors/errors.js';
 import { advice } from '../../core/errors/steps.js';
@@ -27,10 +28,8 @@ export async function explainLostRecord(error: unknown, around: Surroundings): P
   let summary: SettingsSummary | undefined;
   try {
     const limitMs = listedTimeoutMs(around.clusterSettings());
-    const nodes = await openListedNodes(around, thisMachine);
-    summary = await findSummary({ nodes, limitMs, clock: thisMachine.clock }, store).finally(() =>
-      Promise.all(nodes.map((node) => node.close())),
-    );
+    await using nodes = closingAll(await openListedNodes(around, thisMachine));
+    summary = await findSummary({ nodes, limitMs, clock: thisMachine.clock }, store);
   } catch (failure) {
     if (!(failure instanceof SeqError)) throw failure;
     const ask = advice('to see the flags that the nodes know, repeat this command with -c CONTEXT or --node URL');

@@ -1,6 +1,7 @@
 // `seq run --lane NAME` cannot start once its lane is removed, so no host would ever give that store the lane's purge
 // mark. The refused start therefore applies the mark itself, by the same rule. It writes nothing to the nodes.
 import type { SeqLog } from '../../adapters/log/log.js';
+import { closing } from '../../core/base/disposable.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import type { Tombstone } from '../../core/ports/tombstones.js';
 import { entryText } from '../../core/fleet/entries.js';
@@ -39,15 +40,11 @@ export async function deletePurgedLane(start: RefusedStart): Promise<void> {
   const { cluster } = home.identity;
   const mark = await confirmedMark(home, lane, start).finally(() => home.close());
   if (mark === undefined) return;
-  const store = await openRunStore(machine, settings, { cluster, lane }, log, signal);
-  try {
-    const copy = store.removals.registryBlob() ?? { cluster, entries: [] };
-    await store.keepRegistry({ ...copy, entries: copy.entries.filter(({ name }) => name !== lane) }, [mark]);
-    const limits = { everyMs: POLL_MS, endAt: clock.now() + DELETION_TIMEOUT_MS };
-    await poll({ clock, signal }, limits, async () => store.removals.erasing().length === 0 || undefined);
-  } finally {
-    await store.close();
-  }
+  await using store = closing(await openRunStore(machine, settings, { cluster, lane }, log, signal));
+  const copy = store.removals.registryBlob() ?? { cluster, entries: [] };
+  await store.keepRegistry({ ...copy, entries: copy.entries.filter(({ name }) => name !== lane) }, [mark]);
+  const limits = { everyMs: POLL_MS, endAt: clock.now() + DELETION_TIMEOUT_MS };
+  await poll({ clock, signal }, limits, async () => store.removals.erasing().length === 0 || undefined);
 }
 
 async function confirmedMark(
@@ -58,16 +55,12 @@ async function confirmedMark(
   const registry = await readRegistry({ nodes, clock, limitMs: nodeTimeoutMs }, { part: 'named', names: [lane] });
   const entry = registry.lanes.get(lane);
   if (entry?.purge === undefined) return undefined;
-  const folder = (await machine.storeReader())(settings.storeDir(clusterIdOf(cluster), lane));
-  try {
-    const chain = folder.chainOf(lane);
-    if (chain === undefined) return folder.tombstones?.get(lane);
-    // On other servers, the mark may be that of a restore drill.
-    if (!areSameServers(lineageOf({ config: chain.config ?? '' })?.urls ?? [], registry.urls)) return undefined;
-    const registries = votersOf(registry).map(({ lanes }) => lanes);
-    const purge = chainToDelete(entry, { cluster, members: registry.members, registries, heldChain: chain.cluster });
-    return purge === chain.cluster ? { name: lane, text: entryText(entry), purge } : undefined;
-  } finally {
-    await folder.close();
-  }
+  await using folder = closing((await machine.storeReader())(settings.storeDir(clusterIdOf(cluster), lane)));
+  const chain = folder.chainOf(lane);
+  if (chain === undefined) return folder.tombstones?.get(lane);
+  // On other servers, the mark may be that of a restore drill.
+  if (!areSameServers(lineageOf({ config: chain.config ?? '' })?.urls ?? [], registry.urls)) return undefined;
+  const registries = votersOf(registry).map(({ lanes }) => lanes);
+  const purge = chainToDelete(entry, { cluster, members: registry.members, registries, heldChain: chain.cluster });
+  return purge === chain.cluster ? { name: lane, text: entryText(entry), purge } : undefined;
 }

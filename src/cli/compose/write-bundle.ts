@@ -75,7 +75,7 @@ export async function exportAboveGap(
 ): Promise<string> {
   const found = await findLane(access, lane);
   const identity = { cluster: found.cluster, lane };
-  const nodes = await openFound(access, found);
+  await using nodes = await openFound(access, found);
   const quorum = quorumOf(nodes.length);
   const stamp = new Date(home.clock.wall()).toISOString().replace(/[:.]/g, '-');
   const path = resolve(`seq-abandoned-${lane || 'default'}-${stamp}.bundle`);
@@ -102,7 +102,5 @@ export async function exportAboveGap(
   } catch (error) {
     if (!(error instanceof SeqError) || error.code !== 'OUTPUT_FAILED') throw error;
     throw amended(error, { next: [advice('run the same command in a writable directory with enough free space')] });
-  } finally {
-    await Promise.all(nodes.map((node) => node.close()));
   }
 }

@@ -1,4 +1,5 @@
 // Tries a changed password on a new connection. Open connections stay logged in, so they hide a wrong one.
+import { closing } from '../../core/base/disposable.js';
 import type { NodePort } from '../../core/ports/ports.js';
 
 const LOGIN_TIMEOUT_MS = 2000;
@@ -23,12 +24,8 @@ export class NodeLogins {
 }
 
 async function refusesLogin(node: NodePort): Promise<boolean> {
-  const fresh = node.elsewhere?.(node.url);
-  if (fresh === undefined) return false;
-  try {
-    const reply = await fresh.call({ script: 'read_lease' }, LOGIN_TIMEOUT_MS);
-    return reply.outcome === 'refused' && reply.reason === 'NOAUTH';
-  } finally {
-    await fresh.close();
-  }
+  if (!node.elsewhere) return false;
+  await using fresh = closing(node.elsewhere(node.url));
+  const reply = await fresh.call({ script: 'read_lease' }, LOGIN_TIMEOUT_MS);
+  return reply.outcome === 'refused' && reply.reason === 'NOAUTH';
 }

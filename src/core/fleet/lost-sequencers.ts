@@ -54,9 +54,8 @@ export async function declareLost(access: LaneAccess, lost: readonly LostSequenc
   const missed = await mapConcurrently(lost, LANES_AT_ONCE, async ({ id, found }) => {
     const presence = forgottenRecord(id, memberViews(found));
     const call = { script: 'announce', presence, ttlMs: FINAL_RECORD_TTL_MS } as const;
-    const nodes = await openFound(access, found);
+    await using nodes = await openFound(access, found);
     const replies = await askAll(nodes, (node) => node.call(call, access.limitMs), access);
-    await Promise.all(nodes.map((node) => node.close()));
     const isRecorded = replies.filter(({ outcome }) => outcome === 'accepted').length >= quorumOf(nodes.length);
     return isRecorded ? [] : [found.lane === DEFAULT_LANE ? 'the default lane' : `lane ${found.lane}`];
   });

@@ -1,5 +1,6 @@
 // Fetches an intact copy of a store's damaged head block while its lane opens (docs/PROTOCOL.md). Other blocks are
 // repaired while the lane runs, but a lane cannot run on a head whose hash may be the damaged part.
+import { closingAll } from '../base/disposable.js';
 import { NO_PEERS } from '../ports/peer-port.js';
 import type { CommittedBlock } from '../ports/ports.js';
 import { feedOf } from '../format/heartbeat/presence.js';
@@ -54,22 +55,18 @@ async function findCopy(height: Height, hash: Hash, search: HeadSearch): Promise
   const { cluster, peerPort = NO_PEERS } = ports;
   // A recovery may start a new generation during the search, so the nodes are read in any generation.
   const identity = { ...seat.identity, cluster: '' };
-  const nodes = await Promise.all(seat.nodes.map((node) => cluster.openLaneNode(identity, node)));
-  try {
-    const replies = await tellAll(nodes, (node) => node.call({ script: 'inspect' }, cluster.limitMs));
-    const records = replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.sequencers : []));
-    const announced = records.filter((one) => one.id !== settings.id && one.height >= height).map(feedOf);
-    const peers = [...new Set([...announced, ...peersOf(settings, seat)])].filter((url) => url !== '');
-    const backup = ports.backedBlocks?.(seat.identity);
-    return await new BlockSource(
-      [
-        ...nodes.map((node) => nodeCopy(node, TIMES.storeRepairMs)),
-        ...peers.map((url) => peerCopy(url, peerPort, signal)),
-        ...(backup ? [backupCopy(backup)] : []),
-      ],
-      { silenceClock: ports.clock },
-    ).find(height, (block) => block.hash === hash);
-  } finally {
-    await Promise.all(nodes.map((node) => node.close()));
-  }
+  await using nodes = closingAll(await Promise.all(seat.nodes.map((node) => cluster.openLaneNode(identity, node))));
+  const replies = await tellAll(nodes, (node) => node.call({ script: 'inspect' }, cluster.limitMs));
+  const records = replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.sequencers : []));
+  const announced = records.filter((one) => one.id !== settings.id && one.height >= height).map(feedOf);
+  const peers = [...new Set([...announced, ...peersOf(settings, seat)])].filter((url) => url !== '');
+  const backup = ports.backedBlocks?.(seat.identity);
+  return await new BlockSource(
+    [
+      ...nodes.map((node) => nodeCopy(node, TIMES.storeRepairMs)),
+      ...peers.map((url) => peerCopy(url, peerPort, signal)),
+      ...(backup ? [backupCopy(backup)] : []),
+    ],
+    { silenceClock: ports.clock },
+  ).find(height, (block) => block.hash === hash);
 }

@@ -57,8 +57,8 @@ export class StoredLanes {
     const read = (nodes: readonly NodePort[]): Promise<Registry> =>
       readRegistry({ nodes, limitMs: cluster.limitMs, clock }, { part: 'named', names: [lane] });
     if (cluster.identity.lane === DEFAULT_LANE) return read(this.members());
-    const nodes = await openFound(cluster, await findLane({ ...cluster, clock }, DEFAULT_LANE));
-    return read(nodes).finally(() => Promise.all(nodes.map((node) => node.close())));
+    await using nodes = await openFound(cluster, await findLane({ ...cluster, clock }, DEFAULT_LANE));
+    return await read(nodes);
   }
 
   private *read(lane: string, chain: LocalStoreChain, from: Height): Generator<CommittedBlock> {

@@ -49,13 +49,9 @@ export interface Source {
 
 /** The source is closed with its lane, so that a thousand lanes do not hold a thousand readers. */
 export async function replayOne(request: ReplayRequest): Promise<ReplayOutcome> {
-  const closers: (() => Promise<void> | void)[] = [];
-  try {
-    const source = await request.openLane(request.lane, (close) => closers.push(close), request.lanes);
-    return await replaySource(source, request);
-  } finally {
-    for (const close of closers) await close();
-  }
+  await using closers = new AsyncDisposableStack();
+  const source = await request.openLane(request.lane, (close) => closers.defer(close), request.lanes);
+  return await replaySource(source, request);
 }
 
 async function replaySource(source: Source, request: ReplayRequest): Promise<ReplayOutcome> {

@@ -1,6 +1,7 @@
 // What a chaos run observes around its power cuts: who is on the roster, what the stores hold while nothing runs, and
 // whether the cluster waits for a store that stays away.
 import { appendFileSync } from 'node:fs';
+import { closing } from '../../core/base/disposable.js';
 import type { PrivateCluster } from '../private-cluster.js';
 import type { Cut } from './history.js';
 import type { Lane } from './lane.js';
@@ -76,16 +77,12 @@ export class Power {
   private async storedHeads(): Promise<Head[]> {
     const heads = this.lanes.map(() => ({ height: 0, epoch: 0 }));
     for (const { name } of this.cluster.sequencers) {
-      const store = this.openStore(this.cluster.dataDirectory(name));
-      try {
-        this.lanes.forEach((lane, at) => {
-          const chain = store.chainOf(lane.name);
-          for (const { height, epoch } of chain?.range(Math.max(1, chain.head().height)) ?? [])
-            heads[at] = { height: Math.max(heads[at]!.height, height), epoch: Math.max(heads[at]!.epoch, epoch) };
-        });
-      } finally {
-        await store.close();
-      }
+      await using store = closing(this.openStore(this.cluster.dataDirectory(name)));
+      this.lanes.forEach((lane, at) => {
+        const chain = store.chainOf(lane.name);
+        for (const { height, epoch } of chain?.range(Math.max(1, chain.head().height)) ?? [])
+          heads[at] = { height: Math.max(heads[at]!.height, height), epoch: Math.max(heads[at]!.epoch, epoch) };
+      });
     }
     return heads;
   }

@@ -95,52 +95,50 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
   writeFileSync(join(directory, 'seed'), `${seed}\n`);
   const record = Recorder.open(join(directory, 'history.ndjson'), report);
   const disk = smallDisk(options, record);
-  const closers: (() => Promise<void> | void)[] = [() => record.close(), () => disk?.unmount()];
-  try {
-    const credentials = new Credentials(directory, options.tls);
-    await credentials.introduce(async () => undefined);
-    const piped = options.faults.includes('stuck-log') ? sequencerNames(options.sequencers) : [];
-    const logPipes = new Map(piped.map((name) => [name, new LogPipe(pathsOf(directory, name).log)]));
-    closers.push(() => logPipes.forEach((pipe) => pipe.close()));
-    const cluster = await PrivateCluster.start({
-      directory,
-      nodes: options.nodes,
-      sequencers: options.sequencers,
-      persist: 'everysec',
-      ttlMs,
-      blockTimeMs: blockTimeOf(options),
-      eager: isEagerIn(options),
-      ...(options.lanes > 0 && { lanes: options.lanes }),
-      ...(options.groups > 0 && { groups: options.groups }),
-      autoRecover: options.autoRecover,
-      proxies: true,
-      detours: true,
-      runArgs: runArgsOf(options),
-      tls: options.tls,
-      env: credentials.env,
-      redisLines: credentials.redisLines,
-      logTo: (name) => logPipes.get(name)?.path,
-    });
-    closers.push(() => cluster.close());
-    const opened = await options.openNodes(cluster.nodeFlags, directory);
-    closers.push(() => opened.close());
-    const { cluster: clusterName, ofLane } = opened;
-    const named = options.autoRecover ? '' : clusterName;
-    const nodes = options.autoRecover ? ofLane('', named) : opened.nodes;
-    const lanes = (options.lanes > 0 ? laneNames(options.lanes) : [DEFAULT_LANE]).map(
-      (name, at) =>
-        new Lane(
-          name,
-          name === DEFAULT_LANE ? nodes : ofLane(name, named),
-          at === 0 ? record : record.forLane(name),
-          cluster,
-        ),
-    );
-    const tools = { disk, credentials, logPipes, power: new Power(cluster, lanes, options.openStore) };
-    return await new Run({ options, cluster, nodes, ofLane, lanes, clusterName, record, ...tools }).all();
-  } finally {
-    for (const close of closers.reverse()) await close();
-  }
+  await using closers = new AsyncDisposableStack();
+  closers.defer(() => record.close());
+  closers.defer(() => disk?.unmount());
+  const credentials = new Credentials(directory, options.tls);
+  await credentials.introduce(async () => undefined);
+  const piped = options.faults.includes('stuck-log') ? sequencerNames(options.sequencers) : [];
+  const logPipes = new Map(piped.map((name) => [name, new LogPipe(pathsOf(directory, name).log)]));
+  closers.defer(() => logPipes.forEach((pipe) => pipe.close()));
+  const cluster = await PrivateCluster.start({
+    directory,
+    nodes: options.nodes,
+    sequencers: options.sequencers,
+    persist: 'everysec',
+    ttlMs,
+    blockTimeMs: blockTimeOf(options),
+    eager: isEagerIn(options),
+    ...(options.lanes > 0 && { lanes: options.lanes }),
+    ...(options.groups > 0 && { groups: options.groups }),
+    autoRecover: options.autoRecover,
+    proxies: true,
+    detours: true,
+    runArgs: runArgsOf(options),
+    tls: options.tls,
+    env: credentials.env,
+    redisLines: credentials.redisLines,
+    logTo: (name) => logPipes.get(name)?.path,
+  });
+  closers.defer(() => cluster.close());
+  const opened = await options.openNodes(cluster.nodeFlags, directory);
+  closers.defer(() => opened.close());
+  const { cluster: clusterName, ofLane } = opened;
+  const named = options.autoRecover ? '' : clusterName;
+  const nodes = options.autoRecover ? ofLane('', named) : opened.nodes;
+  const lanes = (options.lanes > 0 ? laneNames(options.lanes) : [DEFAULT_LANE]).map(
+    (name, at) =>
+      new Lane(
+        name,
+        name === DEFAULT_LANE ? nodes : ofLane(name, named),
+        at === 0 ? record : record.forLane(name),
+        cluster,
+      ),
+  );
+  const tools = { disk, credentials, logPipes, power: new Power(cluster, lanes, options.openStore) };
+  return await new Run({ options, cluster, nodes, ofLane, lanes, clusterName, record, ...tools }).all();
 }
 
 /** The pace of `seq run` without flags, and the other one in some seeds. */

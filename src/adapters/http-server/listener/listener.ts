@@ -68,12 +68,8 @@ export async function listenOn(
 
 export async function closeApp(app: FastifyInstance, closing: AbortController, closeMs: number): Promise<void> {
   closing.abort();
-  const cut = setTimeout(() => app.server.closeAllConnections(), closeMs);
-  try {
-    await app.close();
-  } finally {
-    clearTimeout(cut);
-  }
+  using _cut = setTimeout(() => app.server.closeAllConnections(), closeMs);
+  await app.close();
 }
 
 /**

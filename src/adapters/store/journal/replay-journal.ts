@@ -1,10 +1,11 @@
 // Moves the blocks of a journal that a writer has left behind into LMDB, and removes the journal. The checkpoint stays
 // until LMDB has all of them, so this can be interrupted at any moment, and a full disk loses nothing.
 import { closeSync, openSync, readSync, renameSync, rmSync } from 'node:fs';
+import { syncPath } from '../../../core/base/descriptor.js';
 import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
 import { SeqError } from '../../../core/errors/errors.js';
 import { exists } from '../../../core/base/missing-file.js';
-import { lastHeight, readAboutOrDamage, readHeader, syncDirectory } from '../chain-file.js';
+import { lastHeight, readAboutOrDamage, readHeader } from '../chain-file.js';
 import { Commits } from '../commits.js';
 import { laneFile, type Environment } from '../lmdb/environment.js';
 import { LmdbStore } from '../lmdb-store.js';
@@ -64,7 +65,7 @@ export async function replayJournal(environment: Environment, dir: string, watch
   if (isAccepted) {
     if (exists(path)) renameSync(path, setAsidePath(dir));
     rmSync(acceptLossPath(dir));
-    syncDirectory(dir);
+    syncPath(dir);
   }
   if (!hasJournal) return setAsideStray(dir, watcher);
   rmSync(path, { force: true });

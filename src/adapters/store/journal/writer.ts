@@ -4,7 +4,8 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { promisify } from 'node:util';
-import { syncDirectory, written } from '../chain-file.js';
+import { syncPath } from '../../../core/base/descriptor.js';
+import { written } from '../chain-file.js';
 import { lanesPath, type Environment } from '../lmdb/environment.js';
 import { isAt } from '../files/open-file.js';
 import { journalPath, putCheckpoint, removeCheckpoint, type Checkpoint } from './checkpoint.js';
@@ -119,7 +120,7 @@ export class JournalWriter {
     for (let at = 0; at < JOURNAL_BYTES; at += zeros.length) await this.writeAround(zeros, at);
     // An empty frame shows whose file this is.
     await this.append([]);
-    syncDirectory(this.dir);
+    syncPath(this.dir);
   }
 
   /** Goes on at the start of the file when it reaches the end. */

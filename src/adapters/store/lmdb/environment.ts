@@ -4,16 +4,10 @@
 import { statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { open, type Database, type RangeOptions, type RootDatabase } from 'lmdb';
+import { syncPath } from '../../../core/base/descriptor.js';
 import { SeqError } from '../../../core/errors/errors.js';
 import type { StoreReadOptions } from '../../../core/ports/store-folder.js';
-import {
-  syncDirectory,
-  type ChainFile,
-  type FileOnDisk,
-  type RecordDamage,
-  type Table,
-  type TableKey,
-} from '../chain-file.js';
+import type { ChainFile, FileOnDisk, RecordDamage, Table, TableKey } from '../chain-file.js';
 import { checkedMeta } from '../records/checked-meta.js';
 import { MapRoom, mapBytes } from './map-size.js';
 import { checkPages } from './meta-pages.js';
@@ -90,8 +84,8 @@ export function openEnvironment(dir: string, path: string, opening: Opening): En
         return stats!;
       },
       syncName() {
-        syncDirectory(dir);
-        syncDirectory(dirname(dir));
+        syncPath(dir);
+        syncPath(dirname(dir));
       },
     },
     async mapAgain() {

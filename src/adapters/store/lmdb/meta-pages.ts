@@ -3,7 +3,6 @@
 // error message instead.
 import {
   accessSync,
-  closeSync,
   constants,
   fstatSync,
   ftruncateSync,
@@ -13,6 +12,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
+import { closingDescriptor } from '../../../core/base/descriptor.js';
 import { exists } from '../../../core/base/missing-file.js';
 import { LEAST_MAP_BYTES } from './map-size.js';
 import { readFailed, unreadable } from '../store-errors.js';
@@ -43,22 +43,18 @@ export interface PageCheck {
 export function checkPages(dir: string, path: string, { readOnly, mostPages }: PageCheck): void {
   if (!readOnly) mustTakeWriter(dir, path);
   if (!exists(path)) return;
-  const fd = openFor(path, readOnly ? 'r' : 'r+', dir);
-  try {
-    if (!readOnly && fstatSync(fd).size === 0) return;
-    const metas = readMetas(fd, dir, path);
-    // A running writer adds pages before it names them. An earlier size would make its file look cut short.
-    const size = fstatSync(fd).size;
-    const needed = Math.max(...metas.map(({ lastPage, pageSize }) => Number(lastPage + 1n) * pageSize));
-    // A read beyond the end of a mapped file is a bus error. Zeros are harmless where the pages are free (LMDB itself
-    // may leave free pages off). Where the pages are in use, LMDB reports an error.
-    if (needed > size && !readOnly) ftruncateSync(fd, needed);
-    if (needed > size + FREE_TAIL_BYTES && readOnly)
-      throw unreadable(dir, `${path} is truncated (${size} of ${needed} bytes)`);
-    checkTrees(fd, dir, path, mostPages);
-  } finally {
-    closeSync(fd);
-  }
+  using file = closingDescriptor(openFor(path, readOnly ? 'r' : 'r+', dir));
+  if (!readOnly && fstatSync(file.fd).size === 0) return;
+  const metas = readMetas(file.fd, dir, path);
+  // A running writer adds pages before it names them. An earlier size would make its file look cut short.
+  const size = fstatSync(file.fd).size;
+  const needed = Math.max(...metas.map(({ lastPage, pageSize }) => Number(lastPage + 1n) * pageSize));
+  // A read beyond the end of a mapped file is a bus error. Zeros are harmless where the pages are free (LMDB itself
+  // may leave free pages off). Where the pages are in use, LMDB reports an error.
+  if (needed > size && !readOnly) ftruncateSync(file.fd, needed);
+  if (needed > size + FREE_TAIL_BYTES && readOnly)
+    throw unreadable(dir, `${path} is truncated (${size} of ${needed} bytes)`);
+  checkTrees(file.fd, dir, path, mostPages);
 }
 
 /** The two first pages, each the start of a snapshot. */

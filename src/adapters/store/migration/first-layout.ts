@@ -3,8 +3,9 @@
 // program would begin an empty chain beside the real one.
 import { renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { syncPath } from '../../../core/base/descriptor.js';
 import { exists } from '../../../core/base/missing-file.js';
-import { isMarker, readAbout, syncDirectory, writeMarker, type About, type ChainFile } from '../chain-file.js';
+import { isMarker, readAbout, writeMarker, type About, type ChainFile } from '../chain-file.js';
 import { openEnvironment, wholeFile, type Environment, type Opening } from '../lmdb/environment.js';
 import { readFailed } from '../store-errors.js';
 
@@ -50,7 +51,7 @@ export async function markFirstChain(dir: string): Promise<void> {
     renameSync(draft, path);
     // Without one, the store could not be opened once its disk is full. A reader may have made one just now.
     if (!exists(`${path}-lock`)) renameSync(`${draft}-lock`, `${path}-lock`);
-    syncDirectory(dir);
+    syncPath(dir);
   } finally {
     removeDraft();
   }

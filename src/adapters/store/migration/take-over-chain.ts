@@ -1,6 +1,7 @@
 // A lane that ran with `--lane X` and now runs with `--lanes`, or the other way round, left its chain in another
 // default directory. The nodes may have trimmed those blocks, and without them nobody could lead. So they are copied.
 // The other store is only read, and its process may still run.
+import { closing } from '../../../core/base/disposable.js';
 import { SeqError } from '../../../core/errors/errors.js';
 import type { HostLog } from '../../../core/ports/log.js';
 import { mayExist } from '../../../core/base/missing-file.js';
@@ -26,16 +27,13 @@ export interface TakeOverOptions {
 export async function takeOverChain(store: ChainStore, options: TakeOverOptions): Promise<void> {
   const { dir, lane, log } = options;
   if (!mayExist(dir)) return;
-  let folder: StoreFolder | undefined;
   let why: string | undefined;
   try {
-    folder = openStoreFolder(dir);
+    await using folder = closing(openStoreFolder(dir));
     why = await copy(folder, store, options);
   } catch (error) {
     if (!(error instanceof SeqError)) throw error;
     why = error.code === 'STORE_NOT_FOUND' ? undefined : `${error.message} (${error.why})`;
-  } finally {
-    await folder?.close();
   }
   if (why === undefined) return;
   const text = `${lane || 'the default lane'}: could not import blocks from the store ${dir}: ${why}`;

@@ -4,7 +4,6 @@ import {
   closeSync,
   constants,
   fstatSync,
-  fsyncSync,
   openSync,
   readFileSync,
   realpathSync,
@@ -16,6 +15,7 @@ import {
 } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { syncPath } from '../../../core/base/descriptor.js';
 import { parseObject } from '../../../core/net/http-answer.js';
 import { readIfExists } from '../../../core/base/missing-file.js';
 
@@ -61,9 +61,9 @@ export function writeRunRecordFile(dir: string, content: unknown): void {
     rmSync(draft, { force: true });
     const text = `${JSON.stringify({ boundTo: bindingOf(dir), run: content }, null, 2)}\n`;
     writeFileSync(draft, text, { flag: 'wx', mode: 0o600 });
-    sync(draft);
+    syncPath(draft);
     renameSync(draft, path);
-    sync(dir);
+    syncPath(dir);
   } catch (error) {
     // The earlier start may have had weaker guards than this one.
     rmSync(path, { force: true });
@@ -106,13 +106,4 @@ function findDistrust(dir: string, was: Partial<Binding>, record: Stats): Distru
   if (was.host !== now.host || (was.device !== now.device && was.path !== now.path)) return 'clone';
   if (was.uid !== now.uid || record.uid !== now.uid) return 'other-user';
   return (record.mode & 0o077) === 0 ? undefined : 'exposed';
-}
-
-function sync(path: string): void {
-  const fd = openSync(path, 'r');
-  try {
-    fsyncSync(fd);
-  } finally {
-    closeSync(fd);
-  }
 }

@@ -1,5 +1,6 @@
 // Turns whatever was thrown into one SeqError with one exit code. Parse errors are usage errors (64). An unexpected
 // error is a bug (70) and says so.
+import { firstError } from '../../../core/base/disposable.js';
 import { advice, program, seq, type NextStep } from '../../../core/errors/steps.js';
 import type { ErrorCode } from '../../../core/errors/error-codes.js';
 import { EXIT, InvariantError, SeqError } from '../../../core/errors/errors.js';
@@ -73,7 +74,8 @@ function stateCommand({ command, changed }: Progress): NextStep[] {
   return [seq(topic === 'lab' ? 'lab status' : 'status')];
 }
 
-export function toSeqError(thrown: unknown, progress: Progress): SeqError {
+export function toSeqError(caught: unknown, progress: Progress): SeqError {
+  const thrown = firstError(caught);
   if (thrown instanceof SeqError || looksLikeSeqError(thrown)) return unwrapped(thrown);
   const doing = progress.step || 'starting';
   const look = stateCommand(progress);

@@ -151,8 +151,8 @@ async function withNodes<T>(
   options: CordonOptions,
   use: (nodes: NodePort[]) => Promise<T>,
 ): Promise<T> {
-  const nodes = await openFound(options, lane);
-  return use(nodes).finally(() => Promise.all(nodes.map((node) => node.close())));
+  await using nodes = await openFound(options, lane);
+  return await use(nodes);
 }
 
 function noteCordon(nodes: readonly NodePort[], mark: string, options: CordonOptions) {

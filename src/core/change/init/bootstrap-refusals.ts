@@ -1,5 +1,6 @@
 // May a bootstrap touch these nodes? Only if they are empty or bear the marks of one unfinished bootstrap, and nothing
 // shows that they have had a chain (docs/PROTOCOL.md section 8). Reads only.
+import { closingAll } from '../../base/disposable.js';
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { advice, blank, seq, type NextStep } from '../../errors/steps.js';
 import { LIST_WAS_LOST, PROCESS_LANE } from '../../format/heartbeat/process-lane.js';
@@ -213,12 +214,11 @@ function chainExists(ids: readonly string[], who: string): SeqError {
 
 /** A process of many lanes starts only in a cluster, whether or not it has a block of the default lane. */
 async function refuseFleet({ nodes, limitMs, clock }: NewChain): Promise<void> {
-  const ports = nodes.flatMap((node) => node.inLane?.(PROCESS_LANE) ?? []);
+  await using ports = closingAll(nodes.flatMap((node) => node.inLane?.(PROCESS_LANE) ?? []));
   const replies = await askAll(ports, (port) => port.call({ script: 'inspect', brief: true }, limitMs), {
     limitMs,
     clock,
   });
-  await Promise.all(ports.map((port) => port.close()));
   const records = replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.sequencers : []));
   // The id of an operator's order begins with `!`.
   const ids = [...new Set(records.flatMap(({ id, role }) => (role === 'stopping' || id.startsWith('!') ? [] : id)))];
@@ -231,12 +231,11 @@ async function refuseFleet({ nodes, limitMs, clock }: NewChain): Promise<void> {
 
 /** A further lane may take the name of a cluster whose default lane stands on these nodes. */
 async function isLaneOfLivingCluster({ nodes, lane, cluster, limitMs, clock }: NewChain): Promise<boolean> {
-  const ports = lane ? nodes.flatMap((node) => node.inLane?.(DEFAULT_LANE) ?? []) : [];
+  await using ports = closingAll(lane ? nodes.flatMap((node) => node.inLane?.(DEFAULT_LANE) ?? []) : []);
   const replies = await askAll(ports, (port) => port.call({ script: 'inspect', brief: true }, limitMs), {
     limitMs,
     clock,
   });
-  await Promise.all(ports.map((port) => port.close()));
   return replies.some((reply) => reply.outcome === 'accepted' && reply.value.cluster === cluster);
 }
 

@@ -22,21 +22,17 @@ export async function admittedInLanes(
     });
     if (found.lane === scope.home || wanted.length === 0 || hasNoMembers(found) || hasOtherIds(found, access.nodes))
       return null;
-    const nodes = await openFound(access, found);
-    try {
-      await awaitAdmission({
-        ...options,
-        nodes,
-        expectedCluster: found.cluster,
-        callMs: access.limitMs,
-        wanted: wanted.map(({ id }) => id),
-        limitMs: Math.max(0, Math.round(options.endAt - options.clock.now())),
-        step: (doing) => options.step(`lane ${found.lane}: ${doing}`),
-      });
-      return null;
-    } finally {
-      await Promise.all(nodes.map((node) => node.close()));
-    }
+    await using nodes = await openFound(access, found);
+    await awaitAdmission({
+      ...options,
+      nodes,
+      expectedCluster: found.cluster,
+      callMs: access.limitMs,
+      wanted: wanted.map(({ id }) => id),
+      limitMs: Math.max(0, Math.round(options.endAt - options.clock.now())),
+      step: (doing) => options.step(`lane ${found.lane}: ${doing}`),
+    });
+    return null;
   };
   const again = seq('node admit', { on: options.wanted.join(',') });
   const change = { plan: wait, make: async () => ({ warnings: [] }) };

@@ -1,5 +1,6 @@
 // `node replace`, `cluster resize` and `cluster set` as changes of a set of lanes (every-lane.ts): whether a lane still
 // needs the change, and the use case for one lane on that lane's own members.
+import { closingAll } from '../../base/disposable.js';
 import { quorumOf } from '../../timings/config.js';
 import { showsIncarnation } from '../../nodes/discovery/node-address.js';
 import { changeMembers, type ChangeDone, type ChangeMembersOptions } from './change-members.js';
@@ -63,17 +64,13 @@ export function inEachLane<Done extends { warnings: string[] }>(
   ): Promise<T> => {
     const { lane, cluster } = found;
     const isHome = lane === home.lane;
-    const opened = isHome ? [] : await openFound(shared, found);
+    await using opened = closingAll(isHome ? [] : await openFound(shared, found));
     const own = { nodes: [...opened], expectedCluster: cluster, expect: {}, step: () => undefined };
     const open = async (node: NodeAt): Promise<NodePort> => {
       opened.push(await (isHome ? home.open(node) : shared.openLaneNode({ cluster, lane }, node)));
       return opened.at(-1)!;
     };
-    try {
-      return await use({ ...shared, ...(!isHome && own) }, open);
-    } finally {
-      await Promise.all(opened.map((node) => node.close()));
-    }
+    return await use({ ...shared, ...(!isHome && own) }, open);
   };
   const run = (found: FoundLane, dryRun: boolean, planned?: Done): Promise<Done> =>
     inLane(found, (options, open) => useCase.run({ ...options, dryRun }, open, home.isAlone ? planned : undefined));

@@ -1,6 +1,7 @@
 // The recovery that sequencers run themselves (docs/PROTOCOL.md section 8). It is the plan of `seq cluster recover`.
 // Its evidence is the own store and the answers of all other stores of the roster, and it is carried out for the lanes
 // in which it has no doubts.
+import { closingAll } from '../../base/disposable.js';
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { given } from '../../errors/steps.js';
 import { SeqError } from '../../errors/errors.js';
@@ -83,8 +84,8 @@ export async function recoverAutomatically(options: AutomaticRecoveryOptions): P
   const { lanes, access, call } = options;
   const done: AutomaticRecoveryResult = { recovered: [], doubts: new Map(), failure: '' };
   if (lanes.length === 0) return done;
-  const nodes = await Promise.all(
-    access.nodes.map((node) => access.openLaneNode({ cluster: '', lane: DEFAULT_LANE }, node)),
+  await using nodes = closingAll(
+    await Promise.all(access.nodes.map((node) => access.openLaneNode({ cluster: '', lane: DEFAULT_LANE }, node))),
   );
   const request = requestOf(options, { ...access, nodes });
   let isWriting = false;
@@ -108,8 +109,6 @@ export async function recoverAutomatically(options: AutomaticRecoveryOptions): P
     if (!(error instanceof SeqError)) throw error;
     if (isWriting) return { ...done, recovered: [], failure: error.message };
     return { ...done, doubts: new Map(lanes.map((lane) => [lane, error.message])) };
-  } finally {
-    await Promise.all(nodes.map((node) => node.close()));
   }
 }
 
@@ -181,7 +180,7 @@ export async function handOldMembersToLeader(
 ): Promise<void> {
   if (behind.length === 0) return;
   const { limitMs, clock } = access;
-  const nodes = await openFound(access, { ...found, members: behind });
+  await using nodes = await openFound(access, { ...found, members: behind });
   try {
     const rejoin = behind.flatMap(({ id, url, reply }) =>
       reply.outcome === 'accepted'
@@ -193,7 +192,5 @@ export async function handOldMembersToLeader(
     await handToLeader({ rejoin }, genesis, { nodes, readers: nodes, limitMs, clock, random, ...quiet });
   } catch (error) {
     if (!(error instanceof SeqError)) throw error;
-  } finally {
-    await Promise.all(nodes.map((node) => node.close()));
   }
 }

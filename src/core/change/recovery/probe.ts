@@ -1,5 +1,6 @@
 // Reads the evidence for one lane's recovery, and makes its plan (docs/PROTOCOL.md section 8). Nothing is written here.
 // A lane that cannot be recovered is an error that says what is missing.
+import { closingAll } from '../../base/disposable.js';
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { asDryRun, withFlags } from '../../errors/given-step.js';
 import { IF_MEMBERS_CHANGED, startMembers } from '../../errors/remedies.js';
@@ -72,7 +73,7 @@ export async function withProbe<T>(
   const { limitMs, clock } = access;
   const { lane, peers, emptyChain, announcedOn, roster, reported, beginPhase } = sought;
   const { homeRunsOn, unreadProcesses, laneCount, share } = sought;
-  const opened: NodePort[] = [];
+  await using opened = closingAll<NodePort>([]);
   const openOne = async (cluster: string, node: NodeAt): Promise<NodePort> => {
     const port = await access.openLaneNode({ cluster, lane }, node);
     opened.push(port);
@@ -85,37 +86,32 @@ export async function withProbe<T>(
     const reply = await (await openOne('', member)).call({ script: 'inspect', brief: true }, limitMs);
     return reply.outcome === 'unknown' ? listed : member;
   };
-  try {
-    let members = await Promise.all(sought.members.map(whereIs));
-    const open = (cluster: string): Promise<NodePort[]> => Promise.all(members.map((one) => openOne(cluster, one)));
-    const atHand = stores.flatMap((store) => store.chainOf(lane) ?? []);
-    const read = async () => {
-      const readers = await open('');
-      const replies = await tellAll(readers, (node) => node.call({ script: 'inspect' }, limitMs));
-      // The generation that the nodes are in, even when the context names another.
-      const shown = commonCluster(replies);
-      const now = sought.cluster === '' || familyOf(shown) === familyOf(sought.cluster) ? shown : sought.cluster;
-      const asking = { limitMs, clock, peers, lane, http, signal, beginPhase, retention: options.vouched?.retention };
-      const nodes = await open(now);
-      const evidence = await gather({ ...asking, nodes, readers, stores: atHand, known, readHere, reported });
-      return { replies, now, evidence };
-    };
-    const first = await read();
-    const remembered = rememberedConfiguration(first.replies, first.evidence.stores, roster);
-    if (remembered !== undefined)
-      members = await Promise.all(membersOf(remembered, first.replies, members).map(whereIs));
-    const { now, evidence } = remembered === undefined ? first : await read();
-    const restoredAtMs = Math.max(0, ...stores.map((store) => store.restoredAtMs ?? 0));
-    const fleetStoresWithout = lane === DEFAULT_LANE ? withOnlyFleetLanes(options, evidence) : [];
-    const told = { oldGone, fenceAbove, emptyChain, announcedOn, roster, restoredAtMs, remembered, fleetStoresWithout };
-    const ofOtherLanes = { homeRunsOn, unreadProcesses, laneCount, share };
-    const abandonGap = sought.abandonsGap ? { genesis: genesisHash(familyOf(now), lane) } : undefined;
-    const decision = decideRecovery({ ...evidence, ...told, ...ofOtherLanes, abandonGap, nowMs: clock.wall() }, now);
-    if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);
-    return await use({ now, decision, evidence, open });
-  } finally {
-    await Promise.all(opened.map((node) => node.close()));
-  }
+  let members = await Promise.all(sought.members.map(whereIs));
+  const open = (cluster: string): Promise<NodePort[]> => Promise.all(members.map((one) => openOne(cluster, one)));
+  const atHand = stores.flatMap((store) => store.chainOf(lane) ?? []);
+  const read = async () => {
+    const readers = await open('');
+    const replies = await tellAll(readers, (node) => node.call({ script: 'inspect' }, limitMs));
+    // The generation that the nodes are in, even when the context names another.
+    const shown = commonCluster(replies);
+    const now = sought.cluster === '' || familyOf(shown) === familyOf(sought.cluster) ? shown : sought.cluster;
+    const asking = { limitMs, clock, peers, lane, http, signal, beginPhase, retention: options.vouched?.retention };
+    const nodes = await open(now);
+    const evidence = await gather({ ...asking, nodes, readers, stores: atHand, known, readHere, reported });
+    return { replies, now, evidence };
+  };
+  const first = await read();
+  const remembered = rememberedConfiguration(first.replies, first.evidence.stores, roster);
+  if (remembered !== undefined) members = await Promise.all(membersOf(remembered, first.replies, members).map(whereIs));
+  const { now, evidence } = remembered === undefined ? first : await read();
+  const restoredAtMs = Math.max(0, ...stores.map((store) => store.restoredAtMs ?? 0));
+  const fleetStoresWithout = lane === DEFAULT_LANE ? withOnlyFleetLanes(options, evidence) : [];
+  const told = { oldGone, fenceAbove, emptyChain, announcedOn, roster, restoredAtMs, remembered, fleetStoresWithout };
+  const ofOtherLanes = { homeRunsOn, unreadProcesses, laneCount, share };
+  const abandonGap = sought.abandonsGap ? { genesis: genesisHash(familyOf(now), lane) } : undefined;
+  const decision = decideRecovery({ ...evidence, ...told, ...ofOtherLanes, abandonGap, nowMs: clock.wall() }, now);
+  if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);
+  return await use({ now, decision, evidence, open });
 }
 
 /** A process may never have held the default lane. The blocks of other lanes show that its store is the true one. */

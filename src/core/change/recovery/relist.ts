@@ -109,12 +109,9 @@ async function withRegistry<T>(
   use: (at: RegistryNodes, registry: Registry, cluster: string) => Promise<T>,
 ): Promise<T> {
   const home = await findLane(access, '');
-  const at = { ...access, nodes: await openFound(access, home) };
-  try {
-    return await use(at, await surveyRegistry(at), home.cluster);
-  } finally {
-    await Promise.all(at.nodes.map((node) => node.close()));
-  }
+  await using nodes = await openFound(access, home);
+  const at = { ...access, nodes };
+  return await use(at, await surveyRegistry(at), home.cluster);
 }
 
 /** A lane that could not be read may be of `cluster init --lane`, which is a cluster of its own. */

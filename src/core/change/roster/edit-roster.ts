@@ -125,10 +125,8 @@ export function holdChange(
  * unknown until it has one again (`leastOf`). Throws as `requireQuorum` does: then not even the lanes are known.
  */
 export async function headsOnNodes(access: RosterAt & LaneAccess): Promise<Roster['least']> {
-  const nodes = await openFound(access, await findLane(access, DEFAULT_LANE));
-  const registry = await surveyRegistry({ ...access, nodes }).finally(() =>
-    Promise.all(nodes.map((one) => one.close())),
-  );
+  await using nodes = await openFound(access, await findLane(access, DEFAULT_LANE));
+  const registry = await surveyRegistry({ ...access, nodes });
   const open = [...requireQuorum(registry).possible.values()].filter(({ state }) => state !== 'removed');
   const { roster, posts } = await readRoster(access);
   const newestRound = Math.max(0, ...posts.map(({ round }) => round));
@@ -413,11 +411,12 @@ export async function rosterAfterRecovery(
     ...configuration.version,
     config: configurationText(configuration),
   };
-  const at = { ...access, cluster: home.cluster, nodes: await openFound(access, home) };
+  await using nodes = await openFound(access, home);
+  const at = { ...access, cluster: home.cluster, nodes };
   await forgetStores(at, known ? storesToForget(known).map(({ id }) => id) : [], {
     known: { ...roster, home: recovered },
     ...(confirms && { members }),
-  }).finally(() => Promise.all(at.nodes.map((one) => one.close())));
+  });
 }
 
 /** An operator has recovered these lanes, and so has chosen a side of each fork in them. */
@@ -429,11 +428,7 @@ export async function resolveForks(
   const change = known && resolvingForks(known, lanes);
   if (!change?.forks.size) return;
   const home = await findLane(access, DEFAULT_LANE);
-  const nodes = await openFound(access, home);
-  try {
-    const posts = new RosterHeartbeats(clusterIdOf(home.cluster), access);
-    await posts.exchange(nodes, operatorPost(merged((await posts.exchange(nodes)).roster, change)));
-  } finally {
-    await Promise.all(nodes.map((node) => node.close()));
-  }
+  await using nodes = await openFound(access, home);
+  const posts = new RosterHeartbeats(clusterIdOf(home.cluster), access);
+  await posts.exchange(nodes, operatorPost(merged((await posts.exchange(nodes)).roster, change)));
 }

@@ -102,23 +102,19 @@ export async function upgradeCluster(options: UpgradeOptions): Promise<UpgradePl
 
 /** A lease does not say which release holds it, so the warning names every lock that is held. */
 async function heldLocks(options: UpgradeOptions): Promise<string[]> {
-  const nodes = await openFound(options, await findLane(options, DEFAULT_LANE));
-  try {
-    const replies = await askAll(
-      nodes,
-      (node) => node.call({ script: 'read_locks', name: '' }, options.limitMs),
-      options,
-    );
-    const leases = replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.leases : []));
-    const held = [...new Set(leases.map(({ name, owner }) => `${name} (${owner.split('/')[0]})`))].sort();
-    if (held.length === 0) return [];
-    return [
-      `these locks are held: ${held.join(', ')}; if the job that holds one was started by seq lock of ` +
-        'an older release, the upgrade terminates that job',
-    ];
-  } finally {
-    await Promise.all(nodes.map((node) => node.close()));
-  }
+  await using nodes = await openFound(options, await findLane(options, DEFAULT_LANE));
+  const replies = await askAll(
+    nodes,
+    (node) => node.call({ script: 'read_locks', name: '' }, options.limitMs),
+    options,
+  );
+  const leases = replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.leases : []));
+  const held = [...new Set(leases.map(({ name, owner }) => `${name} (${owner.split('/')[0]})`))].sort();
+  if (held.length === 0) return [];
+  return [
+    `these locks are held: ${held.join(', ')}; if the job that holds one was started by seq lock of ` +
+      'an older release, the upgrade terminates that job',
+  ];
 }
 
 function lanesOptions(options: UpgradeOptions, names: readonly string[]): EveryLaneOptions {
@@ -208,16 +204,12 @@ async function raiseLane(found: FoundLane, options: UpgradeOptions): Promise<{ w
   const before = `format level ${levelBefore(countingViews(found))}`;
   // An adoption that has become impossible is refused before any record is raised.
   targetOf(found, options);
-  const nodes = await openFound(options, found);
-  try {
-    const warnings = await raiseRecords(nodes, options);
-    const change = { what: 'cluster upgrade', before, after: `format level ${FORMAT_LEVEL}` };
-    const unrecorded = await auditChange({ ...options, nodes }, { ...change, outcome: 'raised' });
-    await awaitRecorded(found.lane, nodes, options);
-    return { warnings: warnings.length > 0 ? warnings : unrecorded };
-  } finally {
-    await Promise.all(nodes.map((node) => node.close()));
-  }
+  await using nodes = await openFound(options, found);
+  const warnings = await raiseRecords(nodes, options);
+  const change = { what: 'cluster upgrade', before, after: `format level ${FORMAT_LEVEL}` };
+  const unrecorded = await auditChange({ ...options, nodes }, { ...change, outcome: 'raised' });
+  await awaitRecorded(found.lane, nodes, options);
+  return { warnings: warnings.length > 0 ? warnings : unrecorded };
 }
 
 /** Returns a warning for each node that was not raised. Throws unless a quorum was. */

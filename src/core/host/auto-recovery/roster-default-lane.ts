@@ -1,5 +1,6 @@
 // The default lane as the roster needs it, in a process of any lanes: its members carry the posts, and its registry
 // names the lanes. When the nodes have forgotten who they are, the members are those that the stores have kept.
+import { closingAll } from '../../base/disposable.js';
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import type { NodePort } from '../../ports/ports.js';
 import { HOST_TIMES } from '../../timings/times.js';
@@ -82,7 +83,10 @@ export class RosterDefaultLane {
   /** The members, in whatever generation they are. */
   async withNodes<T>(use: (nodes: NodePort[]) => Promise<T>): Promise<T> {
     const { nodes, openLaneNode } = this.access;
-    return using(await Promise.all(nodes.map((node) => openLaneNode({ cluster: '', lane: DEFAULT_LANE }, node))), use);
+    await using ports = closingAll(
+      await Promise.all(nodes.map((node) => openLaneNode({ cluster: '', lane: DEFAULT_LANE }, node))),
+    );
+    return await use(ports);
   }
 
   /**
@@ -91,21 +95,12 @@ export class RosterDefaultLane {
    */
   async updateStoredRegistry(): Promise<'kept' | 'unread' | 'forgotten' | 'lost'> {
     if (!this.hasVotingQuorum) return this.state === 'lost' ? 'lost' : 'unread';
-    const registry = await using(await openFound(this.access, this.found), (nodes) =>
-      surveyRegistry({ ...this.access, nodes }, this.stored.scope()),
-    );
+    await using nodes = await openFound(this.access, this.found);
+    const registry = await surveyRegistry({ ...this.access, nodes }, this.stored.scope());
     const voters = votersOf(registry).length;
     if (voters === 0) return isForgotten(registry) ? 'forgotten' : 'unread';
     if (voters >= quorumOf(registry.members)) this.stored.noteReading(registry, this.found.cluster);
     await this.stored.merge(registry.lanes, this.found.cluster);
     return registry.answers.size >= quorumOf(registry.members) ? 'kept' : 'unread';
-  }
-}
-
-async function using<T>(nodes: NodePort[], use: (nodes: NodePort[]) => Promise<T>): Promise<T> {
-  try {
-    return await use(nodes);
-  } finally {
-    await Promise.all(nodes.map((node) => node.close()));
   }
 }

@@ -41,12 +41,11 @@ export class FormerSequencers {
       if (former.length === 0 && views.length === found.members.length) return this.unwatch(lane);
       const stopped = former.filter((id) => !present.some((one) => one.id === id && one.role !== 'stopping'));
       if (stopped.length === 0) return;
-      const nodes = await openFound(access, found);
+      await using nodes = await openFound(access, found);
       for (const id of stopped) {
         const call = forgetCall(id + BY_PROCESS);
         await askAll(nodes, (node) => node.call(call, access.limitMs), access);
       }
-      await Promise.all(nodes.map((node) => node.close()));
     });
   }
 }

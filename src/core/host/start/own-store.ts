@@ -1,4 +1,5 @@
 // Reads a sequencer's store before the process opens it for writing.
+import { closing } from '../../base/disposable.js';
 import { SeqError } from '../../errors/errors.js';
 import { isSystemError } from '../../base/missing-file.js';
 import type { StoreFolder } from '../../ports/store-folder.js';
@@ -18,14 +19,11 @@ export async function readOwnStore<T>(
   dir: string,
   read: (folder: StoreFolder) => T,
 ): Promise<T | undefined> {
-  let folder: StoreFolder | undefined;
   try {
-    folder = readStore(dir, { skipsPageCheck: true });
+    await using folder = closing(readStore(dir, { skipsPageCheck: true }));
     return read(folder);
   } catch (error) {
     if (!(error instanceof SeqError) || isSystemError(error.cause)) throw error;
     return undefined;
-  } finally {
-    await folder?.close();
   }
 }

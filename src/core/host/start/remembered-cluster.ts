@@ -1,8 +1,8 @@
 // A sequencer that starts on empty nodes. If its store is on the roster of a cluster with automatic recovery, the store
 // says which cluster that is, and who its members are.
+import { closing } from '../../base/disposable.js';
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { SeqError } from '../../errors/errors.js';
-import type { StoreFolder } from '../../ports/store-folder.js';
 import { clusterIdOf } from '../../format/chain/generation.js';
 import { parsePost } from '../../format/node-records/roster-text.js';
 import { parseConfiguration, type Member } from '../../protocol/configuration.js';
@@ -21,9 +21,8 @@ export async function rememberedCluster(
   const named = clusterIdOf(listed.cluster);
   const found: RememberedCluster[] = [];
   for (const dir of new Set([dirOf(named), ...settings.formerStores()])) {
-    let folder: StoreFolder | undefined;
     try {
-      folder = ports.readStore(dir);
+      await using folder = closing(ports.readStore(dir));
       const said = parsePost(folder.roster ?? '');
       if (said === null || said === 'newer' || !isOn(said.post.roster) || dir !== dirOf(said.cluster)) continue;
       const { home } = said.post.roster;
@@ -40,8 +39,6 @@ export async function rememberedCluster(
     } catch (error) {
       // What is wrong with its own store is told when that is opened.
       if (!(error instanceof SeqError)) throw error;
-    } finally {
-      await folder?.close();
     }
   }
   return found.length === 1 ? found[0]! : null;

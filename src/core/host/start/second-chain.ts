@@ -1,5 +1,6 @@
 // A sequencer without --store gets a new directory in every cluster. After a repeated `seq cluster init`, only the
 // other default stores of this host show that the nodes have lost a chain (docs/PROTOCOL.md section 8). Keeps I18.
+import { closing } from '../../base/disposable.js';
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { amended, SeqError } from '../../errors/errors.js';
 import { advice, seq } from '../../errors/steps.js';
@@ -60,19 +61,15 @@ export async function refuseSecondChain(
 
 /** The store's chain of this lane, or else any of its chains, if that has blocks and ran on these nodes. */
 async function readFormerChain(dir: string, at: LaneNodes, ports: StorePorts): Promise<FormerChain | undefined> {
-  const folder = ports.readStore(dir, { skipsPageCheck: true });
-  try {
-    for (const lane of new Set([laneOf(at), ...folder.lanes])) {
-      const chain = folder.chainOf(lane);
-      const height = chain?.head().height ?? 0;
-      if (!chain || height === 0) continue;
-      const servers = await matchServers(folder, chain.config, at, ports);
-      if (servers !== undefined) return { lane, cluster: clusterIdOf(chain.cluster), height, servers };
-    }
-    return undefined;
-  } finally {
-    await folder.close();
+  await using folder = closing(ports.readStore(dir, { skipsPageCheck: true }));
+  for (const lane of new Set([laneOf(at), ...folder.lanes])) {
+    const chain = folder.chainOf(lane);
+    const height = chain?.head().height ?? 0;
+    if (!chain || height === 0) continue;
+    const servers = await matchServers(folder, chain.config, at, ports);
+    if (servers !== undefined) return { lane, cluster: clusterIdOf(chain.cluster), height, servers };
   }
+  return undefined;
 }
 
 /**

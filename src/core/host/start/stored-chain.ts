@@ -1,9 +1,9 @@
 // Whether a store of this sequencer holds a chain that empty nodes have lost. A new cluster on them would be another
 // chain, so no start makes one then, or advises it.
+import { closing } from '../../base/disposable.js';
 import { SeqError } from '../../errors/errors.js';
 import type { ClusterIdentity } from '../../ports/ports.js';
 import { advice, seq, type NextStep } from '../../errors/steps.js';
-import type { StoreFolder } from '../../ports/store-folder.js';
 import { clusterIdOf, familyOf } from '../../format/chain/generation.js';
 import type { ReportedChain, StartReport } from '../../format/node-records/start-report.js';
 import { areSameServers, lineageOf } from '../../nodes/records/lineage.js';
@@ -83,9 +83,8 @@ async function readHeldChain(
   settings: StoreSettings,
   { readStore, scope: { listed } }: StorePorts,
 ): Promise<StoredChain | undefined> {
-  let folder: StoreFolder | undefined;
   try {
-    folder = readStore(dir);
+    await using folder = closing(readStore(dir));
     // The lanes of a fleet are lost with the default lane, which the fleet may never have held.
     const lanes = settings.lanes === '' ? [lane] : folder.lanes;
     for (const name of lanes) {
@@ -103,8 +102,6 @@ async function readHeldChain(
     }
   } catch (error) {
     if (!(error instanceof SeqError && error.code === 'STORE_NOT_FOUND')) throw error;
-  } finally {
-    await folder?.close();
   }
   return undefined;
 }

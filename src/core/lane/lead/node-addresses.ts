@@ -1,6 +1,7 @@
 // Chooses the address of a node whose listed and agreed addresses differ. An address is a hint. A list may be older
 // than the cluster, and an agreed address may not be reached from here. So both are asked from time to time, and the
 // port moves to the server that is the node (nodes/discovery/node-address.ts).
+import { closing } from '../../base/disposable.js';
 import type { EmitEvent } from '../../ports/events.js';
 import { showsIncarnation, whichAddress } from '../../nodes/discovery/node-address.js';
 import type { NodePort } from '../../ports/ports.js';
@@ -87,11 +88,7 @@ export class NodeAddresses {
   }
 
   private async askAt(port: NodePort, url: string): Promise<NodeReply<NodeView>> {
-    const other = port.elsewhere!(url);
-    try {
-      return await this.ask(other);
-    } finally {
-      await other.close();
-    }
+    await using other = closing(port.elsewhere!(url));
+    return await this.ask(other);
   }
 }

@@ -1,5 +1,6 @@
 // Finds the members of one lane, and their addresses. Each lane has a configuration of its own (docs/PROTOCOL.md
 // section 8). The nodes of the default lane are only the starting point of the search.
+import { closingAll } from '../../base/disposable.js';
 import { clusterNamed, generationOf, isOfRemovedLane } from '../../format/chain/generation.js';
 import { bounded } from '../ask-all.js';
 import { whichAddress, isSoughtElsewhere } from './node-address.js';
@@ -68,12 +69,14 @@ export async function findLane(access: LaneAccess, lane: string): Promise<FoundL
 }
 
 /** Opens the members that were found, under the lane's cluster or another one. The caller closes them. */
-export function openFound(
+export async function openFound(
   access: Pick<LaneAccess, 'openLaneNode'>,
   found: FoundLane,
   cluster = found.cluster,
-): Promise<NodePort[]> {
-  return Promise.all(found.members.map((member) => access.openLaneNode({ cluster, lane: found.lane }, member)));
+): Promise<NodePort[] & AsyncDisposable> {
+  return closingAll(
+    await Promise.all(found.members.map((member) => access.openLaneNode({ cluster, lane: found.lane }, member))),
+  );
 }
 
 async function askNode(access: LaneAccess, lane: string, node: NodeAt): Promise<AskedNode> {

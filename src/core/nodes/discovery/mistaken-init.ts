@@ -1,5 +1,6 @@
 // Detects a cluster that was created on nodes which had lost a chain, and decides whether that cluster has ever
 // committed (docs/PROTOCOL.md section 8, "Start reports"). Reads only. Keeps I18.
+import { closingAll } from '../../base/disposable.js';
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { isLaneName } from '../../text/lane-name.js';
 import type { NodePort } from '../../ports/ports.js';
@@ -45,8 +46,8 @@ export async function withLanePorts<T>(
   use: (ports: readonly NodePort[]) => Promise<T>,
 ): Promise<T> {
   if (lane === laneOf({ nodes })) return use(nodes);
-  const ports = nodes.flatMap((node) => node.inLane?.(lane) ?? []);
-  return use(ports).finally(() => Promise.all(ports.map((port) => port.close())));
+  await using ports = closingAll(nodes.flatMap((node) => node.inLane?.(lane) ?? []));
+  return await use(ports);
 }
 
 /** The views of the nodes that respond. */

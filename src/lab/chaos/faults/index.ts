@@ -4,6 +4,7 @@
 import { readdirSync, statfsSync, statSync, truncateSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { closing } from '../../../core/base/disposable.js';
 import type { PrivateCluster } from '../../private-cluster.js';
 import type { TcpProxy } from '../../tcp-proxy.js';
 import { command, openControl } from './control.js';
@@ -380,22 +381,18 @@ function truncateAppendOnly(directory: string, prng: Prng): string {
  * Makes every TTL key of the server expire at once, or moves its expiry by `laterMs`. Returns how many keys there were.
  */
 async function jump(port: number, laterMs: number | null): Promise<number> {
-  const control = await openControl(port);
-  try {
-    let cursor = '0';
-    let count = 0;
-    do {
-      const [next, keys] = (await control.send('SCAN', cursor, 'MATCH', 'seq:*', 'COUNT', 1000)) as [string, string[]];
-      cursor = next;
-      for (const key of keys) {
-        const left = Number(await control.send('PTTL', key));
-        if (left < 0) continue;
-        count++;
-        await control.send('PEXPIRE', key, laterMs === null ? 1 : left + laterMs);
-      }
-    } while (cursor !== '0');
-    return count;
-  } finally {
-    control.close();
-  }
+  await using control = closing(await openControl(port));
+  let cursor = '0';
+  let count = 0;
+  do {
+    const [next, keys] = (await control.send('SCAN', cursor, 'MATCH', 'seq:*', 'COUNT', 1000)) as [string, string[]];
+    cursor = next;
+    for (const key of keys) {
+      const left = Number(await control.send('PTTL', key));
+      if (left < 0) continue;
+      count++;
+      await control.send('PEXPIRE', key, laterMs === null ? 1 : left + laterMs);
+    }
+  } while (cursor !== '0');
+  return count;
 }

@@ -1,5 +1,6 @@
 // Faults of who the nodes are and what time it is: single processes have it wrong (docs/PROTOCOL.md sections 6 and 8).
 // An address leads to another server, a list is edited, a clock is hours off.
+import { closing } from '../../../core/base/disposable.js';
 import type { PrivateCluster } from '../../private-cluster.js';
 import { openControl } from './control.js';
 import { aNodeThatMayForget, aSequencer, revive, sleep, type Fault } from './targets.js';
@@ -128,17 +129,13 @@ function otherOf(node: string): string {
 async function startOther(cluster: PrivateCluster, node: string, replica: boolean): Promise<number> {
   const port = await cluster.startSpare(otherOf(node));
   if (!replica) return port;
-  const control = await openControl(cluster.port(otherOf(node)));
-  try {
-    await control.send('REPLICAOF', '127.0.0.1', cluster.port(node));
-    for (let tries = 0; tries < 200; tries++) {
-      if (String(await control.send('INFO', 'replication')).includes('master_link_status:up')) break;
-      await sleep(20);
-    }
-    await control.send('REPLICAOF', 'NO', 'ONE');
-  } finally {
-    control.close();
+  await using control = closing(await openControl(cluster.port(otherOf(node))));
+  await control.send('REPLICAOF', '127.0.0.1', cluster.port(node));
+  for (let tries = 0; tries < 200; tries++) {
+    if (String(await control.send('INFO', 'replication')).includes('master_link_status:up')) break;
+    await sleep(20);
   }
+  await control.send('REPLICAOF', 'NO', 'ONE');
   return port;
 }
 
