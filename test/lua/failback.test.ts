@@ -6,9 +6,10 @@ import { afterEach, describe, expect, test } from 'vitest';
 import type { Redis } from 'ioredis';
 import type { NodeCall, NodeView } from '../../src/core/protocol/types.js';
 import { RedisNode } from '../../src/adapters/redis/node.js';
+import { keysOf } from '../../src/adapters/redis/keys.js';
 import { LinePool } from '../../src/adapters/redis/shared/lines.js';
 import { redisMajor, startRedis, type RedisServer } from '../support/servers/redis-server.js';
-import { A, bootstrap, chain, IDENTITY, lead, LIMIT, must, openNode, plainClient, TTL, write } from './fixture.js';
+import { A, chain, IDENTITY, lead, LIMIT, must, openNode, plainClient, TTL, write } from './fixture.js';
 import { askInfo } from '../support/states/node-info.js';
 
 const closers: (() => unknown)[] = [];
@@ -57,13 +58,22 @@ async function caughtUp(replica: Redis, { redis }: Server): Promise<void> {
     .poll(() => field(replica, 'slave_repl_offset'), { timeout: 60_000 })
     .toBe(await field(redis, 'master_repl_offset'));
 }
+const HEARTBEAT = {
+  id: 'seq-a',
+  role: 'follower',
+  height: 0,
+  version: '',
+  url: '',
+  pid: 1,
+  configDigest: '',
+  extra: {},
+} as const;
 async function view(node: RedisNode): Promise<NodeView> {
   return (await must(node, { script: 'inspect' })).value;
 }
-/** Polls as a sequencer does. The second answer makes the node watch. */
+/** Sends a heartbeat and polls, as a sequencer does. The heartbeat starts the data watch. */
 async function poll(node: RedisNode): Promise<NodeView> {
-  await view(node);
-  await view(node);
+  await must(node, { script: 'announce', presence: HEARTBEAT, ttlMs: TTL });
   await askInfo(node, LIMIT); // behind the WATCH, on the same connection
   return view(node);
 }
@@ -312,23 +322,67 @@ test('a change after DEBUG RELOAD is not vouched for: its data was replaced', as
   expect((await view(node)).admission).toBe('restarted');
 }, 60_000);
 
-test('the data watch never writes over another record, nor over an admission under way', async () => {
-  const one = await open();
-  const node = nodeAt(one);
-  await lead(node, blocks.slice(0, 2));
-  await poll(node);
-  await one.redis.hset('seq:node:admission', 'incarnation', 'another');
-  await one.redis.call('DEBUG', 'CHANGE-REPL-ID');
-  expect((await view(node)).admission).toBe('restarted');
-  const two = await open();
-  const second = nodeAt(two);
-  await bootstrap(second);
-  await poll(second);
-  await two.redis.hset('seq:node:admission', 'pending', 'n', 'pending_owner', A, 'pending_epoch', '1');
-  await two.redis.call('DEBUG', 'CHANGE-REPL-ID');
-  expect((await view(second)).admission).toBe('admitting');
-  expect((await must(second, { script: 'inspect' })).value.admissionWhy).toBe('the server restarted since');
-}, 60_000);
+const CONNECTIONS = [
+  { connections: 'the default lane alone', lane: '', isShared: false, keys: '~seq:*' },
+  { connections: 'a named lane alone, with its own ACL rule', lane: 'orders', isShared: false, keys: '~seq:orders:*' },
+  { connections: 'a lane of a fleet', lane: 'orders', isShared: true, keys: '~seq:*' },
+];
+
+describe.each(CONNECTIONS)('the data watch of $connections', ({ lane, isShared, keys }) => {
+  const { admission, witness } = keysOf(lane);
+  const changeId = ({ redis }: Server) => redis.call('DEBUG', 'CHANGE-REPL-ID');
+
+  async function watched() {
+    const one = await open();
+    await one.redis.call('ACL', 'SETUSER', 'seq', 'on', '>pw', keys, '&*', '+@all');
+    const pool = new LinePool();
+    const url = one.server.url.replace('//', '//seq:pw@');
+    const node = new RedisNode({ id: 'r1', url, identity: { ...IDENTITY, lane }, ...(isShared && { pool }) });
+    closers.push(
+      () => pool.close(),
+      () => node.close(),
+    );
+    await lead(node);
+    await poll(node);
+    return { one, node };
+  }
+
+  test('an incarnation that was admitted under the watch keeps its vote', async () => {
+    const { one, node } = await watched();
+    await one.redis.hset(admission, 'incarnation', 'another');
+    await changeId(one);
+    expect(await view(node)).toMatchObject({ admission: 'admitted', incarnation: 'another' });
+  });
+
+  test("another sequencer's election does not end the watch", async () => {
+    const { one, node } = await watched();
+    await one.redis.set(keysOf(lane).epoch, '2');
+    await changeId(one);
+    expect((await view(node)).admission).toBe('admitted');
+  });
+
+  test('an admission under way is not written over', async () => {
+    const { one, node } = await watched();
+    await one.redis.hset(admission, 'pending', 'n', 'pending_owner', A, 'pending_epoch', '1');
+    await changeId(one);
+    expect(await view(node)).toMatchObject({ admission: 'admitting', admissionWhy: 'the server restarted since' });
+  });
+
+  test('a dump from before a proven change of the id is loaded → restarted', async () => {
+    const { one, node } = await watched();
+    await one.redis.save();
+    await changeId(one);
+    expect((await view(node)).admission).toBe('admitted');
+    await one.redis.call('DEBUG', 'RELOAD', 'NOSAVE');
+    expect((await view(node)).admission).toBe('restarted');
+  });
+
+  test('it uses one key, inside the ACL rule', async () => {
+    const { one } = await watched();
+    expect(await one.redis.keys('*witness')).toEqual([isShared ? 'seq:witness' : witness]);
+    expect(await one.redis.call('ACL', 'LOG')).toEqual([]);
+  });
+});
 
 test('a user that may not use WATCH: a change of the name is a re-admission', async () => {
   const one = await open();

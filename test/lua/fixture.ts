@@ -93,7 +93,8 @@ export async function lead(node: RedisNode, blocks: Block[] = []): Promise<void>
 
 /** DUMP of every key (of a hash its fields), and how long each has left, to tell "nothing was changed" byte by byte. */
 export async function picture(client: Redis): Promise<Record<string, string>> {
-  const keys = (await client.keys('*')).sort();
+  // The data watch creates its key in the background. No script does.
+  const keys = (await client.keys('*')).filter((key) => !key.endsWith(':witness')).sort();
   const result: Record<string, string> = {};
   for (const key of keys) {
     result[key] = `${await contents(client, key)} ${await expiryOf(client, key)}`;

@@ -5,28 +5,17 @@
 // replaces the data of a server touches that key. Only a change with this proof is noted in the record.
 import { serverOf } from '../../core/protocol/types.js';
 import { send, type Connection } from './connection.js';
-import type { NodeKeys } from './keys.js';
 import { list, dataIdOf, parseInfo, resyncEndsWatch, text } from './replies.js';
 import type { Wire } from './wire/wire.js';
 
-/** On this connection, WATCH began when the epoch key had this value, under this record. */
-interface Baseline {
-  client: Wire;
-  epoch: number;
-  run: string;
-  incarnation: string;
-  at: number;
-}
-
-/**
- * A write to the epoch key ends the WATCH, even when the value is the same, and no message says so. So it is renewed
- * this often.
- */
-export const RENEW_MS = 5000;
+/** No message tells when a WATCH has been touched, so it is renewed this often. */
+const RENEW_MS = 5000;
+/** A running lane records each new id within a poll, so few are ever needed. */
+const MAX_DATA_IDS = 16;
 /** No caller waits for a WATCH, so a late answer to it does not mean that the server is silent. */
-export const UNHURRIED_MS = 10_000;
+const UNHURRIED_MS = 10_000;
 
-/** Notes the new name if the server still has it, and if the record is still the one that was watched. */
+/** Notes the new name if the server still has it, and if the record is still the one that was read. */
 const NOTE = `
 local server, replication = redis.call('INFO', 'server'), redis.call('INFO', 'replication')
 if string.find(replication, 'role:slave', 1, true) then return 0 end
@@ -39,114 +28,88 @@ redis.call('HSET', KEYS[1], 'run', run)
 return 1
 `;
 
+/**
+ * The proof is about the server's data, and not about one admission record. It therefore covers every record that has
+ * an earlier id of the same data, including that of an incarnation which was admitted after the WATCH began.
+ */
 export class DataWatch {
-  private baseline: Baseline | null = null;
-  private watching = 0;
-  /** The connection whose user lacks the rights for this. */
-  private refusedOn: Wire | null = null;
-  /**
-   * One at a time, because EXEC ends the WATCH. A baseline whose WATCH another caller has ended would prove anything.
-   */
-  private turn: Promise<unknown> = Promise.resolve();
+  /** The ids of the same data, newest first, and the connection that has watched the data since. */
+  private watched: { client: Wire; dataIds: string[] } | null = null;
+  private renewal: Promise<void> | null = null;
+  private lastAttempt: { client: Wire | null; at: number } = { client: null, at: -Infinity };
 
+  /** Nothing but a replacement of the server's data may touch `witnessKey`. */
   constructor(
     private readonly calls: Connection,
-    private readonly keys: NodeKeys,
+    private readonly witnessKey: string,
   ) {}
 
-  /**
-   * The node is admitted, at this epoch, in this incarnation. Watches it unless it is watched already. No caller waits
-   * for this.
-   */
-  admitted(epoch: number, incarnation: string): void {
-    if (this.watching > 0) return;
-    const { baseline } = this;
-    const known = baseline?.client === this.calls.ready && baseline?.epoch === epoch;
-    if (known && baseline.incarnation === incarnation && performance.now() - baseline.at < RENEW_MS) return;
-    this.changed();
+  /** Starts the WATCH, or renews it if that is due. It creates the key, so a read-only command must not call this. */
+  keepWatching(): void {
+    const { client, at } = this.lastAttempt;
+    if (client !== this.calls.ready || performance.now() - at >= RENEW_MS) this.watchNow();
   }
 
-  /** The epoch key may have been written, so it is watched again. */
-  changed(): void {
-    const client = this.calls.ready;
-    if (client === null || client === this.refusedOn) return;
-    this.watching += 1;
-    void this.calls
-      .run(UNHURRIED_MS, (now) => this.inTurn(() => this.watch(now)))
-      .finally(() => {
-        this.watching -= 1;
-      });
+  /** Renews the WATCH at once, as is needed after the server has lost its data, and with it the key. */
+  watchNow(): void {
+    this.lastAttempt = { client: this.calls.ready, at: performance.now() };
+    void this.calls.run(UNHURRIED_MS, (client) => this.renew(client));
   }
 
   /**
-   * The node said that it was restarted. True: it was not restarted, nothing was forgotten, and its record says so now.
-   * The refused call has changed nothing and may be sent once more.
+   * Call this when a script has refused a call as `restarted`. If the server has kept its data, this writes the new id
+   * into the admission record and returns true. The refused call has changed nothing, and may then be sent again.
    */
-  async vouches(limitMs: number): Promise<boolean> {
-    const answer = await this.calls.run(limitMs, (client) => this.inTurn(() => this.prove(client)));
+  async vouches(admissionKey: string, limitMs: number): Promise<boolean> {
+    if (this.watched?.client !== this.calls.ready) return false;
+    const answer = await this.calls.run(limitMs, async (client) => {
+      await this.renew(client);
+      const dataIds = this.watched?.dataIds ?? [];
+      if (dataIds.length < 2) return false;
+      const [run, incarnation] = list(await send(client, 'hmget', [admissionKey, 'run', 'incarnation']));
+      if (run === null || incarnation === null || !dataIds.includes(text(run))) return false;
+      const sha = text(await send(client, 'script', ['LOAD', NOTE]));
+      return (await send(client, 'evalsha', [sha, 1, admissionKey, text(run), dataIds[0]!, text(incarnation)])) === 1;
+    });
     return answer.answered && answer.value;
   }
 
-  private inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const mine = this.turn.then(work);
-    this.turn = mine.catch(() => undefined);
-    return mine;
+  /** Renewals must not overlap, because EXEC ends the WATCH. Concurrent callers share one. */
+  private renew(client: Wire): Promise<void> {
+    return (this.renewal ??= this.watchAgain(client).finally(() => (this.renewal = null)));
   }
 
-  /**
-   * MULTI and EXEC end the earlier WATCH. What is read after WATCH was true when WATCH began, or else the transaction
-   * fails.
-   */
-  private async watch(client: Wire): Promise<void> {
-    this.baseline = null;
-    const { epoch: epochKey, admission } = this.keys;
+  private async watchAgain(client: Wire): Promise<void> {
+    const before = this.watched;
+    // A replica has no id. The WATCH continues, and shows later whether the data was replaced.
+    if (before?.client === client && (await readDataId(client)) === '') return;
     try {
-      const [, , , dataId, epoch, record] = await Promise.all(
+      const [untouchedId, , , exists, dataId] = (await Promise.all(
         client.together(() => [
-          send(client, 'multi', []),
-          send(client, 'exec', []),
-          send(client, 'watch', [epochKey]),
+          dataIdIfUntouched(client),
+          send(client, 'set', [this.witnessKey, '1', 'NX']),
+          send(client, 'watch', [this.witnessKey]),
+          // Redis touches only keys that exist when it empties a database.
+          send(client, 'exists', [this.witnessKey]),
           readDataId(client),
-          send(client, 'get', [epochKey]),
-          send(client, 'hmget', [admission, 'run', 'incarnation', 'pending']),
         ]),
-      );
-      const [run, incarnation, pending] = list(record);
-      // An old record names the data in another form. The node's next claim must rewrite it first.
-      if (epoch === null || run === null || incarnation === null || pending !== null || text(run) !== dataId) return;
-      this.baseline = {
-        client,
-        epoch: Number(text(epoch)),
-        run: text(run),
-        incarnation: text(incarnation),
-        at: performance.now(),
-      };
+      )) as [string | null, unknown, unknown, number, string];
+      const earlierIds = before?.dataIds ?? [];
+      const [lastId = ''] = earlierIds;
+      // A proxy may keep the connection open while the server behind it restarts, and the WATCH is then silently gone.
+      const isSameData =
+        before?.client === client ? untouchedId === dataId && serverOf(dataId) === serverOf(lastId) : dataId === lastId;
+      const dataIds = [...new Set([dataId, ...(isSameData ? earlierIds : [])])].slice(0, MAX_DATA_IDS);
+      this.watched = exists === 1 && dataId !== '' ? { client, dataIds } : null;
     } catch (error) {
-      this.refusedOn = client;
+      this.watched = null;
       throw error;
     }
-  }
-
-  private async prove(client: Wire): Promise<boolean> {
-    const { baseline } = this;
-    const [dataId, noted] = await Promise.all(
-      client.together(() => [readDataId(client), send(client, 'hget', [this.keys.admission, 'run'])]),
-    );
-    // Another process has proven it already.
-    if (dataId !== '' && noted !== null && text(noted) === dataId) return true;
-    if (baseline?.client !== client) return false;
-    // EXEC ends the WATCH. A replica, or a server that was started again, is no reason to use up the WATCH.
-    if (dataId === '' || dataId === baseline.run || serverOf(dataId as string) !== serverOf(baseline.run)) return false;
-    this.baseline = null;
-    if ((await dataIdIfUntouched(client)) !== dataId) return false;
-    if (!(await noteName(client, this.keys.admission, baseline, dataId as string))) return false;
-    await this.watch(client);
-    return true;
   }
 }
 
 /** Ends the WATCH. Whose data the server has, if no watched key was touched; null otherwise. */
-export async function dataIdIfUntouched(client: Wire): Promise<string | null> {
+async function dataIdIfUntouched(client: Wire): Promise<string | null> {
   const [, , , , ran] = await Promise.all(
     client.together(() => [
       send(client, 'multi', []),
@@ -168,17 +131,6 @@ export async function dataIdIfUntouched(client: Wire): Promise<string | null> {
 function wasNeverReplica(info: Record<string, string>): boolean {
   const wasTold = ['replicaof', 'slaveof', 'failover'].some((command) => `cmdstat_${command}` in info);
   return !wasTold && !/[^0]/.test(info['master_replid2'] ?? '');
-}
-
-/** Writes the proven name into a record that is still as it `was`. True: the record bears that name now. */
-export async function noteName(
-  client: Wire,
-  record: string,
-  was: Pick<Baseline, 'run' | 'incarnation'>,
-  dataId: string,
-): Promise<boolean> {
-  const sha = text(await send(client, 'script', ['LOAD', NOTE]));
-  return (await send(client, 'evalsha', [sha, 1, record, was.run, dataId, was.incarnation])) === 1;
 }
 
 /** Whose data the server has at this moment. '' for a replica. Sends its questions at once. */

@@ -30,6 +30,8 @@ export interface NodeKeys {
   summaries: string;
   /** The reports of sequencers that cannot start. */
   start_reports: string;
+  /** The key of the data watch. Lanes that share connections use that of the default lane. */
+  witness: string;
   /** The lane registry. It belongs to no lane: there is one on each server. */
   lanes: string;
   /** Separates the registry's active entries from the removed ones. */
@@ -42,9 +44,6 @@ export interface NodeKeys {
   locks: string;
 }
 export type KeyName = keyof NodeKeys;
-
-/** Belongs to no lane. A process of many lanes watches it (shared/server-watch.ts). */
-export const WATCHED_KEY = 'seq:witness';
 
 const LANE = /^[A-Za-z0-9_.-]{1,64}$/;
 
@@ -84,6 +83,7 @@ export function keysOf(lane: string): NodeKeys {
     cordons: `${prefix}ops:cordons`,
     summaries: `${prefix}ops:summaries`,
     start_reports: `${prefix}start:reports`,
+    witness: `${prefix}witness`,
     lanes: 'seq:lanes',
     lane_index: 'seq:lanes-index',
     purges: 'seq:purges',

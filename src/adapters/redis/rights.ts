@@ -51,8 +51,8 @@ export function rightsOf(keys: NodeKeys, channel: string): [command: string, ...
 }
 
 /** The rights of the data watch. Without them, a node whose replication id changes must be admitted again. */
-export function transactionRights({ epoch }: NodeKeys): [command: string, ...args: string[]][] {
-  return [['watch', epoch], ['multi'], ['exec']];
+export function transactionRights({ witness }: NodeKeys): [command: string, ...args: string[]][] {
+  return [['watch', witness], ['multi'], ['exec']];
 }
 
 /**

@@ -464,6 +464,7 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
       'events',
       'cordons',
       'summaries',
+      'witness',
     ],
     args: [],
     build: () => [],

@@ -3,37 +3,33 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { NodePort, NodeReading } from '../../core/ports/ports.js';
 import type { EntriesRead, Height, NodeReply } from '../../core/protocol/types.js';
-import { isCut, received, send, unknown, type Answer, type Connection } from './connection.js';
+import { send, unknown, type Answer } from './connection.js';
 import { parseEntries } from './entries.js';
 import { readInPieces } from './read-in-pieces.js';
 import { ReadSize } from './read-size.js';
 import { list, dataIdOf, parseDataIdInfo, readOrUnknown, text } from './replies.js';
 import type { ScriptContext } from './scripts.js';
-import type { SharedLines } from './shared/lines.js';
-import type { TailQuestion, TailRead } from './shared/tail.js';
+import type { ServerConnections } from './shared/lines.js';
+import { readRecords, type TailQuestion, type TailRead } from './shared/tail.js';
 import type { Wire } from './wire/wire.js';
 
 export type EntryRange = Parameters<NodePort['read']>[0];
 
 type Read = NodeReply<EntriesRead>;
 
-/** Time beyond waitMs that XREAD may take to report that nothing arrived. */
-const TAIL_SLACK_MS = 250;
 /** More than the tail's answer has without a payload. */
 const LONG_ANSWER_BYTES = 4096;
 /** The limit of the second read of an entry that looks damaged. */
 const SECOND_READ_MS = 2000;
 
 export class StreamReader {
-  /** Bytes that have come of the tail's answer that is under way. */
-  private tailed = () => 0;
   private lastQuestion: TailQuestion | undefined;
   private readonly tailSize = new ReadSize();
 
   /** `lines` is asked for each read, because a node's address may change. */
   constructor(
     private readonly context: ScriptContext,
-    private readonly lines: () => { bulk: Connection; tailing: Connection; shared: SharedLines | null },
+    private readonly lines: () => ServerConnections,
   ) {}
 
   async read(range: EntryRange, limitMs: number): Promise<Read> {
@@ -53,67 +49,30 @@ export class StreamReader {
     return readInPieces(range.limit, (after, count) => ask('xrange', after ? `(${after}` : low, high, 'COUNT', count));
   }
 
-  tail(afterId: string, waitMs: number, limit: number): Promise<Read> {
+  tail(afterId: string, waitMs: number, count: number): Promise<Read> {
     const { stream, admission } = this.context.keys;
     const after = afterId === '' ? '0-0' : afterId;
     // BLOCK 0 waits for ever.
-    const question = { stream, admission, after, count: limit, waitMs: Math.max(1, Math.floor(waitMs)) };
-    const { shared } = this.lines();
+    const question = { stream, admission, after, count, waitMs: Math.max(1, Math.floor(waitMs)), size: this.tailSize };
     this.lastQuestion = question;
-    return shared?.tail.read(question, (answer) => this.sharedTailReply(answer, limit)) ?? this.tailAlone(question);
+    return this.lines().tails.read(question, (answer) => this.tailReply(answer));
   }
 
   /** A shared connection stays open, so its tail would keep a stopped lane in memory for the whole wait. */
   close(): void {
-    if (this.lastQuestion) this.lines().shared?.tail.cancel(this.lastQuestion);
+    if (this.lastQuestion) this.lines().tails.cancel(this.lastQuestion);
   }
 
-  private async tailAlone({ stream, after, count: limit, waitMs: blockMs }: TailQuestion): Promise<Read> {
-    const { tailSize } = this;
-    const { tailing } = this.lines();
-    const asked = tailSize.asked(limit);
-    const startedAt = performance.now();
-    let bytes = 0;
-    const answer = await tailing.stream(blockMs + TAIL_SLACK_MS, async (client) => {
-      const before = received(client);
-      this.tailed = () => received(client) - before;
-      const read = await this.withRecord(client, () =>
-        send(client, 'xread', ['COUNT', asked, 'BLOCK', blockMs, 'STREAMS', stream, after]),
-      );
-      bytes = received(client) - before;
-      return read;
-    });
-    this.tailed = () => 0;
-    if (!answer.answered) {
-      if (answer.reply.outcome === 'unknown' && answer.reply.step === 'call')
-        tailSize.failed(asked, isCut(answer.reply));
-      return answer.reply;
-    }
-    const tookMs = performance.now() - startedAt;
-    const { record, entries } = answer.value;
-    let found: unknown[] = [];
-    const reply = readOrUnknown(() => {
-      if (entries !== null) found = list(list(list(entries)[0])[1]);
-      tailSize.passed(asked, found.length >= asked, bytes, tookMs);
-      return this.entriesReply(record, found, true);
-    });
-    return this.confirmed(reply, found);
-  }
-
-  private sharedTailReply(answer: Answer<TailRead>, count: number): Read | Promise<Read> {
-    // The shared tail sizes its reads itself. This lane only pauses, and tells the cause.
-    if (!answer.answered) {
-      if (isCut(answer.reply)) this.tailSize.failed(count, true);
-      return answer.reply;
-    }
-    this.tailSize.passed(count, false, 0, 0);
+  private tailReply(answer: Answer<TailRead>): Read | Promise<Read> {
+    if (!answer.answered) return answer.reply;
     const entries = answer.value.entries ?? [];
     return this.confirmed(this.entriesReply(answer.value.record, entries, true), entries);
   }
 
   get reading(): NodeReading {
     const { bytesPerS, trouble, pauseMs } = this.tailSize;
-    return { bytesPerS, trouble, pauseMs, arriving: this.tailed() > LONG_ANSWER_BYTES };
+    const arriving = this.lines().tails.arrivedBytes(this.context.keys.stream) > LONG_ANSWER_BYTES;
+    return { bytesPerS, trouble, pauseMs, arriving };
   }
 
   /** Sends `entries` and, directly after it, the questions that tell which node this is. One round trip, in order. */
@@ -121,15 +80,10 @@ export class StreamReader {
     client: Wire,
     entries: () => Promise<unknown>,
   ): Promise<{ entries: unknown; record: unknown[] }> {
-    const results = await Promise.all(
-      client.together(() => [
-        entries(),
-        send(client, 'hmget', [this.context.keys.admission, 'cluster', 'incarnation', 'pending', 'run']),
-        send(client, 'info', ['server']),
-        send(client, 'info', ['replication']),
-      ]),
+    const [read, records] = await Promise.all(
+      client.together(() => [entries(), readRecords(client, [this.context.keys.admission])] as const),
     );
-    return { entries: results[0], record: [...list(results[1]), results[2], results[3]] };
+    return { entries: read, record: records[0]! };
   }
 
   /**

@@ -27,15 +27,20 @@ export class BatchedCalls {
   private due = false;
   private batches = 0;
 
-  constructor(private readonly line: Connection) {}
+  /** Without `isShared`, no other lane can add to a batch, so each call is sent at once. */
+  constructor(
+    private readonly line: Connection,
+    private readonly isShared: boolean,
+  ) {}
 
   /** Resolves with the script's raw reply. A batch has the longest limit of its calls. */
   run(lane: string, script: ScriptName, { keys, args }: ScriptParts, limitMs: number): Promise<Answer<unknown>> {
     // The calls of one lane reach the server in the order in which they were made.
     if (this.gathered?.lanes.has(lane)) this.flush();
+    if (!this.isShared || args.some((one) => one.length > MOST_PAYLOAD_BYTES))
+      return this.runAlone(script, { keys, args }, limitMs);
     return new Promise((resolve) => {
       const call = { keys, args, limitMs, resolve };
-      if (args.some((one) => one.length > MOST_PAYLOAD_BYTES)) return this.sendAlone(script, call);
       const { scripts, lanes } = (this.gathered ??= { scripts: new Map(), lanes: new Set() });
       const calls = scripts.get(script) ?? [];
       scripts.set(script, calls);
@@ -63,9 +68,11 @@ export class BatchedCalls {
   }
 
   private sendAlone(script: ScriptName, call: Call): void {
-    void this.line
-      .run(call.limitMs, (client, at) => runScript(client, at, scriptText(script), call))
-      .then(call.resolve);
+    void this.runAlone(script, call, call.limitMs).then(call.resolve);
+  }
+
+  private runAlone(script: ScriptName, parts: ScriptParts, limitMs: number): Promise<Answer<unknown>> {
+    return this.line.run(limitMs, (client, at) => runScript(client, at, scriptText(script), parts));
   }
 
   private async sendTogether(script: ScriptName, calls: Call[]): Promise<void> {

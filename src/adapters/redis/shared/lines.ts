@@ -1,53 +1,64 @@
-// The connections to one server that many lanes of one process share (docs/decisions/0015): calls, blocks, bulk, two
-// tails and hints, six for all lanes. No lane watches a key on them: the transaction of one lane would end the WATCH of
-// another.
+// The connections to one server (docs/decisions/0004). A lane has a set of its own, or shares one with the other named
+// lanes of its process. Both use the same code, and `Sharing` has all that differs.
 import type { ScriptName } from '../../../core/protocol/types.js';
 import { Connection, type ConnectionSettings } from '../connection.js';
 import { BatchedCalls } from './batched-calls.js';
 import { Hints } from '../hints.js';
 import { parseNodeUrl, type NodeUrl } from '../url.js';
-import { ServerWatch } from './server-watch.js';
-import { SharedTail } from './tail.js';
+import { DataWatch } from '../data-watch.js';
+import { keysOf } from '../keys.js';
+import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
+import { Tails } from './tail.js';
 
-/**
- * A call waits behind those of other lanes, and two silences in a row cost all lanes the connection. With the limit of
- * one lane, a burst of takeovers would look like a server that hangs.
- */
-const LEAST_LIMIT_MS = 500;
-/** Calls that keep a lease alive do not wait behind probes. */
-const LEASE_SCRIPTS: ReadonlySet<ScriptName> = new Set([
-  'promote_leader',
-  'claim',
-  'write_block',
-  'extend_lock',
-  'release_lock',
-]);
+interface Sharing {
+  /** Calls and reads wait a moment for those of other lanes, and each reply must prove which call it belongs to. */
+  isShared: boolean;
+  /** The shortest timeout of a call. */
+  minTimeoutMs: number;
+  /** The scripts that use the connection for blocks. */
+  writeScripts: ReadonlySet<ScriptName>;
+}
+
+/** A large block on a slow link must not delay the renewal of the lease. */
+const ONE_LANE: Sharing = { isShared: false, minTimeoutMs: 0, writeScripts: new Set(['write_block']) };
+const MANY_LANES: Sharing = {
+  isShared: true,
+  // A call waits behind those of other lanes, and two silences in a row cost all lanes the connection. With the timeout
+  // of one lane, a burst of takeovers would look like a server that hangs.
+  minTimeoutMs: 500,
+  // Calls that keep a lease alive must not wait behind the probes of all lanes.
+  writeScripts: new Set(['promote_leader', 'claim', 'write_block', 'extend_lock', 'release_lock']),
+};
 const PREPARED_MS = 1000;
 
-export class SharedLines {
+export class ServerConnections {
   readonly calls: Connection;
   readonly writes: Connection;
   readonly bulk: Connection;
-  readonly tail: SharedTail;
+  readonly tails: Tails;
   readonly hints: Hints;
-  readonly dataWatch: ServerWatch;
+  readonly dataWatch: DataWatch;
+  private readonly sharing: Sharing;
   private readonly all: Connection[];
   private readonly batches: { calls: BatchedCalls; writes: BatchedCalls };
   private preparedAt = -Infinity;
 
-  constructor(settings: ConnectionSettings) {
-    const tagged = { ...settings, tagged: true };
-    const shared = { ...tagged, gathers: true, leastLimitMs: LEAST_LIMIT_MS };
-    const busy = new Connection(tagged);
-    const quiet = new Connection(tagged);
-    this.calls = new Connection(shared);
-    this.writes = new Connection(shared);
-    this.bulk = new Connection(shared);
+  /** With `onlyLane`, no other lane uses these connections. They then need no key outside that lane's ACL rule. */
+  constructor(settings: ConnectionSettings, onlyLane?: string) {
+    this.sharing = onlyLane === undefined ? MANY_LANES : ONE_LANE;
+    const { isShared, minTimeoutMs } = this.sharing;
+    const forTails = { ...settings, tagged: isShared };
+    const forCalls = { ...forTails, gathers: isShared, leastLimitMs: minTimeoutMs };
+    const busy = new Connection(forTails);
+    const quiet = new Connection(forTails);
+    this.calls = new Connection(forCalls);
+    this.writes = new Connection(forCalls);
+    this.bulk = new Connection(forCalls);
     this.all = [this.calls, this.writes, this.bulk, busy, quiet];
-    this.batches = { calls: new BatchedCalls(this.calls), writes: new BatchedCalls(this.writes) };
-    this.tail = new SharedTail(busy, quiet);
+    this.batches = { calls: new BatchedCalls(this.calls, isShared), writes: new BatchedCalls(this.writes, isShared) };
+    this.tails = new Tails(busy, quiet, isShared);
     this.hints = new Hints(settings);
-    this.dataWatch = new ServerWatch(this.calls);
+    this.dataWatch = new DataWatch(this.calls, keysOf(onlyLane ?? DEFAULT_LANE).witness);
   }
 
   get generation(): number {
@@ -55,7 +66,7 @@ export class SharedLines {
   }
 
   batchesFor(script: ScriptName): BatchedCalls {
-    return LEASE_SCRIPTS.has(script) ? this.batches.writes : this.batches.calls;
+    return this.sharing.writeScripts.has(script) ? this.batches.writes : this.batches.calls;
   }
 
   /** Whether another lane has just prepared this server. If not, the caller does it now. */
@@ -72,7 +83,7 @@ export class SharedLines {
 
 /** The shared connections of a process, by server. They stay open until the process closes the pool. */
 export class LinePool {
-  private readonly servers = new Map<string, SharedLines>();
+  private readonly servers = new Map<string, ServerConnections>();
   private readonly addresses = new Map<string, NodeUrl>();
 
   /** As parseNodeUrl: thousands of lanes have the same few addresses. */
@@ -82,11 +93,11 @@ export class LinePool {
     return known;
   }
 
-  at(settings: ConnectionSettings): SharedLines {
+  at(settings: ConnectionSettings): ServerConnections {
     const { address, username, sentinel } = settings;
     const server = JSON.stringify([address.redacted, username ?? '', sentinel?.name ?? '']);
     let lines = this.servers.get(server);
-    if (lines === undefined) this.servers.set(server, (lines = new SharedLines(settings)));
+    if (lines === undefined) this.servers.set(server, (lines = new ServerConnections(settings)));
     return lines;
   }
 

@@ -1,9 +1,11 @@
-// The tails of many lanes: one XREAD for the streams of busy lanes, and one for those that have long been quiet. The
-// cost of an XREAD grows with the number of its streams, and it ends with the first entry, so a busy lane must not
-// share it with a thousand quiet ones. A stream that is asked for while an XREAD waits is part of the next one. No rule
-// of safety depends on when a follower reads.
-import { isCut, send, unknown, type Answer, type Connection } from '../connection.js';
+// The tails of the lanes on one server: one XREAD for the streams of busy lanes, and one for those that have long been
+// quiet. The cost of an XREAD grows with the number of its streams, and it ends with the first entry, so a busy lane
+// must not share it with a thousand quiet ones. A stream that is asked for while an XREAD waits is part of the next
+// one. No rule of safety depends on when a follower reads.
+import { isCut, received, send, unknown, type Answer, type Connection } from '../connection.js';
+import type { ReadSize } from '../read-size.js';
 import { list, text } from '../replies.js';
+import type { Wire } from '../wire/wire.js';
 
 export interface TailQuestion {
   stream: string;
@@ -11,6 +13,8 @@ export interface TailQuestion {
   after: string;
   count: number;
   waitMs: number;
+  /** Learns from every read of this stream, and sizes those that have no other stream. */
+  size: ReadSize;
 }
 
 export interface TailRead {
@@ -35,6 +39,8 @@ interface Reader {
   /** One XREAD waits at most this long, so that a stream that is asked for meanwhile does not wait longer. */
   blockMs(): number;
   running: boolean;
+  /** The bytes that have arrived of the reply to an XREAD of one stream. */
+  arrived?: { stream: string; bytes(): number } | undefined;
   /** Entries of all streams together that one XREAD asks for, since answers were cut off. */
   shrunk?: { entries: number; until: number };
 }
@@ -57,19 +63,25 @@ const STIRRED_MS_A_STREAM = 0.5;
 const MOST_STIRRED_MS = 400;
 /** The number of quiet lanes that get their entries in one turn of the event loop. Other lanes commit between turns. */
 const WOKEN_A_TURN = 16;
-const SLACK_MS = 1000;
+/** How long after its BLOCK time an XREAD may stay silent. Shared reads wait behind the work of other lanes. */
+const SLACK_MS = { alone: 250, shared: 1000 };
 /** After an answer was cut off, reads stay smaller for this long. */
 const SHRUNK_MS = 5000;
 
-export class SharedTail {
+export class Tails {
   private readonly busy: Reader;
   private readonly quiet: Reader;
 
-  constructor(busy: Connection, quiet: Connection) {
+  /** Without `isShared`, no other stream can join a read, so it starts at once and blocks for its whole wait. */
+  constructor(
+    busy: Connection,
+    quiet: Connection,
+    private readonly isShared: boolean,
+  ) {
     this.busy = {
       line: busy,
       waiting: new Map(),
-      blockMs: () => BUSY_BLOCK_MS + this.busy.waiting.size,
+      blockMs: () => (isShared ? BUSY_BLOCK_MS + this.busy.waiting.size : Infinity),
       running: false,
     };
     this.quiet = {
@@ -113,18 +125,28 @@ export class SharedTail {
     this.settle(one, { answered: false, reply: unknown('call', 'the lane has stopped reading', question.waitMs) });
   }
 
+  /** The bytes that have arrived of a reply that is still under way, if it is known to be for this stream. */
+  arrivedBytes(stream: string): number {
+    const { arrived } = this.busy;
+    return arrived?.stream === stream ? arrived.bytes() : 0;
+  }
+
   private async run(reader: Reader): Promise<void> {
     if (reader.running) return;
     reader.running = true;
     let restMs = 0;
     do {
-      await new Promise((resolve) => setTimeout(resolve, GATHER_MS + restMs + reader.waiting.size * PAUSE_MS_A_STREAM));
-      // A stream changes over just before the quiet XREAD is sent, so that one of the two always names it.
-      if (reader === this.quiet) this.takeQuiet();
-      else if (!this.quiet.running && this.goneQuiet().length > 0) void this.run(this.quiet);
+      if (this.isShared) await this.gather(reader, restMs);
       if (reader.waiting.size > 0) restMs = await this.readOnce(reader);
     } while (reader.waiting.size > 0);
     reader.running = false;
+  }
+
+  private async gather(reader: Reader, restMs: number): Promise<void> {
+    await new Promise((resolve) => setTimeout(resolve, GATHER_MS + restMs + reader.waiting.size * PAUSE_MS_A_STREAM));
+    // A stream changes over just before the quiet XREAD is sent, so that one of the two always names it.
+    if (reader === this.quiet) this.takeQuiet();
+    else if (!this.quiet.running && this.goneQuiet().length > 0) void this.run(this.quiet);
   }
 
   private goneQuiet(): Waiting[] {
@@ -144,52 +166,43 @@ export class SharedTail {
     const now = performance.now();
     const most = shrunk !== undefined && now < shrunk.until ? shrunk.entries : Infinity;
     const asked = [...waiting.values()].slice(0, most);
-    const count = asked.reduce((least, one) => Math.min(least, one.question.count), Math.floor(most / asked.length));
+    const limit = asked.reduce((least, one) => Math.min(least, one.question.count), Math.floor(most / asked.length));
+    const count = asked.length === 1 ? asked[0]!.question.size.asked(limit) : limit;
     if (asked.length < waiting.size) {
       for (const one of asked) if (waiting.delete(one.question.stream)) waiting.set(one.question.stream, one);
       return { asked, count, blockMs: 1 };
     }
     const dueAt = asked.reduce((least, one) => Math.min(least, one.dueAt), Infinity);
-    return { asked, count, blockMs: Math.max(1, Math.min(blockMs(), Math.floor(dueAt - now))) };
+    return { asked, count, blockMs: Math.max(1, Math.min(blockMs(), Math.ceil(dueAt - now))) };
   }
 
   /** Resolves with how much longer the next XREAD may wait, ms. */
   private async readOnce(reader: Reader): Promise<number> {
     const { asked, count, blockMs } = this.plan(reader);
-    const answer = await reader.line.stream(blockMs + SLACK_MS, async (client) => {
-      const read = await send(client, 'xread', [
-        'COUNT',
-        count,
-        'BLOCK',
-        blockMs,
-        'STREAMS',
-        ...asked.map((one) => one.question.stream),
-        ...asked.map((one) => one.question.after),
-      ]);
-      const found = new Map((read === null ? [] : list(read)).map(pairOf));
-      const now = performance.now();
-      const told = asked.filter((one) => found.has(one.question.stream) || one.dueAt <= now);
-      if (told.length === 0) return [];
-      const [server, replication, ...records] = await Promise.all(
-        client.together(() => [
-          send(client, 'info', ['server']),
-          send(client, 'info', ['replication']),
-          ...told.map((one) =>
-            send(client, 'hmget', [one.question.admission, 'cluster', 'incarnation', 'pending', 'run']),
-          ),
-        ]),
-      );
-      return told.map((one, i) => ({
-        one,
-        read: { entries: found.get(one.question.stream) ?? null, record: [...list(records[i]), server, replication] },
-      }));
+    const only = asked.length === 1 ? asked[0]!.question : undefined;
+    const startedAt = performance.now();
+    let bytes = 0;
+    const answer = await reader.line.stream(blockMs + SLACK_MS[this.isShared ? 'shared' : 'alone'], async (client) => {
+      const before = received(client);
+      reader.arrived = only && { stream: only.stream, bytes: () => received(client) - before };
+      const reads = await readStreams(client, asked, count, blockMs);
+      bytes = received(client) - before;
+      return reads;
     });
-    if (!answer.answered && isCut(answer.reply)) {
+    reader.arrived = undefined;
+    if (answer.answered) {
+      // The time of a read with several streams says nothing about the size of one.
+      for (const { one, read } of answer.value) {
+        const isFull = only !== undefined && (read.entries?.length ?? 0) >= count;
+        one.question.size.passed(count, isFull, bytes, performance.now() - startedAt);
+      }
+    } else if (isCut(answer.reply)) {
+      for (const { question } of asked) question.size.failed(count, true);
       // One cut is a connection that broke. A second one soon after may be a limit.
       const again = performance.now() < (reader.shrunk?.until ?? 0);
       const entries = again ? Math.ceil((count * asked.length) / 2) : Infinity;
-      reader.shrunk = { entries, until: performance.now() + SHRUNK_MS };
-    }
+      if (this.isShared) reader.shrunk = { entries, until: performance.now() + SHRUNK_MS };
+    } else if (answer.reply.outcome === 'unknown' && answer.reply.step === 'call') only?.size.failed(count, false);
     if (answer.answered) await this.deliver(answer.value, reader === this.quiet ? WOKEN_A_TURN : Infinity);
     else for (const one of asked) this.settle(one, answer);
     const brought = answer.answered ? answer.value.flatMap(({ read }) => read.entries?.length ?? []) : [];
@@ -211,6 +224,53 @@ export class SharedTail {
     for (const { waiting } of [this.busy, this.quiet]) if (waiting.get(stream) === one) waiting.delete(stream);
     one.take(answer);
   }
+}
+
+/** Returns a read for each stream that has new entries, or whose wait has ended. */
+async function readStreams(
+  client: Wire,
+  asked: Waiting[],
+  count: number,
+  blockMs: number,
+): Promise<{ one: Waiting; read: TailRead }[]> {
+  const streams = [...asked.map(({ question }) => question.stream), ...asked.map(({ question }) => question.after)];
+  const recordsOf = (some: Waiting[]): Promise<unknown[][]> =>
+    readRecords(
+      client,
+      some.map(({ question }) => question.admission),
+    );
+  // If the only wait ends with this XREAD, its record is certainly needed, and is read in the same round trip.
+  const isLastRead = asked.length === 1 && asked[0]!.dueAt <= performance.now() + blockMs;
+  const [reply, allRecords] = await Promise.all(
+    client.together(
+      () =>
+        [
+          send(client, 'xread', ['COUNT', count, 'BLOCK', blockMs, 'STREAMS', ...streams]),
+          isLastRead ? recordsOf(asked) : undefined,
+        ] as const,
+    ),
+  );
+  const found = new Map((reply === null ? [] : list(reply)).map(pairOf));
+  const now = performance.now();
+  const done = isLastRead ? asked : asked.filter((one) => found.has(one.question.stream) || one.dueAt <= now);
+  if (done.length === 0) return [];
+  const records = allRecords ?? (await recordsOf(done));
+  return done.map((one, i) => ({
+    one,
+    read: { entries: found.get(one.question.stream) ?? null, record: records[i]! },
+  }));
+}
+
+/** Reads `TailRead.record` for each admission key. Send it after the entries, so that it tells which node they are from. */
+export async function readRecords(client: Wire, admissionKeys: string[]): Promise<unknown[][]> {
+  const [server, replication, ...records] = await Promise.all(
+    client.together(() => [
+      send(client, 'info', ['server']),
+      send(client, 'info', ['replication']),
+      ...admissionKeys.map((key) => send(client, 'hmget', [key, 'cluster', 'incarnation', 'pending', 'run'])),
+    ]),
+  );
+  return records.map((record) => [...list(record), server, replication]);
 }
 
 function pairOf(one: unknown): [string, unknown[]] {
