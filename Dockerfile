@@ -1,4 +1,4 @@
-# The image that the files of `seq service print` name: docker build -t seqctl:1.0.0 .
+# The image that the files of `seq service print` name: docker build -t seqctl:2.0.0 .
 # Debian, because the native dependencies come prebuilt for glibc. test/long/image.test.ts runs these steps.
 FROM node:26-bookworm-slim AS build
 WORKDIR /src

@@ -65,7 +65,7 @@ export default class ServicePrint extends SeqCommand<'service.print'> {
   ].join('\n');
   static override examples = [
     '<%= config.bin %> service print systemd -c prod --http-token-file /etc/seq/token --http 10.0.0.11:7070',
-    '<%= config.bin %> service print kubernetes -c prod --image seqctl:1.0.0 --http-token-file ./token',
+    '<%= config.bin %> service print kubernetes -c prod --image seqctl:2.0.0 --http-token-file ./token',
   ];
   static override args = {
     kind: Args.string({ required: true, options: [...KINDS], description: 'systemd, compose or kubernetes' }),
