@@ -14,11 +14,12 @@ const SIXTH = '313d3c07';
 const SEVENTH = '2cca595c';
 const EIGHTH = 'bec69701';
 export const NINTH = '2ba016ed';
-const TENTH = '5eda3815';
+export const TENTH = '5eda3815';
+const ELEVENTH = 'c56b2dd5';
 /** Oldest first. A new release is added here, and then recorded: `node scripts/record-release.mjs COMMIT`. */
-export const RELEASES = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH, TENTH];
+export const RELEASES = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH, EIGHTH, NINTH, TENTH, ELEVENTH];
 /** The only release that tests and benches build and run. Of the others, they use the recorded data. */
-export const PREVIOUS = TENTH;
+export const PREVIOUS = ELEVENTH;
 
 /**
  * The folder of a release. The first call builds it, which takes about half a minute.

@@ -202,8 +202,8 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
     expect(output).toContain('run on seq-c: systemctl restart trial.service');
   });
 
-  test('set-up with 0.9.0 → a leader and a standby, with TLS and a child', async () => {
-    // The ACL rule must be the one that 0.9.0 prints.
+  test('set-up with 1.0.0 → a leader and a standby, with TLS and a child', async () => {
+    // The ACL rule must be the one that 1.0.0 prints.
     await on('r1', `${install('earlier')}\n${bodiesOf('DEPLOYING.md', 'A TLS cluster on Debian')[0]!}`);
     for (const name of NODES) {
       await on(name, 'mkdir /var/lib/node; install -t /etc/redis ca.pem tls.crt tls.key seq.conf users.acl');
@@ -215,8 +215,6 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
     await operator(blockWith('docs/DEPLOYING.md', 'seq cluster init').body);
     for (const name of ['seq-a', 'seq-b']) await on(name, installUnit(name));
     await operator('seq wait --for follower=seq-b --timeout 1m');
-    // It is not the default of 0.9.0.
-    await operator('seq cluster set --auto-recover on --yes');
     const urls = Object.keys(ADDRESSES).flatMap((name) =>
       NODES.includes(name) ? [] : `https://${ADDRESSES[name]}:7070`,
     );
@@ -226,7 +224,7 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
       `cd /mnt/client; node ${PACKAGE}/test/support/network/steady-load.mjs ${PACKAGE}/dist/index.js ${urls.join(' ')}`,
     );
     await Promise.race([load, moreReceipts()]);
-    expect(await releases()).toEqual({ 'seq-a': '0.9.0', 'seq-b': '0.9.0' });
+    expect(await releases()).toEqual({ 'seq-a': '1.0.0', 'seq-b': '1.0.0' });
   });
 
   test('an upgrade → the earlier units run the new release, and are then printed again', async () => {
@@ -237,12 +235,12 @@ describe.skipIf(!mayBoot)("a cluster's life under systemd", () => {
       await untilReady(name);
     }
     expect(await show('CanReload')).toEqual(['yes', 'yes']);
-    expect(Object.values(await releases())).not.toContain('0.9.0');
+    expect(Object.values(await releases())).not.toContain('1.0.0');
   });
 
-  test('a rollback of one host → the new unit runs 0.9.0', async () => {
+  test('a rollback of one host → the new unit runs 1.0.0', async () => {
     await switchRelease('seq-a', 'earlier');
-    expect(await releases()).toMatchObject({ 'seq-a': '0.9.0' });
+    expect(await releases()).toMatchObject({ 'seq-a': '1.0.0' });
     await switchRelease('seq-a', 'current');
   });
 

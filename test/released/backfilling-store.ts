@@ -20,7 +20,17 @@ export const storeOf = (id: string): string => `store-${id}`;
 /** A page of the key log has 200 keys. The window spans several pages, and the source's first page has expired. */
 export async function writeBackfillingStore(stage: Stage, program: string): Promise<BackfillingStoreData> {
   const agreed = ['--dedup-window', '876000h', '--dedup-items', '450'];
-  const flags = [...agreed, '--retain-blocks', '4', '--eager', '--node-timeout', '2s', '--ttl', '10s'];
+  const flags = [
+    ...agreed,
+    '--retain-blocks',
+    '4',
+    '--retain-uncopied=0',
+    '--eager',
+    '--node-timeout',
+    '2s',
+    '--ttl',
+    '10s',
+  ];
   await stage.succeed(program, ['context', 'set', 'test', '--use', ...stage.nodeFlags]);
   await stage.succeed(program, ['cluster', 'init', ...agreed, ...PATIENT]);
   const gate = await startGate(HELD_AT);

@@ -1,10 +1,11 @@
-// A program written against 0.9.0 keeps working: today's program has every fact that was recorded of that release.
+// A program written against the previous release keeps working: today's program has every recorded fact.
 // When this fails, put the name back, or list the removal in removed.ts. A recording is never edited.
 import { expect, test } from 'vitest';
 import { PREVIOUS } from '../../scripts/releases.mjs';
 import { root } from '../support/spawn-seq.js';
+import { readData } from './data.js';
 import { REMOVED } from './removed.js';
-import { lost, recordedSurface, type Surface } from './surface.js';
+import { lost, type Surface } from './surface.js';
 
 /** Recorded by chance. */
 const BY_CHANCE = [
@@ -25,12 +26,16 @@ const isLive = (subject: string): boolean => /^(one lane|fleet|application): /.t
 
 /** Defines the test of one part of the surface. */
 export function compareWithRelease(part: 'declared' | 'live', surfaceOf: (program: string) => Promise<Surface>): void {
-  test(`the ${part} surface of 0.9.0 → only the listed names are removed`, { timeout: 450_000 }, async () => {
-    const released = Object.entries(recordedSurface(PREVIOUS)).filter(
-      ([subject]) => isLive(subject) === (part === 'live'),
-    );
-    expect(released.length).toBeGreaterThan(30);
-    const isExcused = (line: string) => [...BY_CHANCE, ...REMOVED].some((pattern) => pattern.test(line));
-    expect(lost(Object.fromEntries(released), await surfaceOf(root)).filter((line) => !isExcused(line))).toEqual([]);
-  });
+  test(
+    `the ${part} surface of the previous release → only the listed names are removed`,
+    { timeout: 450_000 },
+    async () => {
+      const released = Object.entries(readData<Surface>(PREVIOUS, 'surface')).filter(
+        ([subject]) => isLive(subject) === (part === 'live'),
+      );
+      expect(released.length).toBeGreaterThan(30);
+      const isExcused = (line: string) => [...BY_CHANCE, ...REMOVED].some((pattern) => pattern.test(line));
+      expect(lost(Object.fromEntries(released), await surfaceOf(root)).filter((line) => !isExcused(line))).toEqual([]);
+    },
+  );
 }

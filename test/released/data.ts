@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { open } from 'lmdb';
 import { replaced, type NodeDump } from './node-dump.js';
 import { answerOf, ndjson, type Receipt } from './stage.js';
@@ -19,6 +20,8 @@ export interface Block {
 export interface Submission {
   body: string;
   key?: string;
+  /** The body has one item per line, and `key` stands for all of them. A body without a key is always a batch. */
+  isBatch?: boolean;
   receipts: Receipt[];
 }
 
@@ -87,6 +90,15 @@ export interface BackfillingStoreData {
   nodes: NodeDump[];
 }
 
+export interface BatchKeysData {
+  home: string;
+  flags: string[];
+  lane: string;
+  submissions: Submission[];
+  blocks: Block[];
+  nodes: NodeDump[];
+}
+
 export interface KitRun {
   replies: unknown[];
   /** The SHA-256 of each file of the snapshot at the end, by its name. */
@@ -120,9 +132,15 @@ export const placesOf = (receipts: Receipt[]) => receipts.map(({ height, index }
 
 const fileOf = (commit: string, name: string): string => join(import.meta.dirname, commit, name);
 
-export const hasData = (commit: string, name: string): boolean => existsSync(fileOf(commit, `${name}.json`));
+export const hasData = (commit: string, name: string): boolean => existsSync(fileOf(commit, `${name}.json.gz`));
+
 export const readData = <T>(commit: string, name: string): T =>
-  JSON.parse(readFileSync(fileOf(commit, `${name}.json`), 'utf8')) as T;
+  JSON.parse(gunzipSync(readFileSync(fileOf(commit, `${name}.json.gz`))).toString()) as T;
+
+/** To read such a file, run `gunzip -c FILE`. */
+export function writeJson(commit: string, name: string, value: object): void {
+  writeFileSync(fileOf(commit, `${name}.json.gz`), gzipSync(`${JSON.stringify(value, null, 1)}\n`));
+}
 
 export function writeData(
   commit: string,
@@ -133,12 +151,13 @@ export function writeData(
     | RecoveredFleetData
     | GroupedFleetData
     | BackfillingStoreData
+    | BatchKeysData
     | KitData
     | LabData
     | ConfigData,
 ): void {
   execFileSync('tar', ['-czf', fileOf(commit, `${name}.tar.gz`), '--exclude=.cache', '-C', data.home, '.']);
-  writeFileSync(fileOf(commit, `${name}.json`), `${JSON.stringify(data, null, 1)}\n`);
+  writeJson(commit, name, data);
 }
 
 /** Unpacks a home folder. Paths and ports differ from run to run, so `pairs` replaces them, except in stores, bundles, snapshots and backups. */
@@ -182,9 +201,12 @@ async function standInForOriginal(path: string, pairs: [string, string][]): Prom
   await file.close();
 }
 
-export async function receiptsOf(routes: string, { body, key }: Omit<Submission, 'receipts'>): Promise<Receipt[]> {
-  const headers: Record<string, string> =
-    key === undefined ? { 'content-type': 'application/x-ndjson' } : { 'idempotency-key': key };
+export async function receiptsOf(
+  routes: string,
+  { body, key, isBatch }: Omit<Submission, 'receipts'>,
+): Promise<Receipt[]> {
+  const headers: Record<string, string> = key === undefined ? {} : { 'idempotency-key': key };
+  if (key === undefined || isBatch) headers['content-type'] = 'application/x-ndjson';
   return ndjson(await answerOf(`${routes}/submit`, { method: 'POST', body, headers }));
 }
 

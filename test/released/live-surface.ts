@@ -162,9 +162,8 @@ async function observe(stage: Stage, program: string, lane: string | null): Prom
   const { surface, ask, call } = observerOf(stage, program);
   writeFileSync(join(stage.home, 'items.txt'), 'one\ntwo\n');
   await stage.succeed(program, ['context', 'set', 'test', '--use', ...stage.nodeFlags]);
-  // These set-ups were recorded without automatic recovery, which is the default of 0.9.0.
-  const hasOptOut = (await stage.succeed(program, ['cluster', 'init', '--help'])).includes('--[no-]auto-recover');
-  await stage.succeed(program, ['cluster', 'init', ...(hasOptOut ? ['--no-auto-recover'] : []), ...PATIENT]);
+  // These set-ups were recorded without automatic recovery.
+  await stage.succeed(program, ['cluster', 'init', '--no-auto-recover', ...PATIENT]);
   if (lane !== null) {
     await ask('lane add orders payments');
     expect(surface['seq lane add orders payments']).toContain('exit 0');

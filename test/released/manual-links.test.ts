@@ -35,14 +35,18 @@ function isBroken(link: string): boolean {
   return !linkExists(join(root, 'docs', page), anchor);
 }
 
-test.each(['0.9.0', 'this build'])('manual: the links of %s → all exist', { timeout: 600_000 }, (release) => {
-  const program = release === '0.9.0' ? builtRelease(PREVIOUS) : root;
-  const links = new Set([
-    ...linksInFiles(join(program, 'dist')),
-    ...linksInFiles(join(program, 'schemas')),
-    ...linksInAlerts(program),
-  ]);
-  expect(links).toContain('PROTOCOL.md');
-  expect(links).toContain('RUNBOOKS.md#no-leader');
-  expect([...links].filter(isBroken)).toEqual([]);
-});
+test.each(['the previous release', 'this build'])(
+  'manual: the links of %s → all exist',
+  { timeout: 600_000 },
+  (release) => {
+    const program = release === 'the previous release' ? builtRelease(PREVIOUS) : root;
+    const links = new Set([
+      ...linksInFiles(join(program, 'dist')),
+      ...linksInFiles(join(program, 'schemas')),
+      ...linksInAlerts(program),
+    ]);
+    expect(links).toContain('PROTOCOL.md');
+    expect(links).toContain('RUNBOOKS.md#no-leader');
+    expect([...links].filter(isBroken)).toEqual([]);
+  },
+);

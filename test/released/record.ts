@@ -7,7 +7,8 @@ import { builtRelease } from '../../scripts/releases.mjs';
 import { newHome } from '../support/spawn-seq.js';
 import { APPLICATIONS, writeApplication } from './application.js';
 import { BACKFILLING_STORE, writeBackfillingStore } from './backfilling-store.js';
-import { blocksOf, CLUSTERS, receiptsOf, writeData, type Block, type ClusterData } from './data.js';
+import { BATCH_KEYS, writeBatchKeys } from './batch-keys.js';
+import { blocksOf, CLUSTERS, receiptsOf, writeData, writeJson, type Block, type ClusterData } from './data.js';
 import { declaredSurface } from './declared-surface.js';
 import { GROUPED_FLEET, writeGroupedFleet } from './grouped-fleet.js';
 import { KIT, runKit } from './kit.js';
@@ -15,11 +16,10 @@ import { liveSurface } from './live-surface.js';
 import { dumpNode } from './node-dump.js';
 import { RECOVERED_FLEET, writeRecoveredFleet } from './recovered-fleet.js';
 import { answerOf, ndjson, onStage, PATIENT, routesOf, type Stage } from './stage.js';
-import { surfaceFile } from './surface.js';
 
 const commit = process.env['SEQ_TEST_RECORD']!;
 const program = builtRelease(commit);
-mkdirSync(dirname(surfaceFile(commit)), { recursive: true });
+mkdirSync(join(import.meta.dirname, commit), { recursive: true });
 
 /** Keys are forgotten by the clock, and a recording must not age. */
 const CENTURY = ['--dedup-window', '876000h'];
@@ -31,10 +31,8 @@ const SUBMISSIONS = [
 
 test('surface', async () => {
   const surface = { ...(await declaredSurface(program)), ...(await liveSurface(program)) };
-  const lines = Object.entries(surface).map(
-    ([subject, facts]) => `${JSON.stringify(subject)}: ${JSON.stringify([...new Set(facts)].sort())}`,
-  );
-  writeFileSync(surfaceFile(commit), `{\n${lines.join(',\n')}\n}\n`);
+  const sorted = Object.entries(surface).map(([subject, facts]) => [subject, [...new Set(facts)].sort()]);
+  writeJson(commit, 'surface', Object.fromEntries(sorted));
 });
 
 test.each(CLUSTERS)('data: %s', (name) =>
@@ -46,7 +44,17 @@ async function writeCluster(stage: Stage, name: (typeof CLUSTERS)[number]): Prom
   const names = { 'default-lane': [''], 'named-lane': ['orders'], fleet: ['orders', 'payments'] }[name];
   const inLane = names[0] === '' ? [] : ['--lane', names[0]!];
   // The nodes keep only the last blocks, so the early ones and their keys can come from nowhere but the store.
-  const flags = [...CENTURY, '--retain-blocks', '4', '--eager', '--node-timeout', '2s', '--ttl', '10s'];
+  const flags = [
+    ...CENTURY,
+    '--retain-blocks',
+    '4',
+    '--retain-uncopied=0',
+    '--eager',
+    '--node-timeout',
+    '2s',
+    '--ttl',
+    '10s',
+  ];
   flags.push(...{ 'default-lane': [], 'named-lane': [...inLane, '--store', 'store'], fleet: ['--lanes', '*'] }[name]);
   await stage.succeed(program, ['context', 'set', 'test', '--use', ...stage.nodeFlags]);
   await seq('cluster', 'init', ...(name === 'fleet' ? [] : inLane), ...CENTURY);
@@ -97,6 +105,9 @@ test(`data: ${GROUPED_FLEET}`, () =>
 
 test(`data: ${BACKFILLING_STORE}`, () =>
   onStage(async (stage) => writeData(commit, BACKFILLING_STORE, await writeBackfillingStore(stage, program))));
+
+test(`data: ${BATCH_KEYS}`, () =>
+  onStage(async (stage) => writeData(commit, BATCH_KEYS, await writeBatchKeys(stage, program))));
 
 test(`data: ${KIT}`, () => writeData(commit, KIT, runKit(program, newHome())));
 

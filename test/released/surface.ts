@@ -1,13 +1,7 @@
 // The surface of a program is all that another program can rely on: subjects (a command, a schema, a route), each with
 // its facts (a flag, a field and its type, a status). A later version loses only what removed.ts lists.
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 
 export type Surface = Record<string, string[]>;
-
-export const surfaceFile = (commit: string): string => join(import.meta.dirname, commit, 'surface.json');
-export const recordedSurface = (commit: string): Surface =>
-  JSON.parse(readFileSync(surfaceFile(commit), 'utf8')) as Surface;
 
 /** One line for each subject or fact of `released` that `today` lacks. */
 export function lost(released: Surface, today: Surface): string[] {

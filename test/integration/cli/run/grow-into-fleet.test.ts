@@ -220,16 +220,12 @@ test(
 );
 
 test(
-  '0.9.0 → _default runs beside its sequencer of one lane, is refused beside its fleet, and rolls back',
+  'the previous release → _default runs beside its sequencer of one lane, and rolls back',
   async () => {
     const { home, start, listen, own } = await newCluster();
     const old = { bin: releasedBin(PREVIOUS) };
     const a = await listen(own('a'), old);
     await submit(a.url);
-    const fleet = await listen([...own('f'), '--lanes', 't-*'], old);
-    await untilOk(`${fleet.url}/readyz`);
-    await expectRefusal(start([...own('b'), '--lanes', BOTH]), 'OLDER_SEQUENCER', 76);
-    await fleet.process.stop();
 
     const b = await listen([...own('b'), '--lanes', BOTH]);
     await untilOk(`${b.url}/readyz`);

@@ -13,7 +13,7 @@ const KEYED = 4000;
 const HELD_AT = 2000;
 
 test(
-  'a half-filled store leads, misleads no reader, opens in 0.9.0, and ends complete',
+  'a half-filled store leads, misleads no reader, opens in 1.0.0, and ends complete',
   { timeout: 240_000 },
   async () => {
     const cluster = await AgedCluster.create({ blocks: BLOCKS, itemsEvery: KEYED });

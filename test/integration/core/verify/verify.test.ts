@@ -264,12 +264,10 @@ describe('a store that cannot be checked', { timeout: TIMEOUT_MS }, () => {
   }, TIMEOUT_MS);
   afterAll(() => site.close());
 
-  test('its sequencer is of the previous release → exit 3, unless --store names its directory', async () => {
+  test('its sequencer is of the previous release → it is checked all the same', async () => {
     await site.start('a', [], previous());
     await site.commit('a', 3);
-    const verified = await site.verify();
-    expect(unchecked(verified)).toEqual([3, ['a unchecked']]);
-    expect(verified.problems[0]!.why).toContain('too old');
+    expect(unchecked(await site.verify())).toEqual([0, []]);
     expect(unchecked(await site.verify('--store', site.dirOf('a')))).toEqual([0, []]);
     await site.stop('a');
   });
