@@ -7,6 +7,8 @@ import { root } from './paths.mjs';
 const VIRTUAL_FOLDER = /^test\/(unit|sim|scenarios|rehearsal|model|property)\//;
 /** Seconds of the longest files. They only decide the order. */
 const TIMES = join(root, '.ci/test-times.json');
+/** `.ci/run` runs this file as a step of its own, so it is in no shard. */
+export const IMPORT_RULES = 'test/unit/scripts/modules.test.ts';
 
 /**
  * @param {string} file
@@ -36,6 +38,7 @@ export function listTestFiles() {
  * @param {number} count
  */
 export function selectShard(files, shard, count) {
-  const slow = files.filter(({ project }) => project.endsWith('-slow'));
-  return files.filter((one) => !slow.includes(one) || slow.indexOf(one) % count === shard - 1);
+  const sharded = files.filter(({ file }) => file !== IMPORT_RULES);
+  const slow = sharded.filter(({ project }) => project.endsWith('-slow'));
+  return sharded.filter((one) => !slow.includes(one) || slow.indexOf(one) % count === shard - 1);
 }

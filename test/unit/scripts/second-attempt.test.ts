@@ -105,7 +105,7 @@ test('.ci/run: the linter and tests fail → the last lines name each failure', 
     'failed: npm run lint',
     'failed: in test',
     'failed: in run',
-    '7 passed, 3 failed',
+    '10 passed, 3 failed',
   ]);
   expect(status).toBe(1);
 });
@@ -118,7 +118,7 @@ test('second attempt: .ci/run names each right above its last line', () => {
     '== second attempts: 2',
     'second attempt: in test',
     'second attempt: in run',
-    '8 passed, 0 failed, 2 skipped',
+    '11 passed, 0 failed, 2 skipped',
   ]);
   expect(status).toBe(0);
 });

@@ -1,7 +1,7 @@
 // No test is forgotten, and `npm test` needs no history.
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { listTestFiles, projectOf, selectShard } from '../../../scripts/test-projects.mjs';
+import { IMPORT_RULES, listTestFiles, projectOf, selectShard } from '../../../scripts/test-projects.mjs';
 
 /** In two parts, because vitest would find the tag in this file. */
 const TAG = ['//', '@module-tag slow\n'].join(' ');
@@ -21,11 +21,17 @@ test.each([
 
 test.each([1, 2, 3])('%i shards → a slow file is in one of them, and any other file in all', (count) => {
   const all = Array.from({ length: count }, (_, at) => selectShard(files, at + 1, count)).flat();
-  for (const one of files)
+  for (const one of files.filter(({ file }) => file !== IMPORT_RULES))
     expect(
       all.filter((other) => other === one),
       one.file,
     ).toHaveLength(one.project.endsWith('-slow') ? 1 : count);
+});
+
+test('the import rules → every CI run checks them, and no shard repeats that', () => {
+  expect(files.map(({ file }) => file)).toContain(IMPORT_RULES);
+  expect(readFileSync('.ci/run', 'utf8')).toContain(`vitest run ${IMPORT_RULES}`);
+  expect(selectShard(files, 1, 1).map(({ file }) => file)).not.toContain(IMPORT_RULES);
 });
 
 test('npm test → has real servers, a simulation, a terminal and the model', () => {
