@@ -72,15 +72,14 @@ export const OPERATOR = {
   },
   OLDER_SEQUENCER: {
     meaning:
-      'A running sequencer has a release older than 0.9.0. A sequencer of this release does not start beside it. ' +
-      'Those that already run continue. `--lanes` with `_default` is also refused beside a 0.9.0 process with ' +
-      '`--lanes`.',
+      'A running sequencer has a release older than 1.0.0. A sequencer of this release does not start beside it. ' +
+      'Those that already run continue.',
     causes: [
       'a host has not been upgraded yet',
       'the sequencer stopped a few seconds ago, and its heartbeat has not expired yet',
     ],
     todo: [
-      'upgrade every sequencer to 0.9.0 first, or stop them all and start them with this release (docs/UPGRADING.md)',
+      'upgrade every sequencer to 1.0.0 first, or stop them all and start them with this release (docs/UPGRADING.md)',
       'if the other sequencers already run this release, upgrade or stop the older one',
     ],
   },

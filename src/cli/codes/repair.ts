@@ -13,7 +13,7 @@ export const REPAIR = {
   NOT_CHECKED: {
     meaning: '`seq verify` could not read a store or a backup, so it is not known whether that copy is intact.',
     causes: [
-      'the sequencer does not respond, runs without --http, or is of release 0.9.0 or earlier',
+      'the sequencer does not respond, or runs without --http',
       'the token lacks the read scope for the lane',
       'no sequencer is running, or the context does not name the backup',
     ],

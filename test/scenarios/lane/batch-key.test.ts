@@ -1,4 +1,4 @@
-// The Idempotency-Key of a batch stands for its items (docs/HTTP.md), also beside a sequencer of 0.9.0.
+// The Idempotency-Key of a batch stands for its items (docs/HTTP.md), also if 0.9.0 committed a part of it.
 import { expect, test } from 'vitest';
 import { parseBatch } from '../../../src/adapters/http-server/submit/submission-batch.js';
 import type { HttpLimits } from '../../../src/adapters/http-server/limits/limits.js';
@@ -69,14 +69,13 @@ test.each(['key', 'formerKey'] as const)(
 );
 
 test.each([
-  ['nothing is known', false, undefined, 'key'],
-  ['0.9.0 runs', true, undefined, 'formerKey'],
-  ['0.9.0 has joined since the first attempt', true, 'key', 'key'],
-  ['0.9.0 has left since the first attempt', false, 'formerKey', 'formerKey'],
-] as const)('batch key: %s', (_, hasOlderPeer, known, used) => {
+  ['nothing is known', undefined, 'key'],
+  ['a line is known', 'key', 'key'],
+  ['0.9.0 has committed a line', 'formerKey', 'formerKey'],
+] as const)('batch key: %s', (_, known, used) => {
   const items = batchOf('ab');
   const stateOf: BatchContext['stateOf'] = (key) => (known && key === items[0]![known] ? 'same' : 'new');
-  expect(admitBatch(items, { stateOf, hasOlderPeer, mayLackLines: false })).toEqual(
+  expect(admitBatch(items, { stateOf, mayLackLines: false })).toEqual(
     items.map((item) => ({ key: item[used], data: item.data })),
   );
 });
@@ -84,10 +83,10 @@ test.each([
 test('batch key: the producer has refused a line → a retry may add it', () => {
   const items = batchOf('ab');
   const stateOf: BatchContext['stateOf'] = (key) => (key === items[1]!.key ? 'same' : 'new');
-  expect(admitBatch(items, { stateOf, hasOlderPeer: false, mayLackLines: true })).toHaveLength(2);
+  expect(admitBatch(items, { stateOf, mayLackLines: true })).toHaveLength(2);
 });
 
 test('batch key: a record is damaged → unknown', () => {
-  const context: BatchContext = { stateOf: () => 'unproven', hasOlderPeer: false, mayLackLines: false };
+  const context: BatchContext = { stateOf: () => 'unproven', mayLackLines: false };
   expect(admitBatch(batchOf('ab'), context)).toMatchObject({ outcome: 'unknown' });
 });

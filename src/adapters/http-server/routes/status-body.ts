@@ -47,7 +47,7 @@ export function presentStatus(api: SequencerApi, limits: HttpLimits): Body<'Stat
       maxBodyBytes,
       maxFeeds,
     },
-    // Clients of 0.9.0 check the chain and overlap their batches only if these are listed.
+    // The published schema requires this field.
     features: ['chain', 'after'],
     relayedFrom: undefined,
   });

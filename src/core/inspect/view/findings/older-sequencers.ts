@@ -1,4 +1,4 @@
-// A sequencer older than 0.9.0 does not refuse to join this release, so it is reported. The others keep running. Pure.
+// A sequencer older than 1.0.0 does not refuse to join this release, so it is reported. The others keep running. Pure.
 import { advice } from '../../../errors/steps.js';
 import { isOlderRelease, UNSUPPORTED_PEER } from '../../../format/versions/older-sequencers.js';
 import { isRunning, type SequencerRow } from '../sequencers/presence.js';
@@ -26,6 +26,6 @@ function olderSequencer({ id, version }: SequencerRow): Observation {
     UNSUPPORTED_PEER,
     `no sequencer of this release starts while ${id} runs`,
   ];
-  const step = advice(`upgrade ${id} to 0.9.0, or to the release of the other sequencers if that is newer`);
+  const step = advice(`upgrade ${id} to 1.0.0, or to the release of the other sequencers if that is newer`);
   return aboutSequencer(id, observed('OLDER_SEQUENCER', reason, [], [step]));
 }
