@@ -66,8 +66,7 @@ function isWebPage(contentType: string | undefined, bytes: Buffer): boolean {
 const evidenceByBucket = new Map<string, ListingEvidence>();
 
 function evidenceOf(bucket: string): ListingEvidence {
-  if (!evidenceByBucket.has(bucket)) evidenceByBucket.set(bucket, new ListingEvidence());
-  return evidenceByBucket.get(bucket)!;
+  return evidenceByBucket.getOrInsertComputed(bucket, () => new ListingEvidence());
 }
 
 /** `name` is `s3://BUCKET[/PREFIX]`. */

@@ -104,7 +104,7 @@ export class BundleFile {
         const line = asLine(JSON.parse(await this.textAt(at, end)), this.head.nodes.length);
         if (line.height !== height)
           throw bundleError('BUNDLE_DAMAGED', this.path, 'the file was changed while it was being read');
-        found.set(height, [...(found.get(height) ?? []), line]);
+        found.getOrInsert(height, []).push(line);
       }
     }
     return found;

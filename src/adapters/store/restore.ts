@@ -190,8 +190,7 @@ async function* transactionsOf(parts: ReturnType<Restoring['blocks']>): AsyncGen
         // A copy, so that the file of a whole round is not kept for one block of it.
         const isSmallPart =
           block.data.length > 0 && blocks.length * block.data.length < block.data.buffer.byteLength / 8;
-        if (!some.has(lane)) some.set(lane, []);
-        some.get(lane)!.push(isSmallPart ? { ...block, data: Buffer.from(block.data) } : block);
+        some.getOrInsert(lane, []).push(isSmallPart ? { ...block, data: Buffer.from(block.data) } : block);
         bytes += block.data.length + BLOCK_BYTES;
         if (bytes < BYTES_AT_ONCE) continue;
         yield some;

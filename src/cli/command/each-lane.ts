@@ -92,8 +92,7 @@ export class EachLane {
     try {
       const { verdict: assessed, next = [], exit = EXIT.ok, warnings = [], isRoutine, plan, changed } = await work();
       // The default lane's result is shown itself, with its warnings.
-      for (const text of lane === DEFAULT_LANE ? [] : warnings)
-        this.warnings.set(text, (this.warnings.get(text) ?? new Set<string>()).add(lane));
+      for (const text of lane === DEFAULT_LANE ? [] : warnings) this.warnings.getOrInsert(text, new Set()).add(lane);
       const { verdict, reason, reasonCode } = assessed ?? ok('');
       return { ...this.named(lane, next), verdict, reason, reasonCode, exit, isRoutine, plan, changed };
     } catch (error) {

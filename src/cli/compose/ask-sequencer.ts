@@ -28,7 +28,6 @@ export function sequencerAsker(readAccess: () => Promise<CallerAccess>, signalOf
     return hangs ? 'hangs' : undefined;
   };
   return (url, lane) => {
-    if (!answers.has(url)) answers.set(url, ask(url, lane));
-    return answers.get(url)!;
+    return answers.getOrInsertComputed(url, () => ask(url, lane));
   };
 }

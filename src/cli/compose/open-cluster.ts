@@ -197,8 +197,7 @@ function laneOpener(
   // A secret is read once for all lanes.
   const addresses = new Map(members.map((address) => [address.id, Promise.resolve(address)]));
   const addressFor = (id: string, url: string): Promise<NodeAddress> => {
-    const address = addresses.get(id) ?? ports.addressOf({ id, url });
-    addresses.set(id, address);
+    const address = addresses.getOrInsertComputed(id, () => ports.addressOf({ id, url }));
     address.catch(() => addresses.delete(id));
     return address;
   };

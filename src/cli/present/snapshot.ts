@@ -1,5 +1,4 @@
 // What `seq snapshot` answers.
-import { groupBy } from '../../core/base/group-by.js';
 import { isErrorCode } from '../../core/errors/error-codes.js';
 import { EXIT, SeqError, type ExitCode } from '../../core/errors/errors.js';
 import { advice, seq } from '../../core/errors/steps.js';
@@ -59,7 +58,7 @@ export function presentSnapshots(outcomes: SnapshotOutcome[]): ResultOf<'snapsho
 
 /** Replicas usually fail alike, so each reason is given once. */
 function describeFailures(failures: readonly Failure[]): string[] {
-  return [...groupBy(failures, ({ why }) => why)].map(
+  return [...Map.groupBy(failures, ({ why }) => why)].map(
     ([why, alike]) => `${namesText(alike.map(({ source }) => source))}: ${why}`,
   );
 }

@@ -1,6 +1,5 @@
 // `seq verify` → Result. Pure. The names in `data` are a contract (schemas/verify.json).
 import { sizeOf } from '../../core/backup/ranges.js';
-import { groupBy } from '../../core/base/group-by.js';
 import { EXIT } from '../../core/errors/errors.js';
 import { distinct, inLane, type NextStep } from '../../core/errors/steps.js';
 import { ok, type Assessment } from '../../core/errors/verdicts.js';
@@ -43,7 +42,7 @@ export function presentVerification({ copies, warnings }: VerifyReport, isBrief:
   ];
   const lanes = new Set(copies.flatMap(({ lane }) => lane ?? [])).size;
   const { next, ...verdict } = assess(copies, problems, lanes);
-  const byLocation = groupBy(copies, ({ location }) => describeLocation(location));
+  const byLocation = Map.groupBy(copies, ({ location }) => describeLocation(location));
   const groups = isBrief && lanes > MAX_LISTED_LANES ? [...byLocation.values()] : copies.map((copy) => [copy]);
   const rows = copies.map((copy) => ({ ...identify(copy), ...summarize([copy]) }));
   return {
@@ -95,7 +94,7 @@ function assess(copies: readonly LaneCopy[], problems: readonly Found[], lanes: 
 function groupAlike(problems: readonly Found[]): Found[][] {
   const keyOf = ({ copy, result, code, height, why }: Found): string =>
     [describeLocation(copy.location), result, code, height, why].join('\n');
-  return [...groupBy(problems, keyOf).values()];
+  return [...Map.groupBy(problems, keyOf).values()];
 }
 
 /** Only the steps for the nodes depend on the lane. */

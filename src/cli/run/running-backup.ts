@@ -281,8 +281,7 @@ export class RunningBackup {
 
   private noteProgress({ what, unit, done, total }: ProgressMessage): void {
     if (this.stopped.signal.aborted) return;
-    if (!this.phases.has(unit)) this.phases.set(unit, this.progress.beginPhase(what, unit));
-    this.phases.get(unit)!(done, total);
+    this.phases.getOrInsertComputed(unit, () => this.progress.beginPhase(what, unit))(done, total);
   }
 
   private endProgress(): void {

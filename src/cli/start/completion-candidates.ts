@@ -98,8 +98,7 @@ async function candidatesAt(
 
 function parseWords(words: readonly string[], { commands }: Commands): ParsedWords {
   const parsed: ParsedWords = { path: [], command: undefined, args: [], flags: new Map(), pendingFlag: undefined };
-  const note = (name: string, ...values: string[]): void =>
-    void parsed.flags.set(name, [...(parsed.flags.get(name) ?? []), ...values]);
+  const note = (name: string, ...values: string[]): void => void parsed.flags.getOrInsert(name, []).push(...values);
   for (const word of words) {
     const id = [...parsed.path, word].join(':');
     if (parsed.pendingFlag !== undefined) {

@@ -40,8 +40,7 @@ export class NewLaneNeeds {
   }
 
   private peersOf(group: string): string[] {
-    if (!this.peers.has(group)) this.peers.set(group, this.findPeers(group));
-    return this.peers.get(group)!;
+    return this.peers.getOrInsertComputed(group, () => this.findPeers(group));
   }
 
   /** A group that is down counts only while it has lanes, and one that was emptied never does. */

@@ -119,10 +119,9 @@ function blocksOf(holders: readonly HeightOnNode[], quorum: number, empty: numbe
   const byDigest = new Map<string, FuelBlock>();
   for (const { id, entries } of holders) {
     for (const { digest, epoch } of entries) {
-      const block = byDigest.get(digest) ?? { digest, nodes: [], epoch: 0n, canWin: false };
+      const block = byDigest.getOrInsert(digest, { digest, nodes: [], epoch: 0n, canWin: false });
       if (!block.nodes.includes(id)) block.nodes.push(id);
       if (epoch > block.epoch) block.epoch = epoch;
-      byDigest.set(digest, block);
     }
   }
   const blocks = [...byDigest.values()];

@@ -189,9 +189,7 @@ export async function gatherNewest(options: GatherOptions, most: number): Promis
     }),
   );
   const heights = Uint32Array.from(new Set(scans.flatMap((scan) => [...(scan.kept?.keys() ?? [])]))).sort();
-  const found: HeightPicture[] = [];
-  for await (const picture of pictures(scans, heights, options)) found.push(picture);
-  return found;
+  return Array.fromAsync(pictures(scans, heights, options));
 }
 
 function nextCount(count: number, largest: number, nodes: number): number {

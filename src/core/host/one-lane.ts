@@ -135,8 +135,7 @@ function registryNodes(
     clock,
     openMember: (member) => {
       const key = `${member.id} ${member.url}`;
-      const port = opened.get(key) ?? openNode(member);
-      opened.set(key, port);
+      const port = opened.getOrInsertComputed(key, () => openNode(member));
       // A secret that cannot be read now is read again at the next reading.
       port.catch(() => opened.delete(key));
       return port;

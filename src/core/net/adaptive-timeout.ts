@@ -30,7 +30,6 @@ export function timeoutsByOrigin(leastMs: number): (url: string) => AdaptiveTime
   const limits = new Map<string, AdaptiveTimeout>();
   return (url) => {
     const origin = originOf(url);
-    if (!limits.has(origin)) limits.set(origin, new AdaptiveTimeout(leastMs));
-    return limits.get(origin)!;
+    return limits.getOrInsertComputed(origin, () => new AdaptiveTimeout(leastMs));
   };
 }

@@ -37,8 +37,7 @@ export function httpModule(isSecure: boolean): Pick<typeof import('node:http'), 
 
 /** Opens a connection for each request. */
 export function unpooledAgent(isSecure: boolean): Agent {
-  if (!unpooledAgents.has(isSecure)) unpooledAgents.set(isSecure, createAgent(isSecure, { keepAlive: false }));
-  return unpooledAgents.get(isSecure)!;
+  return unpooledAgents.getOrInsertComputed(isSecure, () => createAgent(isSecure, { keepAlive: false }));
 }
 
 export function createAgent(isSecure: boolean, options: AgentOptions): Agent {

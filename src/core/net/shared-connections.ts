@@ -45,8 +45,7 @@ class Gates {
   ) {}
 
   enter(origin: string, borrower: Borrower, proceed: () => void): void {
-    const gate: Gate = this.#byOrigin.get(origin) ?? { admitted: new Map(), waiting: [] };
-    this.#byOrigin.set(origin, gate);
+    const gate = this.#byOrigin.getOrInsert(origin, { admitted: new Map(), waiting: [] });
     gate.waiting.push({ borrower, proceed });
     void borrower.answer.then(() => gate.admitted.delete(borrower) && this.#admit(origin, gate));
     this.#admit(origin, gate);

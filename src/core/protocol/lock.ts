@@ -33,9 +33,9 @@ export function agreedAmong<T extends LockNodeFacts>(answers: readonly NodeAnswe
     if (configuration === null || incarnationNamed(configuration, id) !== reply.incarnation) continue;
     const incarnations = configuration.members.map(({ incarnation }) => incarnation);
     const key = `${versionText(configuration.version)} ${incarnations.join(' ')}`;
-    const group = byVersion.get(key) ?? { configuration, nodes: [] };
-    group.nodes.push({ id, incarnation: reply.incarnation, value: reply.value });
-    byVersion.set(key, group);
+    byVersion
+      .getOrInsert(key, { configuration, nodes: [] })
+      .nodes.push({ id, incarnation: reply.incarnation, value: reply.value });
   }
   return [...byVersion.values()].find(({ configuration, nodes }) => nodes.length >= quorumFor(configuration)) ?? null;
 }
@@ -102,8 +102,7 @@ export function pausedMs({ configuration, nodes }: Agreed<LocksView>): number {
 /** The confirmed leases that may be on a quorum, by name. A node that did not answer may hold any. */
 export function heldLocks({ configuration, nodes }: Agreed<LocksView>): LockLease[] {
   const byName = new Map<string, LockLease[]>();
-  for (const lease of nodes.flatMap(({ value }) => value.leases))
-    byName.set(lease.name, [...(byName.get(lease.name) ?? []), lease]);
+  for (const lease of nodes.flatMap(({ value }) => value.leases)) byName.getOrInsert(lease.name, []).push(lease);
   const unsure = configuration.members.length - nodes.filter(({ value }) => !value.blind && value.busyMs === 0).length;
   return [...byName.values()]
     .map((leases) => byOwner(leases)[0]!)

@@ -106,9 +106,7 @@ export class SequencerProbes {
   }
 
   #addressOf(url: string): Address {
-    const address = this.#addresses.get(url) ?? { overdue: new Set(), waiting: new Set(), answeredAt: -Infinity };
-    this.#addresses.set(url, address);
-    return address;
+    return this.#addresses.getOrInsert(url, { overdue: new Set(), waiting: new Set(), answeredAt: -Infinity });
   }
 }
 

@@ -7,7 +7,6 @@ import { hashIn } from '../backup/layout/segments.js';
 import { union } from '../backup/ranges.js';
 import type { BackupTarget, Watcher } from '../backup/target.js';
 import { verifyBackup } from '../backup/verify/verify.js';
-import { groupBy } from '../base/group-by.js';
 import { advice, blank, seq, type NextStep } from '../errors/steps.js';
 import { clusterIdOf, familyOf } from '../format/chain/generation.js';
 import type { Height } from '../protocol/types.js';
@@ -38,7 +37,7 @@ export async function verifyBackupCopies(target: BackupTarget, request: BackupRe
   const location: Location = { kind: 'backup', name: target.name };
   const catalog = await requireCatalog(target, { readsAllNotes: true });
   requireSameCluster(target, catalog.clusters, lanes);
-  const chainsOf = groupBy(catalog.chains, ({ lane }) => lane);
+  const chainsOf = Map.groupBy(catalog.chains, ({ lane }) => lane);
   const copies = new Map<string | null, LaneCopy>();
   const byFolder = new Map<string, { copy: LaneCopy; heights: Height[] }>();
   for (const expected of lanes) {
@@ -68,10 +67,9 @@ export async function verifyBackupCopies(target: BackupTarget, request: BackupRe
     advice('list the damaged files', seq('backup verify', target.name, { output: 'wide' })),
     ...backupCure(target.name, damages),
   ];
-  for (const [lane, found] of groupBy(damages, (damage) => (damage.of === 'round' ? null : damage.lane))) {
+  for (const [lane, found] of Map.groupBy(damages, (damage) => (damage.of === 'round' ? null : damage.lane))) {
     if (lane !== null && !coversAll && !covered.has(lane)) continue;
-    if (!copies.has(lane)) copies.set(lane, emptyCopy(location, lane));
-    copies.get(lane)!.problems.unshift(problemOfDamages(found, cure));
+    copies.getOrInsertComputed(lane, () => emptyCopy(location, lane)).problems.unshift(problemOfDamages(found, cure));
   }
   return copies.size > 0 ? [...copies.values()] : [emptyCopy(location, null)];
 }

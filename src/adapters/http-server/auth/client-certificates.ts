@@ -93,8 +93,7 @@ export class ClientCertificates {
     const evaluated = new Map<string, Chain>();
     for (const [socket, connection] of this.#connections) {
       const { id, certificates } = connection.chain;
-      if (!evaluated.has(id)) evaluated.set(id, this.#evaluate(certificates));
-      connection.chain = evaluated.get(id)!;
+      connection.chain = evaluated.getOrInsertComputed(id, () => this.#evaluate(certificates));
       const closeAtMs = connection.chain.isTrusted ? connection.chain.expiresAtMs : Date.now() + DRAIN_MS;
       connection.closeAtMs = Math.min(connection.closeAtMs, closeAtMs);
       scheduleClose(socket, connection);

@@ -88,7 +88,7 @@ export class TokenAccess {
     this.#byDigest = new Map();
     for (const line of tokens) {
       const digest = digestOf(line.token);
-      this.#byDigest.set(digest, [...(this.#byDigest.get(digest) ?? []), line]);
+      this.#byDigest.getOrInsert(digest, []).push(line);
     }
     for (const [digest, lines] of previous) {
       const name = nameOf(lines);

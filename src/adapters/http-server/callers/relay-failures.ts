@@ -14,8 +14,7 @@ export class RelayFailures {
   }
 
   recordFailure(lane: string, now: number): void {
-    if (!this.#streaks.has(lane)) this.#streaks.set(lane, new FailureStreak());
-    this.#streaks.get(lane)!.recordFailure(now);
+    this.#streaks.getOrInsertComputed(lane, () => new FailureStreak()).recordFailure(now);
   }
 
   /** Undefined without any. */

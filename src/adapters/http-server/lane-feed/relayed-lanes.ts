@@ -62,9 +62,7 @@ export class RelayedLanes {
 
   /** The lane is requested at the next `connect`. */
   add(lane: FollowedLane, url: string): void {
-    const peer = this.#peers.get(url) ?? { links: [], queued: [] };
-    this.#peers.set(url, peer);
-    peer.queued.push(lane);
+    this.#peers.getOrInsert(url, { links: [], queued: [] }).queued.push(lane);
   }
 
   connect(): void {

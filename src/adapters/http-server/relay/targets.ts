@@ -22,8 +22,7 @@ export class RelayTargets {
   ofOpenLane(lane: string): RelayTarget[] {
     const { groups, liveness } = this;
     if (this.#lanes.size > MAX_REMEMBERED_LANES) this.#lanes.clear();
-    const known = this.#lanes.get(lane) ?? { runners: [] };
-    this.#lanes.set(lane, known);
+    const known = this.#lanes.getOrInsert(lane, { runners: [] });
     const runners = toTargets(groups.runners(lane));
     // One slow reading of the nodes shows no process at all.
     if (runners.length > 0) known.runners = runners;

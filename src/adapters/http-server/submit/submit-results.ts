@@ -96,7 +96,7 @@ async function resultsOf(
     return () => none;
   }
   const blocks = new Map<Height, Map<number, ItemResult | undefined>>();
-  for (const { height, index } of open) blocks.set(height, (blocks.get(height) ?? new Map()).set(index, undefined));
+  for (const { height, index } of open) blocks.getOrInsert(height, new Map()).set(index, undefined);
   const newestFirst = [...blocks.keys()].sort((one, other) => other - one);
   const startedAt = performance.now();
   const maxMs = Math.max(MIN_RESULT_MS, dueAt - startedAt);

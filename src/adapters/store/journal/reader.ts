@@ -141,9 +141,7 @@ class Frames {
     if (found.length > 0) syncIfPossible(fd);
     for (const { frame, count, payload } of found) {
       for (const entry of decodeEntries(payload)) {
-        const entries = this.lanes.get(entry.lane) ?? [];
-        entries.push({ ...entry, frame });
-        this.lanes.set(entry.lane, entries);
+        this.lanes.getOrInsert(entry.lane, []).push({ ...entry, frame });
       }
       this.next = frame + count;
     }

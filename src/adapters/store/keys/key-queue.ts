@@ -19,8 +19,7 @@ export class KeyQueue {
   /** Runs `lookUp` later, together with the others that read the block at `height`. It never rejects. */
   add(height: Height, lookUp: () => Remembered): Promise<Remembered> {
     if (this.byHeight.size === 0) void this.drain();
-    const waiting = this.byHeight.get(height) ?? [];
-    this.byHeight.set(height, waiting);
+    const waiting = this.byHeight.getOrInsert(height, []);
     return new Promise((resolve) => waiting.push({ lookUp, resolve }));
   }
 

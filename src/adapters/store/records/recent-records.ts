@@ -58,8 +58,7 @@ export function readRecentRecords(dir: string): Map<string, Map<Height, Buffer>>
   const text = readIfExists(() => readFileSync(pathIn(dir), 'latin1')) ?? '';
   const lines = [...text.matchAll(LINE)].sort((one, other) => Number(one[1]) - Number(other[1]));
   for (const [, , lane = '', height, record] of lines) {
-    const records = lanes.get(lane) ?? new Map<Height, Buffer>();
-    lanes.set(lane, records);
+    const records = lanes.getOrInsert(lane, new Map<Height, Buffer>());
     if (record) records.set(Number(height), Buffer.from(record, 'base64'));
     else for (const at of records.keys()) if (at > Number(height)) records.delete(at);
   }

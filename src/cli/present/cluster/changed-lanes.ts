@@ -1,5 +1,4 @@
 // The plans of a change for the lanes of `--lanes`, and its outcome. Pure.
-import { groupBy } from '../../../core/base/group-by.js';
 import { EXIT, type ExitCode } from '../../../core/errors/errors.js';
 import { asDryRun, withFlags } from '../../../core/errors/given-step.js';
 import type { GivenStep, NextStep } from '../../../core/errors/steps.js';
@@ -21,7 +20,7 @@ export interface ChangeEnding {
 export function plannedLanesLines(lanes: readonly LaneAnswer[], digest: string): string[] {
   const textOf = ({ plan, isRoutine }: LaneAnswer): string =>
     plan?.text ?? (isRoutine ? 'nothing to do' : 'cannot be changed now');
-  const lines = [...groupBy(lanes, textOf)].flatMap(([text, alike]) => {
+  const lines = [...Map.groupBy(lanes, textOf)].flatMap(([text, alike]) => {
     const { name, plan, isRoutine, reason } = alike[0]!;
     const reasons = plan?.reasons ?? (plan || isRoutine ? [] : [reason]);
     return [
@@ -45,7 +44,7 @@ export function plannedLanesResult(
 ): LanesResult {
   const planned = lanes.filter(({ plan }) => plan !== undefined);
   if (planned.length === 0) return result;
-  const steps = [...groupBy(planned, ({ plan }) => plan!.text)].map(([text, alike]) => ({
+  const steps = [...Map.groupBy(planned, ({ plan }) => plan!.text)].map(([text, alike]) => ({
     lanes: namesText(alike.map(({ name }) => name)),
     steps: text,
   }));

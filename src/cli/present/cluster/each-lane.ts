@@ -1,7 +1,6 @@
 // The answers of one command for many lanes → one Result. Pure. The names in `data` are a contract
 // (schemas/lanes.json).
 import { EXIT, type ExitCode, type SeqError } from '../../../core/errors/errors.js';
-import { groupBy } from '../../../core/base/group-by.js';
 import { isSeq, seq } from '../../../core/errors/steps.js';
 import {
   judgeWhole,
@@ -79,7 +78,7 @@ export function eachLaneResult(
 
 /** One entry for each verdict and code. */
 function mergeLanes(lanes: readonly LaneVerdict[], okReason: string): LaneVerdict[] {
-  return [...groupBy(lanes, ({ verdict, reasonCode }) => `${verdict} ${reasonCode}`).values()].map((alike) => {
+  return [...Map.groupBy(lanes, ({ verdict, reasonCode }) => `${verdict} ${reasonCode}`).values()].map((alike) => {
     const first = alike[0]!;
     if (alike.length === 1) return first;
     const reason = first.verdict === 'OK' ? okReason : `in ${first.name}, ${first.reason}`;

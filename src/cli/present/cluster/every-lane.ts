@@ -17,8 +17,7 @@ function rowsOf(lanes: readonly LaneOutcome[]): { state: string; count: number; 
     const alike = new Map<string, LaneOutcome[]>();
     for (const one of lanes.filter((lane) => lane.state === state)) {
       const what = [one.text, ...(one.doubts ?? [])].join('; ');
-      if (!alike.has(what)) alike.set(what, []);
-      alike.get(what)!.push(one);
+      alike.getOrInsert(what, []).push(one);
     }
     return [...alike].map(([what, some]) => ({ state, count: some.length, lanes: laneNamesText(some), what }));
   });

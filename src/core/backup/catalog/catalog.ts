@@ -417,7 +417,7 @@ async function readNotes(target: BackupTarget, files: NoteFile[], known: Catalog
     const note = read.get(name) ?? known.get(name);
     if (note === undefined) continue;
     read.set(name, note);
-    sound.set(contentOfNote(name), [...(sound.get(contentOfNote(name)) ?? []), name]);
+    sound.getOrInsert(contentOfNote(name), []).push(name);
     if ('entries' in note) registries.push(note);
     else states.push([folder, note]);
   }

@@ -64,9 +64,7 @@ export class BackedSnapshots implements SnapshotSource {
 
   async list(): Promise<string[]> {
     this.opened = undefined;
-    const ids: string[] = [];
-    for await (const { id } of this.indexed(0)) ids.push(id);
-    return newestFirst(ids);
+    return newestFirst(await Array.fromAsync(this.indexed(0), ({ id }) => id));
   }
 
   /** The newest at these heights that has an index. */

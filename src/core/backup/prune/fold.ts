@@ -38,8 +38,7 @@ class LaneFiles {
     const continues = before !== undefined && hashIn(blocks, before.to) === before.hash;
     if (!continues) this.closeBlocks(folder);
     for (const block of continues ? blocks.slice(before.to + 1 - blocks[0]!.height) : blocks) {
-      const run = this.runs.get(folder) ?? new BlockRun(folder, block);
-      this.runs.set(folder, run);
+      const run = this.runs.getOrInsertComputed(folder, () => new BlockRun(folder, block));
       run.add(block);
       if (run.weight >= SEGMENT_BYTES) this.closeBlocks(folder);
     }
@@ -49,8 +48,7 @@ class LaneFiles {
     const before = this.histories.get(folder);
     if (before && (from > before.to + 1 || from < before.from || to > spanOf(before.from).to))
       this.closeHistory(folder);
-    const run = this.histories.get(folder) ?? { from, to, plain: Buffer.alloc(0), length: 0 };
-    this.histories.set(folder, run);
+    const run = this.histories.getOrInsert(folder, { from, to, plain: Buffer.alloc(0), length: 0 });
     const length = run.length + plain.length;
     if (length > run.plain.length) run.plain = Buffer.concat([run.plain], 2 * length);
     run.length += plain.copy(run.plain, run.length);

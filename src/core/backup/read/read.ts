@@ -156,7 +156,7 @@ async function* fromRounds<Wanted extends Want>(
   const segmentsAt = cursors.map(({ stalledAt }) => stalledAt ?? Infinity);
   for (const cursor of cursors) {
     const { folder } = cursor.want.chain;
-    byFolder.set(folder, [...(byFolder.get(folder) ?? []), cursor]);
+    byFolder.getOrInsert(folder, []).push(cursor);
     cursor.stalledAt = undefined;
   }
   const isAboveFirst = cursors.every(({ next, want }) => next > want.chain.blocks.filedTo + 1);

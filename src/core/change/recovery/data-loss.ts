@@ -139,7 +139,7 @@ function holdersText(holders: DataLoss['holders']): string[] {
   for (const name of new Set(holders.map(({ source }) => source))) {
     const own = holders.filter(({ source }) => source === name);
     const heights = namesText(own.map(({ lane, aboveHeight }) => heightText(aboveHeight, lane, isOnlyLane)));
-    byHeights.set(heights, [...(byHeights.get(heights) ?? []), name]);
+    byHeights.getOrInsert(heights, []).push(name);
   }
   const sentences = [...byHeights].map(
     ([heights, names]) => `Items above ${heights} may exist only in ${namesText(names, ', or in ')}.`,

@@ -171,7 +171,7 @@ export class RepairScan {
         const proven = hashes[height - from + 1];
         if (hash === proven) held.allocate(height)[0] = 1;
         if (proven === undefined || hashes[height - from] === undefined)
-          this.unproven.set(height, [...(this.unproven.get(height) ?? []), { node, hash, parent }]);
+          this.unproven.getOrInsert(height, []).push({ node, hash, parent });
       }
     }
   }

@@ -49,7 +49,7 @@ export function groupsWithoutBackup(nodes: readonly CheckedNode[]): Presence[][]
     const isFleet = runsManyLanes(one);
     const summary = summaries.find((other) => other.id === one.id && other.isFleet === isFleet);
     const key = keyOf(summary ?? { isFleet, settings: {} });
-    groups.set(key, [...(groups.get(key) ?? []), one]);
+    groups.getOrInsert(key, []).push(one);
     if (factOf(one, 'backupLagMs') !== undefined) backedUp.add(key);
   }
   return [...groups].flatMap(([key, group]) => (backedUp.has(key) ? [] : [group]));

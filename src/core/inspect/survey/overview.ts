@@ -292,10 +292,9 @@ class Tally {
       if (alive && ready && role !== 'stopping' && id !== view.leader?.id) share.standby += 1;
     }
     for (const { id, state, error } of view.nodes) {
-      const node = this.nodes.get(id) ?? { id, states: {} };
+      const node = this.nodes.getOrInsert(id, { id, states: {} });
       node.states[state] = (node.states[state] ?? 0) + 1;
       if (error?.atClientLimit) node.atClientLimit = true;
-      this.nodes.set(id, node);
     }
   }
 
@@ -312,9 +311,7 @@ class Tally {
   }
 
   private share(id: string): Share {
-    const share = this.sequencers.get(id) ?? { id, led: 0, standby: 0, alive: false };
-    this.sequencers.set(id, share);
-    return share;
+    return this.sequencers.getOrInsert(id, { id, led: 0, standby: 0, alive: false });
   }
 }
 

@@ -1,6 +1,5 @@
 // The unfinished work that no single lane shows: drains, moves between groups, and changes that have reached only some
 // lanes. No command stores its progress, so the lanes are compared, and the audit log says who changed them. Pure.
-import { groupBy } from '../../base/group-by.js';
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import { blank, seq, type SeqStep } from '../../errors/steps.js';
 import type { LaneEntry } from '../../fleet/entries.js';
@@ -54,7 +53,7 @@ export function findDrains(processes: readonly FleetMember[], auditOf: AuditOf):
 
 export function findMoves(entries: readonly LaneEntry[], auditOf: AuditOf): UnfinishedWork[] {
   const moving = entries.filter(({ state, group, movingFrom }) => state === 'open' && group && movingFrom);
-  const moves = groupBy(moving, ({ group, movingFrom }) => `move ${group} ${movingFrom!.join()}`);
+  const moves = Map.groupBy(moving, ({ group, movingFrom }) => `move ${group} ${movingFrom!.join()}`);
   return [...moves].map(([key, group]) => {
     const { group: to = '', movingFrom: [from = ALL_GROUPS] = [], by, atMs } = group[0]!;
     const lanes = group.map(({ name }) => name);
@@ -82,7 +81,7 @@ export function findMoves(entries: readonly LaneEntry[], auditOf: AuditOf): Unfi
 
 /** One lane of each layout, whose audit log tells which layout is the new one. Empty if all lanes agree. */
 export function lanesToCompare(layouts: readonly LaneLayout[]): string[] {
-  const groups = [...groupBy(layouts, ({ members, level }) => JSON.stringify([level, members.map(addressOf)]))];
+  const groups = [...Map.groupBy(layouts, ({ members, level }) => JSON.stringify([level, members.map(addressOf)]))];
   return groups.length < 2 ? [] : groups.map(([, [first]]) => first!.lane);
 }
 
@@ -114,7 +113,7 @@ function partialReplace(
   silentUrls: ReadonlySet<string>,
 ): UnfinishedWork[] {
   const holders = layouts.filter((one) => memberIn(one, id));
-  const sides = [...groupBy(holders, (one) => memberIn(one, id)!.url).values()];
+  const sides = [...Map.groupBy(holders, (one) => memberIn(one, id)!.url).values()];
   const moved = sides.filter((side) => side.some((one) => memberIn(one, id)!.since !== undefined));
   if (sides.length < 2 || moved.length === 0) return [];
   const { done, record } = findChangedSide(moved, 'node replace', auditOf);

@@ -169,8 +169,7 @@ export function mergeWork(all: readonly UnfinishedWork[]): UnfinishedWork[] {
   for (const work of all) {
     // No pattern matches the default lane, so its freeze needs a command of its own.
     const key = work.kind === 'freeze' && work.subject.id === DEFAULT_LANE ? 'freeze' : work.key;
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key)!.push(work);
+    groups.getOrInsert(key, []).push(work);
   }
   return [...groups].map(([key, group]) => {
     const work = { ...(group.find(({ continueWith }) => continueWith) ?? group[0]!), key };

@@ -19,7 +19,7 @@ export function describeLeaseLoss(code: TermEndCode, { nodeProblems, overdueMs }
   const nodesByProblem = new Map<string, string[]>();
   for (const problem of nodeProblems) {
     const text = problemText(problem);
-    nodesByProblem.set(text, [...(nodesByProblem.get(text) ?? []), problem.node]);
+    nodesByProblem.getOrInsert(text, []).push(problem.node);
   }
   const causes = [...nodesByProblem].map(([text, nodes]) => `${nodes.join(', ')} ${text}`);
   if (code === 'LEASE_EXPIRED' && overdueMs > MAX_TIMER_DELAY_MS)

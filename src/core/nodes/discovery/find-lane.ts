@@ -47,8 +47,7 @@ export async function findLane(access: LaneAccess, lane: string): Promise<FoundL
   const asked = new Map<string, Promise<AskedNode>>();
   const ask = ({ id, url }: NodeAt): Promise<AskedNode> => {
     const key = `${id} ${url}`;
-    if (!asked.has(key)) asked.set(key, askNode(access, lane, { id, url }));
-    return asked.get(key)!;
+    return asked.getOrInsertComputed(key, () => askNode(access, lane, { id, url }));
   };
   const listed = await Promise.all(access.nodes.map(ask));
   let members = listed;

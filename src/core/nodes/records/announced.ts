@@ -35,7 +35,7 @@ export function highestAnnounced(
   for (const { sequencers } of views)
     for (const presence of sequencers)
       if (presence.id !== except && expiresAsRecordsDo(presence))
-        told.set(presence.id, [...(told.get(presence.id) ?? []), presence.height]);
+        told.getOrInsert(presence.id, []).push(presence.height);
   let most: Announced = { id: '', height: 0 };
   for (const [id, heights] of told) {
     const height = heights.sort((a, b) => b - a)[quorum - 1] ?? 0;

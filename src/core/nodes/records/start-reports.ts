@@ -1,6 +1,5 @@
 // Start reports in messages, and the steps that they lead to. Errors, findings and the log use the same words.
 import { DEFAULT_LANE } from '../../text/default-lane.js';
-import { groupBy } from '../../base/group-by.js';
 import { namesText } from '../../text/names-text.js';
 import type { NodePort } from '../../ports/ports.js';
 import { advice, seq, type NextStep } from '../../errors/steps.js';
@@ -15,7 +14,7 @@ const MAX_DESCRIBED = 3;
  */
 export function describeReports(reports: readonly SeenReport[], isSecondStart: boolean): [string, string] {
   const namesOf = (some: readonly SeenReport[]): string => [...new Set(some.map(sequencerName))].join(', ');
-  const groups = [...groupBy(reports, ({ code, message }) => `${code}: ${message}`)];
+  const groups = [...Map.groupBy(reports, ({ code, message }) => `${code}: ${message}`)];
   const details = describeFirst(groups, ([obstacle, alike]) =>
     groups.length > 1 ? `${namesOf(alike)}: ${obstacle}` : obstacle,
   );
@@ -28,7 +27,7 @@ export function describeReports(reports: readonly SeenReport[], isSecondStart: b
 
 /** What the store of each sequencer holds. */
 export function describeStores(reports: readonly SeenReport[]): string {
-  return describeFirst([...groupBy(reports, ({ chain }) => chain?.cluster ?? '')], ([cluster, alike]) => {
+  return describeFirst([...Map.groupBy(reports, ({ chain }) => chain?.cluster ?? '')], ([cluster, alike]) => {
     const stores = namesText(alike.map((report) => `${sequencerName(report)} (${report.host}:${report.store})`));
     const [noun, holds] = alike.length > 1 ? ['stores', 'hold'] : ['store', 'holds'];
     const contents = alike[0]!.chain

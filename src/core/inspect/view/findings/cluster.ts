@@ -297,7 +297,7 @@ function otherCluster(facts: Facts): Observation | null {
   const isReplaced = (cluster: string): boolean =>
     isRetired({ cluster }) && familyOf(clusterNamed(cluster)) === familyOf(facts.cluster);
   for (const { id, cluster } of facts.clusters)
-    if (cluster !== '' && !isReplaced(cluster)) names.set(cluster, [...(names.get(cluster) ?? []), id]);
+    if (cluster !== '' && !isReplaced(cluster)) names.getOrInsert(cluster, []).push(id);
   // Generations of one cluster: some nodes came back from dumps that are older than a recovery. They do not vote.
   if (new Set([...names.keys()].map(familyOf)).size < 2 && isMostlyLost(facts)) return null;
   if (names.size < 2 || Math.max(...[...names.values()].map((ids) => ids.length)) >= facts.quorum) return null;

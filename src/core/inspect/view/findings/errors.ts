@@ -1,5 +1,4 @@
 // Notices about errors that a sequencer reports and that need not be a fault of the cluster. Pure.
-import { groupBy } from '../../../base/group-by.js';
 import { seq } from '../../../errors/steps.js';
 import type { SequencerRow } from '../sequencers/presence.js';
 import { list, type Facts } from './facts.js';
@@ -44,7 +43,7 @@ function rejectedRequests(sequencers: readonly SequencerRow[], facts: Facts): Ob
       .filter(({ code }) => !(code === 'BUSY' && load?.sustained.busy) && code !== 'OUTCOME_UNKNOWN')
       .map((error) => ({ id, ...error })),
   );
-  return [...groupBy(errors, ({ code, caller }) => JSON.stringify([code, caller])).values()].map((same) => {
+  return [...Map.groupBy(errors, ({ code, caller }) => JSON.stringify([code, caller])).values()].map((same) => {
     const { code, caller, callers } = same[0]!;
     const names = (field: 'id' | 'route'): string => list([...new Set(same.map((one) => one[field]))]);
     const requests = same.reduce((sum, one) => sum + one.requests, 0);

@@ -80,10 +80,9 @@ function groupReports({ sequencers }: Facts, nodes: readonly NodeRow[], counter:
     const reporters = list(reporting.map(({ id }) => id));
     const error = counter === 'failures' ? worst.error.replace(/\d+/g, '') : '';
     const key = counter === 'commandPercent' ? worst.command : `${reporters} ${error}`;
-    const group = groups.get(key) ?? { nodes: [], reporting, reporters, worst };
+    const group = groups.getOrInsert(key, { nodes: [], reporting, reporters, worst });
     group.nodes.push(node);
     if (worst[counter] > group.worst[counter]) group.worst = worst;
-    groups.set(key, group);
   }
   return [...groups.values()];
 }

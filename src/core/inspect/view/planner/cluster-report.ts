@@ -173,8 +173,7 @@ function groupByCause<T extends Found>(
       let key = causeKey(found) + (source.operatorReasons?.[found.code] ?? '');
       // Two findings of one lane are two causes.
       while (groups.get(key)?.at(-1)?.source === source) key += '+';
-      if (!groups.has(key)) groups.set(key, []);
-      groups.get(key)!.push({ key, found, source, position });
+      groups.getOrInsert(key, []).push({ key, found, source, position });
     }
   return [...groups.values()];
 }

@@ -1,6 +1,5 @@
 // Asks a sequencer that sends no heartbeats whether it still runs. If the nodes deny it access, or it is partitioned
 // from them or paused, only its own HTTP address can show that.
-import { groupBy } from '../../../base/group-by.js';
 import { namesText } from '../../../text/names-text.js';
 import { clusterIdOf } from '../../../format/chain/generation.js';
 import { HELD_LANE } from '../../../format/heartbeat/process-lane.js';
@@ -39,6 +38,6 @@ function describeLostNodes({ nodes }: RemoteStatus): string | undefined {
   if (!Array.isArray(nodes)) return undefined;
   const lost = nodes.filter((node) => node?.state === 'unknown' || node?.state === 'refused');
   if (lost.length === 0 || nodes.length - lost.length >= quorumOf(nodes.length)) return undefined;
-  const groups = [...groupBy(lost, ({ why }) => why || 'no answer')];
+  const groups = [...Map.groupBy(lost, ({ why }) => why || 'no answer')];
   return groups.map(([why, alike]) => `${namesText(alike.map(({ id }) => id))}: ${why}`).join('; ');
 }
