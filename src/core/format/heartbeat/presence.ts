@@ -111,6 +111,14 @@ const HOST = {
   diskLow: yesOrNo,
   /** Present while the file that the process writes is no longer in the directory of its store. */
   storeDeleted: yesOrNo,
+  /** Present if its store is in memory or in a container's own layer, and so is no copy. */
+  storeVolatile: yesOrNo,
+  /** Present while its backup is on the device of its store. */
+  backupOnStoreDevice: yesOrNo,
+  /** Why its backup directory is not where it was meant to be, or would not survive. */
+  backupMisplaced: text,
+  /** A retention that it does not apply because its spelling is ambiguous, in words. */
+  ignoredRetention: text,
   /** Present while the process cannot open a file or accept a connection. */
   outOfDescriptors: yesOrNo,
   /** What the process has seen of its nodes, callers and consumers. A fleet writes these only in the default lane. */
