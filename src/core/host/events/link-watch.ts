@@ -4,7 +4,7 @@ import { REPORT_WINDOW_MS, type NodeLink } from '../../format/heartbeat/host-rep
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { describeUnknown } from '../../protocol/no-answer.js';
 import { refusalText } from '../../protocol/refusals.js';
-import type { NodeView } from '../../protocol/types.js';
+import { serverOf, type NodeView } from '../../protocol/types.js';
 
 /** Less than this is normal, and is reported as 0. */
 const MIN = { probes: 5, failures: 3, failingMs: 8000, resets: 3, restarts: 2, rttMs: 50, commandPercent: 10 };
@@ -50,9 +50,10 @@ export class LinkWatch {
 }
 
 function summarizeLink(node: string, all: readonly Sample[]): NodeLink | undefined {
+  // A backup changes the replication id without a restart, and a replica shows no id at all.
   const restarts = all
-    .filter(({ server }) => server)
-    .filter(({ server }, i, answered) => i > 0 && server!.runId !== answered[i - 1]!.server!.runId);
+    .filter(({ server }) => server?.runId)
+    .filter(({ server }, i, named) => i > 0 && serverOf(server!.runId) !== serverOf(named[i - 1]!.server!.runId));
   // A restart explains the failures before it, and resets the server's counters.
   const samples = all.filter(({ at }) => at >= (restarts.at(-1)?.at ?? -Infinity));
   const countIfOngoing = (events: readonly Sample[], min: number): number =>

@@ -30,6 +30,8 @@ test.each<[string, (second: number) => Second, Partial<NodeLink> | undefined]>([
   ['one slow probe', (s) => ({ rttMs: s === 18 ? 900 : 1 }), undefined],
   ['a process that does not run', () => ({ rttMs: 400, blockedMs: 390 }), undefined],
   ['one slow restart', (s) => ({ fails: s > 3 && s < 17, runId: String(s > 3), generation: Number(s > 3) }), undefined],
+  ['a backup and one restart', (s) => ({ runId: ['a+1', 'a+2', 'b+3'][Math.floor(s / 7)]! }), undefined],
+  ['a server that was a replica for a while', (s) => ({ runId: ['a+1', '', 'a+2'][Math.floor(s / 7)]! }), undefined],
   ['failures that have ended', (s) => ({ fails: s < 10 }), undefined],
   ['a command that was slow long ago', () => ({ info: { usec_keys: '90000000' } }), undefined],
   ['a slow link', (s) => ({ rttMs: s > 12 ? 300 : 1 }), { rttMs: 300 }],
