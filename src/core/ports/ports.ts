@@ -99,6 +99,8 @@ export interface NodePort {
    * that the server could log as a denial.
    */
   checkup?(limitMs: number, purpose?: 'start'): Promise<NodeReply<NodeCheckup>>;
+  /** Whether the server is beyond loopback, and lets a client without any credentials use the keys of this lane. */
+  isOpen?(limitMs: number): Promise<NodeReply<boolean>>;
   /** The part of `checkup` that differs between the lanes of one server. */
   checkRights?(limitMs: number): Promise<NodeReply<RightsCheckup>>;
   /** Only for a recorded node (in a bundle): how long its last answer took at the time. null: it gave no answer. */
@@ -513,6 +515,8 @@ export interface NodeCheckup {
   grant: string;
   /** Denied commands of transactions. Without them, seq cannot prove that a new replication id has lost no data. */
   scriptsOnly?: string[];
+  /** See `NodePort.isOpen`. Absent if that is unknown. */
+  isOpen?: boolean | undefined;
   /** Round trips of consecutive PINGs, ms. */
   roundTripsMs: number[];
   /** The server's clock minus this machine's clock, ms. It may be off by half a round trip. */

@@ -32,6 +32,7 @@ const DISCONNECTED: Required<Omit<NodePort, Offline | 'moveTo' | 'elsewhere' | '
   readOrphan: notListed,
   checkup: notListed,
   checkRights: notListed,
+  isOpen: notListed,
   backfill: () => Promise.resolve([NOT_LISTED]),
   connect: () => Promise.resolve(false),
   prepare: () => Promise.resolve(),
