@@ -15,7 +15,7 @@ import { inspectWithProbes, probeNodes } from '../../core/inspect/view/inspect.j
 import { bounded } from '../../core/nodes/ask-all.js';
 import { heldRange, readChunks, type Chunk } from '../../core/inspect/stream/chunks.js';
 import type { MatrixOptions } from '../../core/inspect/stream/matrix.js';
-import { withoutChildSecrets } from './child-secrets.js';
+import { withoutChildSecrets, withoutLaneData } from './child-secrets.js';
 import type { BundleFacts, BundleLine } from './format.js';
 import { ServerCheckups } from './server-checkups.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
@@ -89,27 +89,25 @@ export async function exportBundle(options: ExportOptions): Promise<Exported> {
     if (ask === undefined) return Promise.resolve(null);
     return reply.outcome === 'unknown' ? Promise.resolve(reply) : bounded(ask(limitMs), limitMs + 1000, options.clock);
   };
-  await options.write({
-    facts: {
-      ranges: rangesOf(held, wanted),
-      nodes: await Promise.all(
-        nodes.map(async (node, at) => ({
-          probes: [first[at], second[at]].map((one) => ({
-            reply: withoutChildSecrets((one as NodeProbe).reply),
-            rttMs: (one as NodeProbe).rttMs,
-          })),
-          audit: await asked(at, node.readAudit?.bind(node, AUDIT), options.limitMs),
-          termLog: await asked(at, (limitMs) => node.call(READ_TERM_LOG, limitMs), options.limitMs),
-          eventLog: await asked(at, (limitMs) => node.call(READ_EVENT_LOG, limitMs), options.limitMs),
-          orphans: await asked(at, node.readOrphans?.bind(node, ORPHANS), options.limitMs),
-          checkup: await asked(
-            at,
-            node.checkup && ((limitMs) => checkups.read(node, limitMs)),
-            Math.max(2000, 10 * options.limitMs),
-          ),
-        })),
+  const nodeFacts = await Promise.all(
+    nodes.map(async (node, at) => ({
+      probes: [first[at], second[at]].map((one) => ({
+        reply: withoutChildSecrets((one as NodeProbe).reply),
+        rttMs: (one as NodeProbe).rttMs,
+      })),
+      audit: await asked(at, node.readAudit?.bind(node, AUDIT), options.limitMs),
+      termLog: await asked(at, (limitMs) => node.call(READ_TERM_LOG, limitMs), options.limitMs),
+      eventLog: await asked(at, (limitMs) => node.call(READ_EVENT_LOG, limitMs), options.limitMs),
+      orphans: await asked(at, node.readOrphans?.bind(node, ORPHANS), options.limitMs),
+      checkup: await asked(
+        at,
+        node.checkup && ((limitMs) => checkups.read(node, limitMs)),
+        Math.max(2000, 10 * options.limitMs),
       ),
-    },
+    })),
+  );
+  await options.write({
+    facts: { ranges: rangesOf(held, wanted), nodes: options.payloads ? nodeFacts : nodeFacts.map(withoutLaneData) },
   });
   // Blocks that were trimmed during the read are no longer part of the answer.
   const floors = view.nodes.flatMap((n) => (n.floor === null ? [] : [n.floor + 1]));

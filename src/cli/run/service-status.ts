@@ -1,5 +1,6 @@
-// The line that `systemctl status` shows for a sequencer that serves. Pure.
+// The line that `systemctl status` shows for a sequencer that serves. Every user of the host can see it. Pure.
 import type { SequencerStatus } from '../../core/ports/public-types.js';
+import { withoutChildText } from '../../core/text/child-text.js';
 
 export type LaneStatus = Pick<SequencerStatus, 'role' | 'epoch' | 'leader' | 'ready' | 'why'>;
 
@@ -11,7 +12,7 @@ export interface FleetStatus {
 }
 
 export function describeLane({ role, epoch, leader, ready, why }: LaneStatus): string {
-  const problem = ready || why === '' ? '' : `; not ready: ${why}`;
+  const problem = ready || why === '' ? '' : `; not ready: ${withoutChildText(why)}`;
   if (role === 'leader') return `leader in epoch ${epoch}${problem}`;
   if (role !== 'follower') return role;
   return `${leader ? `follower of ${leader.id} in epoch ${leader.epoch}` : 'follower, no leader'}${problem}`;

@@ -40,7 +40,9 @@ export default class StreamExport extends SeqCommand<'stream.export'> {
     }),
     ...RANGE_FLAGS,
     ...LANES_FLAG,
-    'no-payloads': Flags.boolean({ description: 'leave the content of the blocks out' }),
+    'no-payloads': Flags.boolean({
+      description: 'leave out the content of the blocks, and what the application has written',
+    }),
   };
   protected readonly kind = 'stream.export';
 

@@ -6,6 +6,7 @@ import type { Interruptible } from '../ports/interruptible.js';
 import type { Clock } from '../ports/ports.js';
 import type { Cancel } from '../ports/schedule.js';
 import type { SnapshotOffer } from '../ports/snapshots.js';
+import { withoutChildText } from '../text/child-text.js';
 import { Availability } from './availability.js';
 import {
   lineOf,
@@ -457,6 +458,9 @@ export class ChildHost {
     for (const lane of request === undefined ? lanes : others) this.quarantine.suspect(lane);
     if (request !== undefined && [...run.sessions.keys()].some((lane) => lane !== request.lane))
       this.quarantine.strike(request, kind === 'timeout' ? 'hang' : 'crash', run.reloadMs);
-    for (const session of run.sessions.values()) session.broken(why, kind);
+    // The reason may quote a stray line with an item of any lane that this child has opened.
+    const shared = run.opening.size > 1 ? withoutChildText(why) : why;
+    if (shared !== why && run.culprit === undefined) this.options.warn?.(`the child process failed: ${why}`);
+    for (const session of run.sessions.values()) session.broken(session.lane === run.culprit ? why : shared, kind);
   }
 }

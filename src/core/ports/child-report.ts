@@ -12,7 +12,7 @@ export interface ReplayPlan {
 }
 
 export interface ChildFailure {
-  /** What happened, and what the child was doing. Every caller of the lane may be told. */
+  /** What happened, and what the child was doing. It may quote the child (text/child-text.ts). */
   why: string;
   /** The end of its stderr. It may hold items or secrets, so it is for those who may read the lane. */
   lastWords?: string | undefined;
