@@ -5,8 +5,7 @@ import ("bufio"; "encoding/json"; "fmt"; "log"; "net/http"; "os"; "strings"; "ti
 
 func main() {
 	name, urls, turn := os.Args[1], os.Args[2:], 0
-	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // A redirect loses the token.
-	client := http.Client{Timeout: 40 * time.Second, CheckRedirect: stay}
+	client := http.Client{Timeout: 40 * time.Second}
 	lines := bufio.NewScanner(os.Stdin)
 	for number := 0; lines.Scan(); number++ {
 		for ; ; turn++ {

@@ -7,8 +7,6 @@ var account struct { Total int; Cursor string }
 
 func must(err error) { if err != nil { log.Fatal(err) } }
 
-func stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // A redirect loses the token.
-
 func follow(url, path string) {
 	start := "from=1"
 	if account.Cursor != "" { start = "after=" + account.Cursor }
@@ -16,7 +14,7 @@ func follow(url, path string) {
 	defer end()
 	silence := time.AfterFunc(30*time.Second, end)
 	request, _ := http.NewRequestWithContext(feed, "GET", url+"/v1/items?"+start, nil)
-	answer, err := (&http.Client{CheckRedirect: stay}).Do(request)
+	answer, err := http.DefaultClient.Do(request)
 	if err != nil { return }
 	defer answer.Body.Close()
 	for lines := bufio.NewReader(answer.Body); err == nil; silence.Reset(30 * time.Second) {

@@ -4,6 +4,7 @@
 import type { FastifyRequest } from 'fastify';
 import type { Body } from '../../core/format/http/bodies.js';
 import type { LaneDirectory } from '../../core/host/directory.js';
+import { withoutChildText } from '../../core/text/child-text.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import type { SequencerApi } from '../../core/ports/ports.js';
 import { stepLine } from '../../core/errors/step-lines.js';
@@ -163,7 +164,8 @@ export interface LaneCounts {
   inboxBytes: number;
 }
 
-export function countLanes(directory: LaneDirectory): LaneCounts {
+/** `why` includes a child's text only for a lane that `mayRead` allows. */
+export function countLanes(directory: LaneDirectory, mayRead: (lane: string) => boolean = () => false): LaneCounts {
   const wanted = directory.wanted() + (directory.servesDefaultLane ? 1 : 0);
   const counts = { wanted, running: 0, leader: 0, follower: 0, promoting: 0, ready: 0 };
   let why = '';
@@ -174,7 +176,10 @@ export function countLanes(directory: LaneDirectory): LaneCounts {
     counts.running += 1;
     if (status.role !== 'stopping') counts[status.role] += 1;
     if (status.ready && status.blocked === '') counts.ready += 1;
-    else if (why === '') why = `${name}: ${status.why || status.blocked}`;
+    else if (why === '') {
+      const reason = status.why || status.blocked;
+      why = `${name}: ${mayRead(status.lane) ? reason : withoutChildText(reason)}`;
+    }
     inboxItems += status.inbox.items;
     inboxBytes += status.inbox.bytes;
   }

@@ -1,5 +1,5 @@
-// A process that is being drained tells its callers where each lane has gone (docs/HTTP.md). New requests get 307, or
-// 421 when the new leader has no address. A live feed gets a last line with `moved`.
+// A process that is being drained tells its callers where each lane has gone (docs/HTTP.md). New requests get 503,
+// and a live feed gets a last line with `moved`. A redirect would pass for a success with clients such as `curl -f`.
 import { setMaxListeners } from 'node:events';
 import type { FastifyRequest } from 'fastify';
 import type { SequencerApi, SequencerStatus } from '../../core/ports/ports.js';
@@ -20,23 +20,25 @@ export function movedFailure(
   path: string,
 ): HttpFailure {
   const leader = seen!;
-  const location = `${leader.url.replace(/\/+$/, '')}/v1${path}`;
+  const step =
+    leader.url === ''
+      ? `ask another process: ${leader.id} runs without --http`
+      : `send the same request to ${leader.url.replace(/\/+$/, '')}/v1${path}`;
   return {
-    ...(leader.url === ''
-      ? { status: 421, next: [`ask another process: ${leader.id} runs without --http`] }
-      : { status: 307, location, next: [`send the same request to ${location}`] }),
+    status: 503,
     code: 'LANE_MOVED',
     message: `${lane ? `lane ${lane}` : 'the default lane'} has moved to ${leader.id}`,
     why: `${id} is being drained`,
+    next: [step],
     retryable: true,
     facts: { leader: leader.id, url: leader.url },
   };
 }
 
-/** The request's path below `/v1` of its lane, if a draining process redirects it. */
-export function redirectedPath(request: FastifyRequest): string | undefined {
+/** The request's path below `/v1` of its lane, if a draining process refers it to the new leader. */
+export function referredPath(request: FastifyRequest): string | undefined {
   const route = routeOf(request);
-  return route?.isRedirected && new RequestParameters(request, route.id).toTarget();
+  return route?.movesWithLane && new RequestParameters(request, route.id).toTarget();
 }
 
 /**
@@ -44,7 +46,7 @@ export function redirectedPath(request: FastifyRequest): string | undefined {
  * may be that leader.
  */
 export function refuseMoved(request: FastifyRequest, api: SequencerApi): void {
-  const path = redirectedPath(request);
+  const path = referredPath(request);
   if (path === undefined || HOP_HEADER in request.headers || REPLICATION_HEADER in request.headers) return;
   const status = api.status();
   if (hasMoved(status)) throw new HttpError(movedFailure(status, path));

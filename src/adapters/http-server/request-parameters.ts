@@ -67,7 +67,7 @@ export class RequestParameters<Id extends RouteId = RouteId> {
   }
 
   /**
-   * The route's path and the query, for a relay or a redirect. Unknown parameters are kept, because the other sequencer
+   * The route's path and the query, for another sequencer. Unknown parameters are kept, because that sequencer
    * may run a later release. Nothing of the caller's path is kept but parsed values.
    */
   toTarget(): string {

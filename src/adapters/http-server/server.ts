@@ -29,6 +29,7 @@ import { TimeSlicer, EventLoopCooldown } from './limits/time-slicer.js';
 import { readIndexes } from '../../core/routing/read-index.js';
 import { routeAt } from './route-lookup.js';
 import { TokenAccess } from './auth/token-access.js';
+import { withholdChildText } from './auth/withhold-child-text.js';
 import { laneAdminRoutes } from './routes/lane-admin-routes.js';
 import { laneListRoute } from './routes/lane-list-route.js';
 import { laneFeedRoute } from './lane-feed/route.js';
@@ -36,6 +37,7 @@ import { findUnnamedLane, heldAddress, laneOf, unnamedLane, unnamedLaneName } fr
 import { FleetMetrics } from './metrics/fleet-metrics.js';
 import { Metrics } from './metrics/metrics.js';
 import type { MetricsOptions, ProcessMetrics } from './metrics/process-metrics.js';
+import { rejectMisplacedParameters } from './misplaced-parameters.js';
 import { queryRoutes } from './routes/query-routes.js';
 import { readRoutes } from './routes/read-routes.js';
 import { RecentSubmissions } from './submit/recent-submissions.js';
@@ -62,6 +64,8 @@ export interface HttpServerOptions {
   peerToken?: () => string | undefined;
   /** Serves callers without credentials on any address, unless there are tokens or a client CA. */
   allowsAnonymous?: boolean;
+  /** `--advertise`. With `allowsAnonymous`, a port on loopback also answers to its host name. */
+  advertise?: string;
   /** Present while the tokens are about to change. */
   pendingTokens?: (() => Promise<void> | undefined) | undefined;
   /** A port of its own for health and metrics alone, with connections of its own. */
@@ -114,8 +118,8 @@ export interface HttpServer {
 export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
   const tokens = tokensOf(options);
   const access = new TokenAccess(tokens, () => unnamedLaneName(options.lanes));
-  const { pendingTokens, tls, allowsAnonymous = false, peerToken = () => tokens?.()[0]?.token } = options;
-  const appOptions = { id: options.lanes.status().id, tokens, pendingTokens, tls, allowsAnonymous };
+  const { pendingTokens, tls, advertise, allowsAnonymous = false, peerToken = () => tokens?.()[0]?.token } = options;
+  const appOptions = { id: options.lanes.status().id, tokens, pendingTokens, tls, allowsAnonymous, advertise };
   const { authorize, readable } = access;
   const checkFeed = (request: FastifyRequest): void => authorizeFeed(request, access);
   const admission = { hasTokens: tokens !== undefined, hasClientCa: tls?.clientCa !== undefined, allowsAnonymous };
@@ -143,7 +147,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const metrics: ProcessMetrics = only ? new Metrics(only, shown) : new FleetMetrics(directory, shown);
   metrics.setFeedLimit(options.limits?.maxFeeds ?? maxConsumers);
   const closing = new AbortController();
-  const app = createApp(appOptions, access, bounds, 'main');
+  const app = createApp({ ...appOptions, listen: options.listen }, access, bounds, 'main');
   const followers = new FollowerConnections(app.server);
   closing.signal.addEventListener('abort', () => followers.closeAll());
   const rest = new EventLoopCooldown();
@@ -151,6 +155,8 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   paceCostlyRoutes(app, pace);
   paceUnreadBodies(app, pace);
   countDeniedSubmissions(app, directory);
+  if (tokens) withholdChildText(app, access.mayReadOwnLane);
+  rejectMisplacedParameters(app, directory);
   const feeds = new FeedSlots((kind) => metrics.feedRefused(kind));
   const consumers = { largeBlocks: new LargeBlocks(), consumerPace: new TimeSlicer(READING_SLICE_MS, rest) };
   // A lane that is alone has nobody to leave connections to.
@@ -231,7 +237,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     });
   }
   laneListRoute(app, directory, readable);
-  laneAdminRoutes(app, directory, access);
+  laneAdminRoutes(app, directory, access, queryBodies);
   laneFeedRoute(app, {
     directory,
     access,
@@ -249,19 +255,21 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   app.get('/v1/openapi.json', async (_request, reply) =>
     reply.type('application/json').send((description ??= await readOpenApi())),
   );
-  const admin = options.admin && createApp(appOptions, access, bounds, adminPortKind(options.admin, admission));
+  const admin =
+    options.admin &&
+    createApp({ ...appOptions, listen: options.admin }, access, bounds, adminPortKind(options.admin, admission));
   const apps = admin ? [app, admin] : [app];
   for (const one of apps) {
     countAnswers(one, metrics);
     callers.countResponsesOf(one);
-    // Reading needs a client certificate then, which the admin port does not need for /readyz.
-    const readsNothing = one === admin && options.tls?.clientCa !== undefined;
+    // Reaching the admin port proves no right to read. Only a token does, unless reading needs a certificate too.
+    const readsNothing = one === admin && (tokens === undefined || admission.hasClientCa);
     healthRoutes(one, {
       lanes: directory,
       metrics,
       feeds: () => feeds.open,
       loopAgeLimitMs: bounds.loopAgeLimitMs,
-      readable: readsNothing ? () => () => false : readable,
+      readable: (request) => (readsNothing || one.hasForeignHost(request) ? () => false : readable(request)),
     });
   }
   try {

@@ -10,7 +10,7 @@ import { TokenAccess } from './auth/token-access.js';
 
 export interface WaitingServerOptions extends Pick<
   HttpServerOptions,
-  'listen' | 'admin' | 'tokens' | 'tls' | 'allowsAnonymous'
+  'listen' | 'admin' | 'tokens' | 'tls' | 'allowsAnonymous' | 'advertise'
 > {
   id: string;
   /** Undefined for a process with `--lanes`. */
@@ -27,7 +27,12 @@ export async function startWaitingServer(options: WaitingServerOptions): Promise
   };
   try {
     for (const listen of options.admin ? [options.listen, options.admin] : [options.listen]) {
-      const app = createApp(options, access, DEFAULT_SERVER_BOUNDS, listen === options.listen ? 'main' : 'admin');
+      const app = createApp(
+        { ...options, listen },
+        access,
+        DEFAULT_SERVER_BOUNDS,
+        listen === options.listen ? 'main' : 'admin',
+      );
       apps.push(app);
       addRoutes(app, options);
       await listenOn(app, listen, options.tls !== undefined);

@@ -61,7 +61,7 @@ export class WaitingListener {
   ) {}
 
   show({ message }: StartObstacle): void {
-    const { id, listen, admin, allowsAnonymous, lanes, files } = this.settings;
+    const { id, listen, admin, allowsAnonymous, advertise, lanes, files } = this.settings;
     this.why = message;
     if (listen === null) return;
     // A port that is in use is tried again at the next wait. The real server reports it.
@@ -70,6 +70,7 @@ export class WaitingListener {
         id,
         listen,
         allowsAnonymous,
+        advertise,
         lane: lanes === '' ? this.lane : undefined,
         why: () => this.why,
         ...(admin && { admin }),

@@ -50,6 +50,7 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
     ...(files.certificate ? { tls: files.certificate } : {}),
     ...(admin ? { admin } : {}),
     allowsAnonymous,
+    advertise: settings.advertise,
     peerToken: () => files.token,
     outgoingTls: () => files.outgoing,
     facts,

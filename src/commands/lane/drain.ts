@@ -10,15 +10,15 @@ import { drainProcess, undoDrain } from '../../core/change/placement/drain-proce
 export default class LaneDrain extends SteerCommand<'lane.drain'> {
   static override summary = 'Move all lanes off a process, and shut it down';
   static override description = [
-    'The process hands over all its lanes, including pinned ones, and redirects its clients to the new leaders. ' +
+    'The process hands over all its lanes, including pinned ones, and refers its clients to the new leaders. ' +
       'It exits with 0 when no lane, submission or reader remains. It keeps leading a lane until another process ' +
       'can take it.',
     'The command refuses to drain the only process that runs a lane, or the last process that is ready. ' +
       "It warns if the process's store has the only known copy of some blocks.",
     'After --timeout (60s), the command exits and lists the lanes that are blocking the drain. The drain ' +
       'continues until it completes or is cancelled with --undo.',
-    'From the start of the drain, /readyz returns 503. A request for a lane that has moved gets 307 LANE_MOVED, ' +
-      "or 421 if the new leader has no --http. An open feed ends with a line `moved`, which has the new leader's " +
+    'From the start of the drain, /readyz returns 503. A request for a lane that has moved gets 503 LANE_MOVED ' +
+      "with the new leader's URL. An open feed ends with a line `moved`, which has that " +
       'URL and the next height. --undo cannot cancel a drain that a signal started.',
   ].join('\n');
   static override examples = [

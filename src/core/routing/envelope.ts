@@ -17,8 +17,6 @@ export interface HttpFailure {
   next: string[];
   retryable: boolean;
   retryAfterMs?: number;
-  /** Of a redirect. */
-  location?: string;
   facts?: ErrorFacts;
 }
 

@@ -21,27 +21,35 @@ export function refuseBrowsers(request: FastifyRequest): void {
   });
 }
 
+/** Returns true if the request's Host header is not accepted. */
+export type HostCheck = (request: FastifyRequest) => boolean;
+
 /**
  * Without a token the port is open to this machine alone. A web page can give its own name this machine's address, and
- * then read what the port answers. So only the names of loopback are answered. Health probes are the exception: a
- * supervisor or a balancer sends its own name for the host, and their answers hold nothing of the chain.
+ * then read what the port answers. So only the names of loopback are accepted, and `gatewayName`.
  */
-export function refuseForeignHostHeader(request: FastifyRequest): void {
-  const { host } = request.headers;
-  if (host === undefined || /^127\.0\.0\.1:\d+$/.test(host)) return;
-  if (HEALTH_PROBES.has(request.routeOptions.url ?? '')) return;
-  const name = host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1');
-  if (isLoopback(name.toLowerCase())) return;
-  throw new HttpError({
-    status: 403,
-    code: 'HOST_REFUSED',
-    message: `this server does not accept requests for the host name ${JSON.stringify(host.slice(0, 100))}`,
-    why: 'without a token, only requests to localhost, 127.0.0.1 or [::1] are accepted',
-    next: [
-      'use 127.0.0.1 as the host of the request',
-      'or run with --http-token-file and send the token',
-      'or, behind a gateway that authenticates callers, run with --http-anonymous',
-    ],
-    retryable: false,
-  });
+export function namesForeignHost({ headers: { host } }: FastifyRequest, gatewayName: string | undefined): boolean {
+  if (host === undefined || /^127\.0\.0\.1:\d+$/.test(host)) return false;
+  const name = host.replace(/:\d*$/, '').toLowerCase();
+  return name !== gatewayName && !isLoopback(name.replace(/^\[(.*)\]$/, '$1'));
+}
+
+/** Health probes are exempt, because a supervisor or a balancer sends its own name for the host. */
+export function refuseForeignHosts(hasForeignHost: HostCheck): (request: FastifyRequest) => void {
+  return (request) => {
+    if (!hasForeignHost(request) || HEALTH_PROBES.has(request.routeOptions.url ?? '')) return;
+    const host = JSON.stringify(request.headers.host?.slice(0, 100));
+    throw new HttpError({
+      status: 403,
+      code: 'HOST_REFUSED',
+      message: `this server does not accept requests for the host name ${host}`,
+      why: 'without a token, only requests to localhost, 127.0.0.1 or [::1] are accepted',
+      next: [
+        'use 127.0.0.1 as the host of the request, also in a gateway that forwards it',
+        'or run with --http-token-file and send the token',
+        'or, behind a gateway that authenticates callers, run with --http-anonymous and its URL as --advertise',
+      ],
+      retryable: false,
+    });
+  };
 }

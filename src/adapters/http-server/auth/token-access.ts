@@ -74,6 +74,17 @@ export class TokenAccess {
     return (lane) => lines.some((line) => allows(line, 'read', lane));
   };
 
+  /** Whether the request's token may read the request's own lane. False for a token that has just been revoked. */
+  readonly mayReadOwnLane = (request: FastifyRequest): boolean => {
+    const lane = laneInPath(request) ?? this.onlyLane() ?? '';
+    try {
+      return this.readable(request)?.(lane) ?? true;
+    } catch (error) {
+      if (error instanceof HttpError) return false;
+      throw error;
+    }
+  };
+
   /** A text that changes whenever the result of `readable` does. */
   readScopesOf(request: FastifyRequest): string {
     const lines = this.tokens && this.#linesOf(request, this.tokens());

@@ -68,8 +68,8 @@ export class CallerMeter {
   countError(request: FastifyRequest, code: string): void {
     const route = routeOf(request);
     const { name, address, isCounted } = callerOf(request);
-    // An operator has asked for a freeze, and its callers only wait.
-    if (route === undefined || code === 'LANE_FROZEN' || !isCounted) return;
+    // An operator has asked for a freeze or a drain, and its callers only wait or go elsewhere.
+    if (route === undefined || code === 'LANE_FROZEN' || code === 'LANE_MOVED' || !isCounted) return;
     // This answer tells a client that the address is a fleet's.
     if (route.id === 'getStatus' && code === 'LANE_NOT_FOUND' && laneInPath(request) === undefined) return;
     const counters = this.#rates.countersFor(name, address);
@@ -103,6 +103,7 @@ export class CallerMeter {
     const lane = laneInPath(request) ?? '';
     const now = performance.now();
     if (!errorCode) return this.#refused.recordReceipt(lane, now);
+    if (errorCode === 'LANE_MOVED') return;
     if (now - this.#startedAt < AFTER_START_MS) this.#readHistory(lane, now);
     this.#refused.recordRefusal(lane, errorCode, now);
   }

@@ -128,16 +128,14 @@ export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): voi
 }
 
 /**
- * Rethrows the error, unless the reader needs it as an event. An EventSource gives up for good at an error status, and
- * loses its token when it follows a redirect. It connects again when a feed ends.
+ * Rethrows the error, unless the reader needs it as an event. An EventSource gives up for good at an error status, but
+ * connects again when a feed ends.
  */
 export async function sendItemFeedError(reply: FastifyReply, error: unknown, callers: CallerMeter): Promise<void> {
   const { request } = reply;
   const failure = failureFrom(error);
-  const isFollowed = failure.location !== undefined && request.headers.authorization === undefined;
-  if (framingOf(request) !== AS_EVENTS || !failure.retryable || isFollowed || RELAY_HEADER in request.headers)
-    throw error;
-  if (failure.status >= 400) callers.countError(request, failure.code);
+  if (framingOf(request) !== AS_EVENTS || !failure.retryable || RELAY_HEADER in request.headers) throw error;
+  callers.countError(request, failure.code);
   const form = itemFeed(AS_EVENTS, undefined);
   await reply
     .code(200)
@@ -220,6 +218,7 @@ async function serve(
       from,
       to,
       authorize,
+      target: () => parameters.toTarget(),
       resumedTarget: (start) => parameters.toResumedTarget({ ...start, to: to === Infinity ? undefined : to }),
       draining: kind === 'replication' && to <= height ? undefined : options.draining(),
       firstStored,

@@ -39,7 +39,7 @@ export function skipBefore(sinceMs: number, form: FeedForm): FeedForm {
       return isReached ? form.piecesOf(block) : [];
     },
     // Until the time is reached, no height can replace it.
-    moved: (from, redirectTo) =>
-      isReached ? form.moved(from, redirectTo) : form.failed(redirectTo({ since: formatSince(sinceMs) })),
+    moved: (from, continueAt) =>
+      isReached ? form.moved(from, continueAt) : form.failed(continueAt({ since: formatSince(sinceMs) })),
   };
 }

@@ -12,7 +12,14 @@ import { NDJSON } from '../../../core/format/http/routes.js';
 import { asBuffer } from '../../../core/format/chain/items.js';
 import { REPLICATION_HEADER } from '../../../core/sequencer-api/peer-feed.js';
 import type { Height } from '../../../core/protocol/types.js';
-import { envelope, failureFrom, unavailable, type HttpFailure } from '../../../core/routing/envelope.js';
+import {
+  envelope,
+  failureFrom,
+  HttpError,
+  stopping,
+  unavailable,
+  type HttpFailure,
+} from '../../../core/routing/envelope.js';
 import { jsonLine } from '../json-line.js';
 import type { BlockLease, BlockRequest, LargeBlocks } from './large-blocks.js';
 import { movedFailure, movedLine, onMoved } from '../moved.js';
@@ -49,7 +56,7 @@ export interface FeedForm {
   piecesOf(block: CommittedBlock): Iterable<Piece>;
   /** The last line of a feed that fails, whose lane has moved, and whose sequencer stops. See `endFeed`. */
   failed(failure: HttpFailure): string | undefined;
-  moved(from: Height, redirectTo: (start: FeedStart) => HttpFailure): string | undefined;
+  moved(from: Height, continueAt: (start: FeedStart) => HttpFailure): string | undefined;
   stopped(isLive: boolean): string | undefined;
 }
 
@@ -83,7 +90,7 @@ export const BLOCK_FEED: FeedForm = {
   type: NDJSON,
   piecesOf: (block) => [block.data.length > SLICE_BYTES ? longBlockLine(block) : [`${blockLine(block)}\n`]],
   failed: (failure) => (RECONNECT_CODES.has(failure.code) ? undefined : `${jsonLine(envelope(failure))}\n`),
-  moved: (from, redirectTo) => movedLine(redirectTo({ from }), from),
+  moved: (from, continueAt) => movedLine(continueAt({ from }), from),
   // A live feed is never complete, so its clean end misleads nobody.
   stopped: (isLive) => (isLive ? '' : undefined),
 };
@@ -118,6 +125,8 @@ export interface FeedOptions {
   onStoreReached(): void;
   /** Throws when the reader's credentials do not allow the feed any more. */
   authorize(): void;
+  /** The path and the query of the request. */
+  target(): string;
   /** The path and the query of the same request with another start. */
   resumedTarget(start: FeedStart): string;
   /** Aborted when the server closes. */
@@ -342,6 +351,11 @@ export class Feed {
   #end(): void {
     if (this.#failure && !this.#response.headersSent) throw this.#failure.error;
     const isComplete = this.#next > this.options.to;
+    // While the status is still open, a feed that has delivered nothing must not look like a success.
+    if (!isComplete && !this.#response.headersSent && !this.reply.request.raw.socket.destroyed) {
+      const { target } = this.options;
+      throw this.#moved ? new HttpError(movedFailure(this.#moved, target())) : stopping();
+    }
     this.#start(isComplete ? this.form.emptyStatus : undefined);
     if (this.#batch !== '') this.#response.write(this.#batch);
     endFeed(this.#response, isComplete ? (this.form.closing ?? '') : this.#lastLine(), this.options.stallMs);

@@ -90,7 +90,7 @@ export function itemFeed(framing: Framing, after: Cursor | undefined, lane?: str
       isEmpty = false;
     },
     failed,
-    moved: (from, redirectTo) => failed(redirectTo(reached === undefined ? { from } : { after: reached })),
+    moved: (from, continueAt) => failed(continueAt(reached === undefined ? { from } : { after: reached })),
     // Behind a proxy, a feed that was cut may look like one that is complete.
     stopped: () => failed(stopping().failure),
   };

@@ -19,7 +19,7 @@ export interface Advertised {
 /** Throws SeqError 78. */
 export function checkAdvertised(given: string): string {
   const problem = given === '' ? undefined : baseUrlProblem(given);
-  // The address goes into the Location header of redirects, which holds only ASCII.
+  // Callers put the address into the head of their requests, which holds only ASCII.
   if (problem === undefined) return /^[!-~]*$/.test(given) ? given : new URL(given).href.replace(/\/$/, '');
   throw new SeqError({
     code: 'HTTP_ADDRESS',

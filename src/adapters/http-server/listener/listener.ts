@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Server as TlsServer, type TlsOptions } from 'node:tls';
-import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
+import Fastify, { type FastifyInstance, type FastifyReply } from 'fastify';
 import type { ErrorCode } from '../../../core/errors/error-codes.js';
 import { pathsOf, ROUTES } from '../../../core/format/http/routes.js';
 import { ClientCertificates } from '../auth/client-certificates.js';
@@ -16,7 +16,13 @@ import { jsonLine } from '../json-line.js';
 import { enableLingeringClose } from './lingering-close.js';
 import { isLoopback } from '../../../core/net/loopback.js';
 import { formatListen, listenError, type Admission, type Listen } from './listen.js';
-import { HEALTH_PROBES, refuseBrowsers, refuseForeignHostHeader } from '../auth/browser-guards.js';
+import {
+  HEALTH_PROBES,
+  namesForeignHost,
+  refuseBrowsers,
+  refuseForeignHosts,
+  type HostCheck,
+} from '../auth/browser-guards.js';
 import { limitPipelining, limitUnsentAnswers } from '../limits/request-throttling.js';
 import { routeAt } from '../route-lookup.js';
 import { limitSlowBodies } from '../limits/slow-bodies.js';
@@ -29,6 +35,8 @@ declare module 'fastify' {
   interface FastifyInstance {
     /** Null on a port that asks for no client certificate. */
     clientCertificates: ClientCertificates | null;
+    /** The port checks the Host header, and the request fails that check. Only health probes are answered then. */
+    hasForeignHost(request: FastifyRequest): boolean;
   }
 }
 
@@ -95,6 +103,8 @@ interface AppOptions {
   pendingTokens?: (() => Promise<void> | undefined) | undefined;
   tls?: ServerTls;
   allowsAnonymous?: boolean;
+  advertise?: string | undefined;
+  listen: Listen;
 }
 
 /**
@@ -170,7 +180,10 @@ export function createApp(
       ? new ClientCertificates(app.server, clientCa, bounds.requestMs)
       : null;
   app.decorate('clientCertificates', certificates);
-  const guards = guardsOf(options, access);
+  const hasForeignHost = hostCheckOf(options);
+  app.decorate('hasForeignHost', hasForeignHost);
+  const guards =
+    options.tokens === undefined ? [refuseBrowsers, refuseForeignHosts(hasForeignHost)] : [access.authorize];
   const { pendingTokens } = options;
   // A script uses a token as soon as it has written it to the file.
   if (pendingTokens)
@@ -236,18 +249,17 @@ function refuseUnread(socket: Duplex, id: string, error: { code?: string; messag
   );
 }
 
-/** The access checks of the routes. Each throws its refusal. */
-function guardsOf(options: AppOptions, access: TokenAccess): ((request: FastifyRequest) => void)[] {
-  if (options.tokens !== undefined) return [access.authorize];
-  // A certificate is proof of the name already, and a gateway passes on names of its own.
-  return [refuseBrowsers, ...(options.tls || options.allowsAnonymous ? [] : [refuseForeignHostHeader])];
+/** A web page has no token, and a certificate is proof of the name already. Beyond loopback, the names are unknown. */
+function hostCheckOf({ tokens, tls, listen, allowsAnonymous, advertise = '' }: AppOptions): HostCheck {
+  if (tokens !== undefined || tls !== undefined || !isLoopback(listen.host)) return () => false;
+  const gatewayName = allowsAnonymous ? URL.parse(advertise)?.hostname : undefined;
+  return (request) => namesForeignHost(request, gatewayName);
 }
 
 function sendFailure(reply: FastifyReply, error: unknown): void {
   const failure = failureFrom(error);
   const wait = retryAfter(failure);
   if (wait !== undefined) reply.header('retry-after', wait);
-  if (failure.location !== undefined) reply.header('location', failure.location);
   if (failure.status === 401) reply.header('www-authenticate', 'Bearer');
   void reply
     .code(failure.status)

@@ -33,7 +33,7 @@ import { callerHeaders } from '../callers/identity.js';
 import type { FeedSlots } from '../feed/feed-slots.js';
 import type { HttpLeaders } from '../../peer-client/http-leaders.js';
 import type { HttpLimits } from '../limits/limits.js';
-import { movedFailure, redirectedPath } from '../moved.js';
+import { movedFailure, referredPath } from '../moved.js';
 import type { TimeSlicer } from '../limits/time-slicer.js';
 import { QUERY_BODY_LIMITS } from '../routes/query-routes.js';
 import type { RequestParameters } from '../request-parameters.js';
@@ -314,7 +314,7 @@ export class Relay {
   /** A caller that has only this address needs another one before the drained process exits. */
   #movedError(call: RelayCall): HttpError | undefined {
     const { request, lane } = call;
-    const path = redirectedPath(request);
+    const path = referredPath(request);
     const target = this.#targetsOf(call).find(({ id }) => id !== this.#id);
     if (path === undefined || target === undefined) return undefined;
     const leader = { id: target.id, epoch: 0, url: laneAddress(target.url, lane) };

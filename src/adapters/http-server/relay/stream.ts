@@ -93,6 +93,8 @@ function lastLine(type: string, { tail, hasItems }: Copied, cause: unknown): str
     return tail.endsWith(afterItem) || tail === opening ? error : undefined;
   }
   const isBetweenBlocks = type === BLOCK_FEED.type && (tail === '' || tail.endsWith('\n'));
-  // Released readers of blocks take a 503 in the last line to mean that this address lacks the next block.
-  return isBetweenBlocks && failure.status !== 503 ? BLOCK_FEED.failed(failure) : undefined;
+  // Released readers of blocks take any other 503 in the last line to mean that this address lacks the next block.
+  return isBetweenBlocks && (failure.status !== 503 || failure.code === 'LANE_MOVED')
+    ? BLOCK_FEED.failed(failure)
+    : undefined;
 }

@@ -8,6 +8,7 @@ import type { LaneDirectory } from '../../../core/host/directory.js';
 import type { SequencerApi, SequencerStatus } from '../../../core/ports/ports.js';
 import { lastingFailure, replayLine, withLastWords } from '../../../core/format/heartbeat/child-report.js';
 import { retryAfter } from '../../../core/routing/envelope.js';
+import { withoutChildText } from '../../../core/text/child-text.js';
 import { countLanes, findUnnamedLane, servedLanes, type ReadableLanes } from '../lanes.js';
 import type { ProcessMetrics } from '../metrics/process-metrics.js';
 import { presentLeader } from './status-body.js';
@@ -19,7 +20,7 @@ export interface HealthRouteOptions {
   feeds(): number;
   /** /livez fails when the event loop last ran longer ago than this. */
   loopAgeLimitMs: number;
-  /** Only those who may read a lane get its child's stderr and command line, which may hold items or secrets. */
+  /** Only those who may read a lane get its child's text and command line, which may hold items or secrets. */
   readable: ReadableLanes;
 }
 
@@ -35,14 +36,16 @@ export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions):
   app.get('/readyz', async (request, reply) => {
     const { only } = lanes;
     if (only === undefined) return lanesReady(request, reply);
-    const { ready, why, blocked } = only.status();
+    const { ready, why, blocked, lane } = only.status();
+    const mayRead = readable(request);
+    const reason = ready ? blocked || why : why;
     const could = ready && blocked === '';
     return health(
       reply,
       could,
       presentBody('Ready', {
         ready: could,
-        ...explained(ready ? blocked || why : why, [only], readable(request)),
+        ...explained(mayRead?.(lane) === false ? withoutChildText(reason) : reason, [only], mayRead),
         lanes: undefined,
       }),
     );
@@ -74,7 +77,8 @@ function lanesReadyOf(
 ): (request: FastifyRequest, reply: FastifyReply) => FastifyReply {
   let caughtUp = false;
   return (request, reply) => {
-    const { wanted, running, ready, why } = countLanes(lanes);
+    const mayRead = readable(request);
+    const { wanted, running, ready, why } = countLanes(lanes, mayRead ?? (() => true));
     const started = running + lanes.failed() >= wanted;
     const apis = servedLanes(lanes).map(({ api }) => api);
     caughtUp ||= ready > 0 && started && apis.every((api) => hasDoneItsPart(api.status()) || isPoisoned(api));
@@ -90,7 +94,7 @@ function lanesReadyOf(
     const told = explained(
       draining ? 'the process is handing over its lanes before it exits (it is being drained)' : why,
       apis,
-      readable(request),
+      mayRead,
     );
     return health(reply, could, presentBody('Ready', { ready: could, ...told, lanes: counts }));
   };
@@ -114,7 +118,12 @@ function explained(
     const { lane } = api.status();
     return mayRead?.(lane) === false ? [] : { failure, replay: replayLine(lane, report) };
   });
-  return { why: withLastWords(why, failing[0]?.failure), replay: failing.find(({ replay }) => replay)?.replay };
+  // The lanes share one child, so its stderr may be about any of them.
+  const mayReadStderr = mayRead === undefined || apis.every((api) => mayRead(api.status().lane));
+  return {
+    why: mayReadStderr ? withLastWords(why, failing[0]?.failure) : why,
+    replay: failing.find(({ replay }) => replay)?.replay,
+  };
 }
 
 /** It is ready, or the lane's nodes say that nobody can be. */

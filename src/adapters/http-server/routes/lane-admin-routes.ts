@@ -8,17 +8,24 @@ import { continues } from '../../../core/format/chain/generation.js';
 import { presentBody } from '../../../core/format/http/present-body.js';
 import { LANE_PREFIX } from '../../../core/format/http/routes.js';
 import type { LaneActor, LaneAdmin, LaneCatalog, LaneDirectory } from '../../../core/host/directory.js';
-import { failureFrom, HttpError, unavailable, type HttpFailure } from '../../../core/routing/envelope.js';
+import { failureFrom, HttpError, malformed, unavailable, type HttpFailure } from '../../../core/routing/envelope.js';
 import { laneInPath, laneRemoved } from '../lanes.js';
+import type { BodyReader } from '../limits/body.js';
 import { RequestParameters } from '../request-parameters.js';
 import { routeOf } from '../route-lookup.js';
 import type { TokenAccess } from '../auth/token-access.js';
+import { QUERY_BODY_LIMITS } from './query-routes.js';
 
 /** A change continues after its caller has left, so the limit on connections does not bound these. */
 const MAX_CONCURRENT_CHANGES = 256;
 const TRANSIENT_EXITS: readonly number[] = [EXIT.noQuorum, EXIT.tryAgain, EXIT.partial, EXIT.outcomeUnknown];
 
-export function laneAdminRoutes(app: FastifyInstance, directory: LaneDirectory, access: TokenAccess): void {
+export function laneAdminRoutes(
+  app: FastifyInstance,
+  directory: LaneDirectory,
+  access: TokenAccess,
+  bodies: BodyReader,
+): void {
   let running = 0;
 
   async function change<Result>(
@@ -30,6 +37,7 @@ export function laneAdminRoutes(app: FastifyInstance, directory: LaneDirectory, 
     // A server without tokens has no access check before this one.
     const by = `token in line ${access.lanesLineOf(request)} from ${ip} via ${directory.status().id}`;
     parameters.rejectUnknown('a misspelt "cluster" would skip its check, and a misspelt "purge" would keep the data');
+    await bodies.hold(request.raw, { lane: '', limits: QUERY_BODY_LIMITS }, async (body) => rejectContent(body));
     requireCluster(directory, parameters.get('cluster'));
     const admin = requireAdmin(directory);
     if (running >= MAX_CONCURRENT_CHANGES)
@@ -63,6 +71,15 @@ export function laneAdminRoutes(app: FastifyInstance, directory: LaneDirectory, 
   });
   if (directory.admin?.catalog) rejectUnregisteredLanes(app, directory, directory.admin.catalog);
   if (directory.only === undefined) awaitNewLanes(app, directory);
+}
+
+/** Some clients cannot send a PUT without a body, so an empty JSON value is accepted. */
+function rejectContent(body: Buffer): void {
+  if (['', '{}', 'null', '""'].includes(body.toString().trim())) return;
+  throw malformed('this route takes no body', 'options or items in the body would be ignored', [
+    'send options in the query, as in DELETE /v1/lanes/LANE?purge=true',
+    'send items with POST /v1/lanes/LANE/submit',
+  ]);
 }
 
 /** The usual 404 leaves open whether another process runs the lane. This hook runs after the access checks. */

@@ -8,7 +8,7 @@ import type { BlockCheck } from '../../../core/ports/block-check.js';
 import { presentBody } from '../../../core/format/http/present-body.js';
 import type { SequencerApi } from '../../../core/ports/ports.js';
 import type { Height } from '../../../core/protocol/types.js';
-import { unavailable } from '../../../core/routing/envelope.js';
+import { malformed, unavailable } from '../../../core/routing/envelope.js';
 import { RequestParameters } from '../request-parameters.js';
 
 /** A request starts no further step after this time. */
@@ -39,9 +39,11 @@ export function verifyRoute(app: FastifyInstance, { apiOf, prefix }: VerifyRoute
   app.get(`${prefix}/verify`, async (request) => {
     const { id, cluster, lane } = apiOf(request).status();
     const parameters = new RequestParameters(request, 'verifyStore');
+    const from = parameters.get('from') ?? 1;
     const to = parameters.get('to') ?? Infinity;
+    if (to < from) throw malformed('"to" is less than "from"', 'no block would be checked');
     const endAt = performance.now() + PAGE_MS;
-    let check = await step(request, parameters.get('from') ?? 1, to);
+    let check = await step(request, from, to);
     while (check.heightTo < Math.min(to, check.height) && performance.now() < endAt)
       check = joinChecks(check, await step(request, check.heightTo + 1, to));
     return presentBody('StoreCheck', { id, cluster, lane, ...check });

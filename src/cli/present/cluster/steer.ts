@@ -71,7 +71,7 @@ function laneTable(lanes: readonly PlacedLane[]): Table {
 
 export function drainEffect({ id, led, successors, warnings }: Drained): string[] {
   return [
-    `${id} hands over its ${led} lanes to ${successors.join(', ') || 'nobody'}, redirects its ` +
+    `${id} hands over its ${led} lanes to ${successors.join(', ') || 'nobody'}, refers its ` +
       'clients to the new leaders, and exits.',
     ...warnings,
   ];

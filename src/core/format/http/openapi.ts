@@ -5,7 +5,6 @@ import { text, type Parameter } from './parameters.js';
 import { LANE_PREFIX, named, NDJSON, pathsOf, ROUTES, type Content, type Route, type RouteResponse } from './routes.js';
 
 const ERRORS: Record<number, string> = {
-  307: 'LANE_MOVED: this process is handing over its lanes before it exits. The Location header has the new address.',
   400: 'The request is malformed.',
   401: 'TOKEN_NEEDED.',
   403: 'The token does not allow this route or lane, or the caller is refused for another reason.',
@@ -14,20 +13,18 @@ const ERRORS: Record<number, string> = {
   409: 'KEY_CONFLICT, CURSOR_LOST, NO_SNAPSHOTS or STATE_DIVERGED.',
   413: 'The item, the batch or the body is too large.',
   415: 'ENCODED_BODY: compressed bodies are not supported.',
-  421:
-    "WRONG_CLUSTER: the request is for another cluster or lane. LANE_MOVED: the lane's new leader " +
-    'has no HTTP address.',
+  421: 'WRONG_CLUSTER: the request is for another cluster or lane.',
   422: 'The child process rejected the item or the query, or failed while processing it.',
   501: 'NO_STATE_MACHINE: this sequencer has no child process that answers queries.',
   503:
     'Wait for the time in Retry-After, then retry at any sequencer. The request had no effect, ' +
-    'except that a line of a batch with OUTCOME_UNKNOWN may have been sequenced.',
+    'except that a line of a batch with OUTCOME_UNKNOWN may have been sequenced. With LANE_MOVED, this process ' +
+    "is about to exit, and `url` has the address of the lane's new leader.",
   504:
     'OUTCOME_UNKNOWN: the items may have been sequenced. Send them again with the same keys. An item ' +
     'without a key, or whose error has `dedupWindowMs`, could be sequenced twice.',
 };
 const ERROR_HEADERS: Record<number, RouteResponse['headers']> = {
-  307: { Location: { type: 'string' } },
   503: { 'Retry-After': { type: 'integer', minimum: 0, description: 'Seconds.' } },
 };
 

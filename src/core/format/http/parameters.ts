@@ -26,7 +26,7 @@ export interface Parameter<Value = unknown> {
   isLenient?: true;
   /** It counts as absent, and is not checked, if the query has one of these. */
   overriddenBy?: readonly string[];
-  /** It says where a feed starts, so a feed that is redirected after its start drops it. */
+  /** It says where a feed starts, so a feed that continues at another sequencer drops it. */
   isFeedStart?: true;
   /** The header in which a follower forwards it to the leader. */
   forwardedAs?: string;

@@ -1,5 +1,5 @@
 // Every route of the HTTP API: who may call it, what it takes and what it returns. The access checks, the parsing of
-// parameters, redirects, relays, the typed client and the OpenAPI document all follow from this table. The server does
+// parameters, relays, the typed client and the OpenAPI document all follow from this table. The server does
 // not start with a route that is missing here.
 import { LANE_NAME_RULE } from '../../text/lane-name.js';
 import type { BodyName } from './bodies.js';
@@ -47,8 +47,8 @@ export interface Route<Id extends string = string> {
   needs: 'submit' | 'read' | 'metrics' | 'lanes' | 'token' | 'nothing';
   /** `feed`: the response may never end. `costly`: it may take milliseconds of CPU time, so it waits its turn. */
   kind?: 'feed' | 'costly';
-  /** A draining process redirects it to the lane's new leader, because it needs the leader or would delay the exit. */
-  isRedirected?: true;
+  /** A draining process refuses it with LANE_MOVED, because it needs the leader or would delay the exit. */
+  movesWithLane?: true;
   /** It describes this process's own store, so it is never relayed to another group. */
   isLocal?: true;
   summary: string;
@@ -135,7 +135,7 @@ const SUBMISSION = {
     },
     207: { description: 'Some items are committed.', content: lines('Receipt'), headers: RECEIPT_HEADERS },
   },
-  errors: [307, 408, 409, 413, 415, 421, 422, 504],
+  errors: [408, 409, 413, 415, 421, 422, 504],
 } as const;
 const SNAPSHOT_ID = { ...text("The snapshot's id."), in: 'path' } as const;
 const LANE_PARAMETERS = {
@@ -154,7 +154,7 @@ const TABLE = {
   submit: {
     ...SUBMISSION,
     path: '/submit',
-    isRedirected: true,
+    movesWithLane: true,
     summary: 'Submit one item, or a batch with one item per NDJSON line',
     parameters: {
       ...SUBMIT_PARAMETERS,
@@ -177,7 +177,7 @@ const TABLE = {
     ofLane: true,
     needs: 'read',
     kind: 'feed',
-    isRedirected: true,
+    movesWithLane: true,
     summary: 'Read items with their cursors, each once and in order',
     parameters: {
       from: {
@@ -217,14 +217,14 @@ const TABLE = {
       },
       204: { description: 'Server-sent events only: there are no more items up to the height in `to`.' },
     },
-    errors: [307, 409, 421],
+    errors: [409, 421],
   },
   query: {
     method: 'POST',
     path: '/query',
     ofLane: true,
     needs: 'read',
-    isRedirected: true,
+    movesWithLane: true,
     summary: "Query the application's state machine",
     parameters: {
       after: heightOrCursor(
@@ -234,18 +234,18 @@ const TABLE = {
     },
     body: { 'application/json': { description: 'Any JSON value of up to 1 MiB, nested at most 60 deep.' } },
     responses: ok("The child's answer.", 'Answer'),
-    errors: [307, 408, 409, 413, 421, 422, 501],
+    errors: [408, 409, 413, 421, 422, 501],
   },
   sync: {
     method: 'GET',
     path: '/sync',
     ofLane: true,
     needs: 'read',
-    isRedirected: true,
+    movesWithLane: true,
     summary: 'Wait until this sequencer and its child process have every block committed before the request',
     parameters: { chain: CHAIN },
     responses: ok('The block that the sequencer and its child process have reached.', 'Synced'),
-    errors: [307, 421],
+    errors: [421],
   },
   getBlock: {
     method: 'GET',
@@ -263,7 +263,7 @@ const TABLE = {
     ofLane: true,
     needs: 'read',
     kind: 'feed',
-    isRedirected: true,
+    movesWithLane: true,
     summary: 'Read blocks in order',
     parameters: {
       from: { ...height('The first height. It is required unless `since` is given.'), isFeedStart: true },
@@ -277,14 +277,14 @@ const TABLE = {
         content: lines('Block'),
       },
     },
-    errors: [307, 421],
+    errors: [421],
   },
   getHead: {
     method: 'GET',
     path: '/head',
     ofLane: true,
     needs: 'token',
-    isRedirected: true,
+    movesWithLane: true,
     summary: 'Ask the leader for the newest committed block, confirmed by a quorum of nodes',
     parameters: {
       synced: {
@@ -294,7 +294,7 @@ const TABLE = {
       chain: CHAIN,
     },
     responses: ok('The head.', 'Head'),
-    errors: [307, 421],
+    errors: [421],
   },
   getStatus: {
     method: 'GET',

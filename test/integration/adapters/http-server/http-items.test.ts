@@ -180,7 +180,7 @@ test.each([
   expect(saidIn(await (await openFeed(`${url}/v1/items`)).ended)).toBe('a b c d STATE_NOT_READY');
 });
 
-test('items: the lane is drained → the last line, and then a redirect, name where to go on', async () => {
+test('items: the lane is drained → the last line, and then a 503, name where to go on', async () => {
   const { api } = chain(laneNamed('t-1'));
   const drain = new AbortController();
   const { url } = await serveLanes([api], { lanes: { ...directoryOf([api]), draining: drain.signal } });
@@ -194,8 +194,11 @@ test('items: the lane is drained → the last line, and then a redirect, name wh
     'LANE_MOVED',
     [`send the same request to ${there}/v1/items?after=${cursors.d}`],
   ]);
-  const { status, headers } = await fetch(`${url}/lanes/t-1/v1/items?from=2`, { redirect: 'manual' });
-  expect([status, headers.get('location')]).toEqual([307, `${there}/v1/items?from=2`]);
+  const refused = await fetch(`${url}/lanes/t-1/v1/items?from=2`);
+  expect([refused.status, await refused.json()]).toMatchObject([
+    503,
+    { error: { url: there, next: [`send the same request to ${there}/v1/items?from=2`] } },
+  ]);
 });
 
 test.each([

@@ -46,11 +46,9 @@ test.skipIf(isMissing('go') || isMissing('python3'))(
     const leader = await cluster.waitForLeader();
     const urls = [cluster.url(leader), ...cluster.sequencers.map(({ name }) => cluster.url(name))];
     const names = ['python', 'go', join(cluster.directory, 'account.db'), join(cluster.directory, 'account.json')];
-    // Go drops the token when it follows the redirect of a process that is being drained.
     const drained = await startHttpProxy(urls[0]!);
     onTestFinished(() => drained.close());
-    const moved = { status: 307, headers: { location: '/elsewhere' }, body: '{"error":{"retryable":true}}\n' };
-    drained.instead = ({ path }) => (path === '/elsewhere' ? { status: 401 } : moved);
+    drained.instead = () => ({ status: 503, body: '{"error":{"code":"LANE_MOVED","retryable":true}}\n' });
     const before = (at: number): string[] => (at % 2 === 1 ? [drained.url] : []);
     const lines = commands.map((command, at) => [...command, names[at]!, ...before(at), ...urls]);
     const allPrint = (programs: ReturnType<typeof start>[], count: number) =>

@@ -175,7 +175,7 @@ test.each([
   ['GET /readyz?{}', 'ok'],
   ['GET /leader?{}', 'ok'],
 ])('%s with an unknown parameter → %s', async (request, expected) => {
-  for (const query of ['cursor=1', 'constructor', 'lane=r', 'Last-Event-ID=1'])
+  for (const query of ['cursor=1', 'constructor', 'tenant=r', 'Last-Event-ID=1'])
     expect(await outcomeOf(request, query), query).toBe(expected);
 });
 

@@ -247,7 +247,7 @@ test('relay: it drains → feeds and new requests get the address of the lane', 
   drain.abort();
   const lines = [{ error: { code: 'LANE_MOVED', url: `${owner.url}/lanes/m-1` } }];
   expect(linesOf(await feed.ended)).toMatchObject(lines);
-  expect(await call(`${relay.lane}/submit`, 'x')).toMatchObject({ status: 307, lines });
+  expect(await call(`${relay.lane}/submit`, 'x')).toMatchObject({ status: 503, lines });
 });
 
 test('metrics: every group is shown, also one without a process', async () => {

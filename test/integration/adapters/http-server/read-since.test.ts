@@ -121,13 +121,15 @@ describe.each(['blocks', 'items'])('GET /v1/%s', (route) => {
   test.each([
     [`${SECONDS}`, `${SECONDS}000`],
     [new Date(SECONDS).toISOString(), `0${SECONDS}`],
-  ])('since=%s → a redirect and a relay send %s, which every release reads alike', async (since, sent) => {
+  ])('since=%s → LANE_MOVED and a relay send %s, which every release reads alike', async (since, sent) => {
     const api = chain(0, laneNamed('t-1'));
     api.become({ lane: 't-1', role: 'follower', leader: { id: 'seq-b', epoch: 8, url: 'http://127.0.0.1:1' } });
     const { url } = await serveLanes([api], { lanes: { ...directoryOf([api]), draining: AbortSignal.abort() } });
     const path = `/v1/lanes/t-1/${route}?to=6&since=`;
-    const response = await fetch(url + path + since, { redirect: 'manual' });
-    expect(response.headers.get('location')).toBe(`http://127.0.0.1:1/v1/${route}?to=6&since=${sent}`);
+    const response = await fetch(url + path + since);
+    expect(await response.json()).toMatchObject({
+      error: { next: [`send the same request to http://127.0.0.1:1/v1/${route}?to=6&since=${sent}`] },
+    });
     const request = { url: path + since, query: { since }, headers: {}, socket: {}, raw: { socket: {} } };
     const relayed = new RequestParameters(request as never, route === 'items' ? 'followItems' : 'followBlocks');
     expect(toOutgoing(relayed, 't-1', 'c.1').path).toBe(path + sent);

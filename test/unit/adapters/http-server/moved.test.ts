@@ -8,8 +8,8 @@ import { refuseMoved } from '../../../../src/adapters/http-server/moved.js';
 const B = { id: 'b', url: 'http://b:7070/lanes/x' };
 
 test.each([
-  ['another one leads', B, '/submit', [307, 'http://b:7070/lanes/x/v1/submit']],
-  ['its leader has no address', { id: 'b', url: '' }, '/submit', [421, undefined]],
+  ['another one leads', B, '/submit', [503, 'http://b:7070/lanes/x']],
+  ['its leader has no address', { id: 'b', url: '' }, '/submit', [503, '']],
   ['nobody leads', null, '/submit', 'served'],
   ['the answer needs no leader', B, '/blocks/7', 'served'],
 ])('moved: %s', (_, leader, path, expected) => {
@@ -21,8 +21,8 @@ test.each([
   try {
     refuseMoved(request as FastifyRequest, api);
   } catch (error) {
-    const { status, location } = (error as HttpError).failure;
-    answer = [status, location];
+    const { status, facts } = (error as HttpError).failure;
+    answer = [status, facts?.url];
   }
   expect(answer).toEqual(expected);
 });

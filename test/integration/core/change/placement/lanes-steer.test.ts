@@ -52,12 +52,11 @@ const ready = (one: SequencerProcess) =>
     expect(await (await fetch(`${await one.url()}/readyz`)).json()).toMatchObject({ lanes: { ready: TILES.length } }),
   );
 
-async function post(one: SequencerProcess, lane: string, key: string, redirect: 'follow' | 'manual' = 'follow') {
+async function post(one: SequencerProcess, lane: string, key: string) {
   return fetch(`${await one.url()}/v1/lanes/${lane}/submit`, {
     method: 'POST',
     headers: { 'idempotency-key': key },
     body: key,
-    redirect,
   });
 }
 
@@ -133,9 +132,9 @@ test('lane drain → readers and submitters are sent on; it ends with 0 when its
   const url = `${await b.url()}/lanes/${ONE}`;
   const lines = (await feed).trim().split('\n');
   expect(JSON.parse(lines.at(-1)!)).toMatchObject({ moved: { leader: 'seq-b', url, from: lines.length } });
-  const answer = await post(a, ONE, 'late', 'manual');
-  expect([answer.status, answer.headers.get('location')]).toEqual([307, `${url}/v1/submit`]);
-  await eventually(async () => expect((await post(a, ONE, 'late')).status).toBe(200));
+  const answer = await post(a, ONE, 'late');
+  expect([answer.status, await answer.json()]).toMatchObject([503, { error: { code: 'LANE_MOVED', url } }]);
+  await eventually(async () => expect((await post(b, ONE, 'late')).status).toBe(200));
   expect((await fetch(`${await a.url()}/readyz`)).status).toBe(503);
   expect(await seq('lane drain seq-a --wait --timeout 1s')).toMatchObject({ code: 79, error: 'LANES_NOT_MOVED' });
   expect(await seq('lane drain seq-b --yes')).toMatchObject({ code: 76, error: 'NO_SUCCESSOR' });
