@@ -6,6 +6,7 @@ import type { LockRequest } from '../core/lock/await-lease.js';
 import { usageError } from '../cli/support/terminal/failure.js';
 import { durationFlag } from '../cli/support/flags/flags.js';
 import { operatorOf } from '../cli/support/process/operator.js';
+import { requireUtf8Environment } from '../cli/support/process/invalid-bytes.js';
 import { lendStdout, writeErr } from '../cli/support/terminal/output.js';
 import { DEFAULT_LANE } from '../core/text/default-lane.js';
 import { printable } from '../core/text/printable.js';
@@ -29,11 +30,11 @@ export default class Lock extends SeqCommand<'lock'> {
     'SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM and SIGWINCH reach the command once each. ' +
       'SIGUSR1 is ignored during the wait for the lock. nohup in front of seq has no effect, so write `-- nohup ' +
       'CMD`, or use setsid. To queue a successor from inside a job, detach it with `setsid -f`.',
-    'On Linux, the command inherits all open file descriptors. Bytes that are not UTF-8 in its arguments and ' +
-      'environment become U+FFFD, and its soft limit on open files is raised. seq itself writes only to stderr.',
-    'Before the lock is released, leftover processes get SIGTERM, and SIGKILL 2 s later. After a normal exit, ' +
-      "that applies to the command's process group, which first gets 2 s to exit by itself. After an " +
-      'interruption, it applies on Linux to everything that the command started. A command counts as interrupted ' +
+    'On Linux, the command inherits all open file descriptors, and its soft limit on open files is raised. It is ' +
+      'not run if an argument or a variable is not UTF-8. seq itself writes only to stderr.',
+    "The lock is held until the command's process group has ended, so start a daemon with setsid. After an " +
+      'interruption, everything that the command started gets SIGTERM, and SIGKILL 2 s later. If any process ' +
+      'had to be stopped, the exit code is not 0. A command counts as interrupted ' +
       'if a signal kills it, if it exits with 124 or 129 to 192, if it exits after SIGTERM, SIGINT, SIGHUP or ' +
       'SIGQUIT, or if it fails after SIGUSR1, SIGUSR2 or SIGALRM.',
     'A process of another user, such as one under sudo, cannot be stopped. Neither can an orphan that has left ' +
@@ -91,10 +92,7 @@ export default class Lock extends SeqCommand<'lock'> {
       throw usageError('--ttl must be from 500ms to 1m', [
         advice('the lease is renewed automatically, so the command can run longer than --ttl'),
       ]);
-    if (this.words.some((word) => word.includes('\ufffd')))
-      this.warning(
-        'an argument does not appear to be valid UTF-8, so the command gets U+FFFD in place of the invalid bytes',
-      );
+    requireUtf8Environment(process.env);
     const request: LockRequest = {
       name,
       ttlMs: Math.round(ttlMs),
@@ -109,6 +107,8 @@ export default class Lock extends SeqCommand<'lock'> {
     this.step(`running the command with fencing token ${held.lease.fence}`);
     const end = await runLocked(held, this.words, request);
     if (end.outcome === 'lost') throw lockLost(name, held.lease.fence, held.lease.refusals);
+    if (end.outcome === 'exited' && end.hasStoppedLeftovers)
+      this.warning('the command was interrupted, so the processes that it had left behind were stopped');
     if (!end.released)
       this.warning(
         `the release of lock ${name} was not confirmed by a quorum, so it may stay held until its lease expires`,

@@ -11,7 +11,7 @@ refuseDebuggerSignal();
 // `seq` may be killed before it has written a line, so the first order comes with the start.
 let order = JSON.parse(process.env['FIRST_ORDER']!) as GuardOrder;
 let timer: NodeJS.Timeout | undefined;
-let ending: Promise<void> | undefined;
+let ending: Promise<unknown> | undefined;
 let unread = '';
 
 function endJob(): void {

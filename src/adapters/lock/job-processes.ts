@@ -18,7 +18,10 @@ export interface Deadlines {
   killAt: number;
 }
 
+type Member = Pick<ProcessStat, 'pid' | 'group'>;
+
 const CHECK_MS = 10;
+const GROUP_CHECK_MS = 25;
 /** A process in an uninterruptible wait dies when that wait ends. It runs no more code of its own. */
 const DYING_MS = 1000;
 
@@ -32,29 +35,49 @@ export class JobProcesses {
   wasAskedToEnd = false;
   /** A descendant stays known after the death of its parent. */
   private readonly known = new Map<number, string>();
-  private ending: Promise<void> | undefined;
+  private ending: Promise<boolean> | undefined;
 
   constructor(readonly identity: JobIdentity) {}
 
   /** Notes the descendants while their parents live: one that has cleared its environment has no other tie. */
   remember(): void {
-    this.targets('all');
+    this.targets();
   }
 
-  /** Resolves when nobody is left in the command's process group, or at this time. */
-  async groupGone(until: number): Promise<void> {
-    while (systemTime() < until && this.targets('group').length > 0)
-      await new Promise((done) => setTimeout(done, CHECK_MS));
+  /** Waits until the command's process group is empty, or `givesUp()`. Returns the ids of those that are left. */
+  async waitForGroup(givesUp: () => boolean): Promise<number[]> {
+    for (;;) {
+      // A scan misses a process that is forked during it by a parent that then exits, so an empty one is repeated.
+      const scanned = this.groupMembers();
+      const members = scanned.length > 0 ? scanned : this.groupMembers();
+      if (members.length === 0 || givesUp()) return members.map(({ pid }) => pid);
+      // The wait may take hours, so only one member is polled, instead of all of /proc.
+      do await new Promise((done) => setTimeout(done, GROUP_CHECK_MS));
+      while (isStillMember(members[0]!) && !givesUp());
+    }
   }
 
-  /** SIGTERM now, and SIGKILL at `killAt()`. Resolves when no process is left. A second call joins the first. */
-  end(killAt: () => number, reach: 'group' | 'all' = 'all'): Promise<void> {
-    return (this.ending ??= this.endNow(killAt, reach));
+  private groupMembers(): Member[] {
+    const { pid, hasGroup } = this.identity;
+    if (hasGroup && !kill(-pid, 0)) return [];
+    const all = livingProcesses();
+    if (all.length === 0) return hasGroup ? [{ pid, group: pid }] : [];
+    // On a terminal, the group of `seq` also has strangers, and a command such as timeout(1) makes a group of its own.
+    const shared = hasGroup ? [] : this.familyAmong(all).filter(({ group }) => group === statOf(process.pid)?.group);
+    return [...shared, ...all.filter(({ group }) => group === pid)];
   }
 
-  /** `group`: without processes that have left the command's process group on purpose, such as an agent. */
-  private async endNow(killAt: () => number, reach: 'group' | 'all'): Promise<void> {
-    let targets = this.targets(reach);
+  /**
+   * SIGTERM now, and SIGKILL at `killAt()`. Resolves when no process is left, with false if there was none. A second
+   * call joins the first.
+   */
+  end(killAt: () => number): Promise<boolean> {
+    return (this.ending ??= this.endNow(killAt));
+  }
+
+  private async endNow(killAt: () => number): Promise<boolean> {
+    let targets = this.targets();
+    if (targets.length === 0) return false;
     // A stopped process handles SIGTERM only once it runs again.
     if (!this.wasAskedToEnd) for (const signal of ['SIGTERM', 'SIGCONT'] as const) send(targets, signal);
     for (let killedAt = Infinity; targets.length > 0 && systemTime() < killedAt + DYING_MS;) {
@@ -63,21 +86,18 @@ export class JobProcesses {
         killedAt = Math.min(killedAt, systemTime());
       }
       await new Promise((done) => setTimeout(done, CHECK_MS));
-      targets = this.targets(reach);
+      targets = this.targets();
     }
+    return true;
   }
 
   /** Ids for `kill`, each process once: a negative one is a process group. */
-  private targets(reach: 'group' | 'all'): number[] {
+  private targets(): number[] {
     const { pid, hasGroup } = this.identity;
-    const group = hasGroup ? pid : statOf(process.pid)?.group;
     const isAlive = pid > 0 && kill(hasGroup ? -pid : pid, 0);
-    if (reach === 'group' && hasGroup && !isAlive) return [];
-    const all = processIds()
-      .flatMap((id) => statOf(id) ?? [])
-      .filter(({ isDead }) => !isDead);
+    const all = livingProcesses();
     if (all.length === 0) return isAlive ? [hasGroup ? -pid : pid] : [];
-    const family = this.familyAmong(all).filter((one) => reach === 'all' || one.group === group);
+    const family = this.familyAmong(all);
     if (!hasGroup) return family.map((one) => one.pid);
     const outside = family.filter((one) => one.group !== pid).map((one) => one.pid);
     return family.length > outside.length ? [-pid, ...outside] : outside;
@@ -99,6 +119,17 @@ export class JobProcesses {
     }
     return [...family];
   }
+}
+
+function livingProcesses(): ProcessStat[] {
+  return processIds()
+    .flatMap((id) => statOf(id) ?? [])
+    .filter(({ isDead }) => !isDead);
+}
+
+function isStillMember({ pid, group }: Member): boolean {
+  const now = statOf(pid);
+  return now !== null && !now.isDead && now.group === group;
 }
 
 /** True when keys such as Ctrl-C reach this process's group. Without /proc, that is assumed. */

@@ -16,6 +16,8 @@ interface Exit {
   outcome: 'exited';
   code: number;
   signal?: NodeJS.Signals;
+  /** The command was interrupted, and processes that it had left behind were stopped. */
+  hasStoppedLeftovers?: boolean;
 }
 
 export type JobEnd = Exit | { outcome: 'lost' } | { outcome: 'not-started'; error: Error };
@@ -27,13 +29,17 @@ export interface JobCommand {
   descriptors: readonly number[];
   /** The owner token of the lease. */
   owner: string;
+  /** Called once, if the command has exited and its process group takes a while to end. */
+  onWait(processes: string[]): void;
 }
 
 const MARK = 'SEQUENCER_JOB_';
 const GUARD = fileURLToPath(new URL('./guard.js', import.meta.url));
 const GUARD_AGAIN_MS = 100;
-/** What the command has left behind gets this long between SIGTERM and SIGKILL, and after a normal exit also before. */
+/** What an interrupted command has left behind gets this long between SIGTERM and SIGKILL. */
 const LEFTOVER_MS = 2000;
+/** A filter of the output, as in `exec > >(logger)`, ends within this time, and is not worth a message. */
+const SILENT_WAIT_MS = 1000;
 /** A terminal sends these to its whole foreground group, so the command has got them already. */
 const FROM_TERMINAL: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGWINCH'];
 /** These ask a command to end. However it then exits, its steps may have been left unfinished. */
@@ -52,6 +58,7 @@ export class Job {
   private timer: NodeJS.Timeout | undefined;
   private isLost = false;
   private isOver = false;
+  private hasExited = false;
   private readonly received = new Set<NodeJS.Signals>();
 
   constructor(command: JobCommand, deadlines: Deadlines) {
@@ -77,7 +84,8 @@ export class Job {
   forward(signal: NodeJS.Signals): void {
     const { pid, hasGroup } = this.processes.identity;
     if (signal !== 'SIGWINCH') this.received.add(signal);
-    if (pid === 0 || this.isOver) return;
+    // Once the command has exited, a signal would only kill the processes that are finishing its work.
+    if (pid === 0 || this.hasExited || this.isOver) return;
     if (signal !== 'SIGWINCH') this.processes.remember();
     if (!this.isFromTerminal(signal)) return send([hasGroup ? -pid : pid], signal);
     // A command that makes a process group of its own, as timeout(1) does, gets nothing from the terminal.
@@ -88,7 +96,7 @@ export class Job {
     return !this.processes.identity.hasGroup && FROM_TERMINAL.includes(signal) && isInForeground();
   }
 
-  private async run({ words: [command, ...args], env, descriptors, owner }: JobCommand): Promise<JobEnd> {
+  private async run({ words: [command, ...args], env, descriptors, owner, onWait }: JobCommand): Promise<JobEnd> {
     const { identity } = this.processes;
     let exit: Exit;
     try {
@@ -99,7 +107,7 @@ export class Job {
       await readSignals();
       const [early] = this.received;
       if (early !== undefined) return deathBy(early);
-      if (this.isLost || systemTime() >= this.deadlines.stopAt) return { outcome: 'lost' };
+      if (this.hasLostLease()) return { outcome: 'lost' };
       const child = spawn(command!, args, {
         stdio: stdioWith(descriptors),
         detached: identity.hasGroup,
@@ -111,13 +119,44 @@ export class Job {
     } catch (error) {
       return { outcome: 'not-started', error: error as Error };
     }
-    const isLost = this.isLost || systemTime() >= this.deadlines.stopAt;
-    const reach = isLost || wasCutOff(exit.code, this.received) ? 'all' : 'group';
-    // A filter of its output, as in `exec > >(logger)`, ends by itself when it has read the rest.
-    if (reach === 'group') await this.processes.groupGone(systemTime() + LEFTOVER_MS);
+    this.hasExited = true;
+    return this.finish(exit, onWait);
+  }
+
+  /** The job is done when its process group has ended. An interrupted job is stopped with all that it has started. */
+  private async finish(exit: Exit, onWait: JobCommand['onWait']): Promise<JobEnd> {
+    const isCutOff = wasCutOff(exit.code, this.received);
+    const endingSignal = (): NodeJS.Signals | undefined => ENDING.find((signal) => this.received.has(signal));
+    if (!isCutOff) await this.waitForGroup(() => this.hasLostLease() || endingSignal() !== undefined, onWait);
+    else if (exit.code === 0) {
+      // The command has handled the signal, and its group has got that signal too, so it may still end by itself.
+      const until = systemTime() + LEFTOVER_MS;
+      await this.processes.waitForGroup(() => this.hasLostLease() || systemTime() >= until);
+    }
+    const isLost = this.hasLostLease();
+    const signal = endingSignal();
+    if (!isLost && !isCutOff && signal === undefined) return exit;
     const killAt = systemTime() + LEFTOVER_MS;
-    await this.processes.end(() => Math.min(killAt, this.deadlines.killAt), reach);
-    return isLost ? { outcome: 'lost' } : exit;
+    const hasStoppedLeftovers = await this.processes.end(() => Math.min(killAt, this.deadlines.killAt));
+    if (isLost) return { outcome: 'lost' };
+    // A signal to the terminal's whole group may have killed the awaited processes before `end` could.
+    const isUnfinished = exit.code === 0 && signal !== undefined && (hasStoppedLeftovers || !isCutOff);
+    return { ...(isUnfinished ? deathBy(signal) : exit), hasStoppedLeftovers };
+  }
+
+  private async waitForGroup(givesUp: () => boolean, onWait: JobCommand['onWait']): Promise<void> {
+    const silentUntil = systemTime() + SILENT_WAIT_MS;
+    const left = await this.processes.waitForGroup(() => givesUp() || systemTime() >= silentUntil);
+    if (left.length > 0 && !givesUp()) {
+      onWait(left.map((pid) => `${readProc(`${pid}/comm`).trim() || 'process'} (${pid})`));
+      await this.processes.waitForGroup(givesUp);
+    }
+    // The group may have ended because of the guard or a signal, of which this process has not read yet.
+    await readSignals();
+  }
+
+  private hasLostLease(): boolean {
+    return this.isLost || systemTime() >= this.deadlines.stopAt;
   }
 
   private watch(): void {

@@ -9,6 +9,7 @@ import type { Lease } from '../../core/lock/lease.js';
 import { LockNodes } from '../../core/lock/lock-nodes.js';
 import type { OpenCluster } from '../../core/nodes/discovery/found-cluster.js';
 import { systemClock, systemRandom } from '../../core/base/system-clock.js';
+import { namesText } from '../../core/text/names-text.js';
 import { givenDescriptors, givenEnvironment } from '../support/process/environment.js';
 import { divertSignals, endAsInterrupted, noteSigint } from '../support/process/interrupt.js';
 
@@ -29,11 +30,17 @@ export function waitForLock(request: LockRequest): Promise<HeldLock> {
 export async function runLocked(
   { lease, nodes }: HeldLock,
   words: readonly string[],
-  { name, signal }: LockRequest,
+  { name, signal, note }: LockRequest,
 ): Promise<JobEnd & { released: boolean }> {
   if (signal.aborted) await lease.release().then(() => signal.throwIfAborted());
   const env = { ...givenEnvironment(), SEQUENCER_LOCK: name, SEQUENCER_FENCE: lease.fence };
-  const job = new Job({ words, env, descriptors: givenDescriptors(), owner: lease.owner }, deadlinesOf(lease));
+  const onWait = (processes: string[]): void =>
+    note(
+      `waiting: the command has exited, but lock ${name} is held until its process group has ended: ` +
+        `${namesText(processes)}. Start a daemon with setsid, so that it is not waited for`,
+    );
+  const command = { words, env, descriptors: givenDescriptors(), owner: lease.owner, onWait };
+  const job = new Job(command, deadlinesOf(lease));
   let sawCtrlC = false;
   const restore = divertSignals(PASSED_ON, (received) => {
     sawCtrlC ||= received === 'SIGINT' && job.isFromTerminal(received);

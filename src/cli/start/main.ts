@@ -63,6 +63,8 @@ async function start(argv: string[], root: string): Promise<void> {
   const command = id === '' ? undefined : config.findCommand(id);
   if (!asksHelp && command) {
     refuseMisplaced(id, rest, config);
+    if (argv.some((word) => word.includes('\ufffd')))
+      (await import('../support/process/invalid-bytes.js')).requireUtf8Arguments(argv);
     // `seq check` runs by itself, but a word after it is a mistyped check, as under any other topic.
     if (id === 'check' && rest[0]?.startsWith('-') === false) throw unknownCommand(id, rest, config, true);
     await config.runCommand(id, argv.slice(argv.length - (rest.length + argv.length - own.length)), command);

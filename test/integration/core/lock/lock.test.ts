@@ -113,7 +113,7 @@ describe('the command', () => {
   // prettier-ignore
   test.each([
     ['SIGTERM, a step under timeout',            `timeout 600 ${STEP}; :`,                             'SIGTERM', 143, false],
-    ['SIGHUP, the command exits with 0',         `trap 'exit 0' HUP; setsid ${STEP} & wait`,           'SIGHUP',  0,   false],
+    ['SIGHUP, the command exits with 0',         `trap 'exit 0' HUP; setsid ${STEP} & wait`,           'SIGHUP',  129, false],
     ['SIGTERM, a step without mark and session', `env -i setsid ${STEP} & wait`,                       'SIGTERM', 143, false],
     ['the command is killed, a step lacks mark', `env -i timeout 600 ${STEP} & read -r a; kill -9 $$`, 'input',   137, false],
     ['an outer timeout ends the job',            `timeout 600 sh -c 'timeout 600 "$@" & read -r a; kill -ALRM $PPID; wait' sh ${STEP}`, 'input', 124, false],
@@ -135,6 +135,30 @@ describe('the command', () => {
     const filter = `(trap 'echo signalled' TERM; while kill -0 $$ 2>&-; do :; done; sleep 0.1; echo rest)`;
     const run = lock(await cluster(), `${filter} &`);
     expect([await run.closed, run.stdout]).toEqual([0, 'rest\n']);
+  });
+
+  test.each([
+    ['it ends by itself', 'input', 0, 'rest\n'],
+    ['SIGTERM', 'SIGTERM', 143, ''],
+  ] as const)('lock: a writer outlives the command, then %s → held until then', async (_, end, code, written) => {
+    const nodes = await cluster();
+    const run = lock(nodes, 'exec 3<&0; (read -r a <&3; echo rest) &');
+    await run.says(/held until its process group has ended: sh \(\d+\)/, 'stderr');
+    run.kill('SIGUSR1');
+    expect(await lock(nodes, 'true', ['--no-wait']).closed).toBe(75);
+    if (end === 'input') run.child.stdin.end('\n');
+    else run.kill(end);
+    expect([await run.closed, run.stdout]).toEqual([code, written]);
+  });
+
+  test.each([
+    [String.raw`"$@" printf %s $'caf\xe9'`, 64, ''],
+    [String.raw`NAME=$'caf\xe9' "$@" printenv NAME`, 64, ''],
+    [String.raw`"$@" printf %s $'\xef\xbf\xbd'`, 0, '\ufffd'],
+  ])('lock: %s → the bytes arrive unchanged, or the command does not run', async (script, ...expected) => {
+    const words = [process.execPath, bin, 'lock', 'job', ...flagsOf(await cluster()), ...PATIENT, '--'];
+    const { status, stdout } = spawnSync('bash', ['-c', script, 'bash', ...words], { env: environment(newHome()) });
+    expect([status, String(stdout)]).toEqual(expected);
   });
 
   test('lock: SIGUSR1 while it waits → no debugger, and it goes on', async () => {
