@@ -39,6 +39,7 @@ import type { Scope } from '../../core/inspect/survey/scope.js';
 import { setting, settingAs, type Setting, type Sources } from '../config/settings.js';
 import { checkPathFlags } from '../support/flags/path-value.js';
 import { asChoice } from '../support/flags/setting-types.js';
+import { refuseSwitchValues } from '../support/flags/switch-values.js';
 import { declarationOf, type SettingName, type SettingValue } from '../support/flags/settings-table.js';
 import { unknownVariables } from '../config/variables.js';
 import type { Meta } from '../output/envelope.js';
@@ -47,7 +48,7 @@ import { KindedResult, type ResultOf } from '../present/result.js';
 import { prose, whole } from '../present/text.js';
 import { StreamProgress } from '../stream/progress.js';
 import { resolveInChildProcesses } from '../support/process/child-lookup.js';
-import { toSeqError, type Progress } from '../support/terminal/failure.js';
+import { cutOffByReader, toSeqError, type Progress } from '../support/terminal/failure.js';
 import { GLOBAL_FLAGS, type OutputFormat } from '../support/flags/flags.js';
 import type { CallerAccess, CallerFiles } from '../compose/caller.js';
 import { ReaderGone, writeErr, writeOut } from '../support/terminal/output.js';
@@ -108,6 +109,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   private readonly warnings = new Set<string>();
   private given: AnyFlags = {};
   private areFieldsChecked = false;
+  private hasPerformed = false;
   /** Set before `perform` runs. */
   private sources: Sources | undefined;
   /** What a failing command knows all the same. */
@@ -374,6 +376,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   >(options?: Interfaces.Input<F, B, A>, argv?: string[]): Promise<Interfaces.ParserOutput<F, B, A>> {
     // oclif reads a missing argument from stdin, which swallows the rest of a script that is piped to a shell.
     for (const arg of Object.values(this.ctor.args ?? {})) arg.ignoreStdin = true;
+    refuseSwitchValues(argv ?? this.argv, { ...SeqCommand.baseFlags, ...this.ctor.flags });
     const parsed = await super.parse(options, argv).catch(async (thrown: unknown) => {
       throw (await this.refusal(thrown)) ?? thrown;
     });
@@ -438,6 +441,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   private async performAndSync(): Promise<CommandResult<K> | null> {
     const result = await this.perform();
     await this.nodes.syncStores();
+    this.hasPerformed = true;
     return result;
   }
 
@@ -454,8 +458,9 @@ export abstract class SeqCommand<K extends Kind> extends Command {
     const fields = this.given['fields'] as string[] | undefined;
     if (fields !== undefined && !this.areFieldsChecked)
       (await import('./early-fields.js')).checkFieldsOfResult(kind, fields, await this.format(), result);
-    await showResult(result, await this.format(), this.showing(kind, this.colour, await this.aim()));
+    // It is set first, so that a reader who closes the output early does not turn a failure into a success.
     process.exitCode = result.exit ?? EXIT.ok;
+    await showResult(result, await this.format(), this.showing(kind, this.colour, await this.aim()));
   }
 
   /**
@@ -472,18 +477,20 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   }
 
   override async catch(thrown: Error & { exitCode?: number }): Promise<void> {
-    if (thrown instanceof ReaderGone || this.deadline.readerGone) {
-      process.exitCode = EXIT.ok;
+    const isReaderGone = thrown instanceof ReaderGone || this.deadline.readerGone;
+    const isChangeCutOff = this.progress.changed !== 'nothing' && !this.hasPerformed && !this.watches;
+    if (isReaderGone && !isChangeCutOff) {
+      process.exitCode ??= EXIT.ok;
       return;
     }
-    const error = toSeqError(thrown, this.progress);
+    const error = isReaderGone ? cutOffByReader(this.progress) : toSeqError(thrown, this.progress);
     process.exitCode = error.exit;
     // Reads the raw arguments, because parsing may have failed.
     const colour = !this.argv.includes('--no-color') && takesColour(process.env, process.stderr);
     const kind = this.known?.kind ?? this.switchedKind ?? this.kind;
     await showFailure(
       error,
-      await this.failureFormat(),
+      isReaderGone ? null : await this.failureFormat(),
       this.showing(kind, colour, await this.aim()),
       this.known?.result,
     );

@@ -74,6 +74,18 @@ function stateCommand({ command, changed }: Progress): NextStep[] {
   return [seq(topic === 'lab' ? 'lab status' : 'status')];
 }
 
+/** For a change that was still under way when its output was closed, as by `| head`. */
+export function cutOffByReader({ changed, changedNodes, command }: Progress): SeqError {
+  return new SeqError({
+    code: 'OUTPUT_FAILED',
+    message: `seq ${command} was stopped before it had finished`,
+    why: 'the program that reads its output has exited',
+    changed,
+    changedNodes,
+    next: [advice('redirect the output to a file, and run the command again')],
+  });
+}
+
 export function toSeqError(caught: unknown, progress: Progress): SeqError {
   const thrown = firstError(caught);
   if (thrown instanceof SeqError || looksLikeSeqError(thrown)) return unwrapped(thrown);

@@ -4,7 +4,7 @@ import { closeSync, fstatSync } from 'node:fs';
 import { advice } from '../../../core/errors/steps.js';
 import { SeqError } from '../../../core/errors/errors.js';
 
-/** The reader closed the pipe (`| head`). Nobody reads any more, so the command ends quietly with 0. */
+/** The reader closed the pipe (`| head`). Nobody reads any more, so a command that only reads ends quietly. */
 export class ReaderGone extends Error {
   constructor() {
     super('stdout was closed by its reader');
