@@ -96,7 +96,7 @@ export async function changeOf(
         site.services.filter(({ state }) => state !== 'enabled'),
         at,
       );
-      return gone && { words: ['store', 'forget', gone.id, '--yes'] };
+      return gone && { words: ['store', 'forget', gone.id, '--yes', '--never-runs-again'] };
     }
   }
 }

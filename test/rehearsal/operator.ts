@@ -122,7 +122,7 @@ export class Operator {
   private async forgetLostAfterRecovery(): Promise<void> {
     if (!this.answered?.includes('--confirm')) return;
     for (const { id, state } of this.site.services)
-      if (state === 'lost') await this.changes.type(['store', 'forget', id, '--yes']);
+      if (state === 'lost') await this.changes.type(['store', 'forget', id, '--yes', '--never-runs-again']);
   }
 
   private failure(what: string, { code, says, steps }: Answer): Failure {

@@ -482,7 +482,13 @@ export class Play {
       site.start(added);
     }
     await site.stage.sleep(2 * LEASE_MS);
-    const { exit, says } = await changes.type(['store', 'forget', ...old.map(({ id }) => id), '--yes']);
+    const { exit, says } = await changes.type([
+      'store',
+      'forget',
+      ...old.map(({ id }) => id),
+      '--yes',
+      '--never-runs-again',
+    ]);
     if (exit !== 0) throw new Failure(0, 'moved stores cannot be forgotten', says);
     const stalled = await this.stalledLane(FAILOVER_MS);
     if (stalled !== undefined) throw new Failure(0, 'moved stores do not commit', nameOf(stalled));

@@ -1,5 +1,7 @@
 import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
 import { ChangeCommand } from '../../cli/command/change-command.js';
+import { findMarkableStores, markFailed, markStores } from '../../cli/compose/forgotten-stores.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { rosterAt } from '../../core/change/roster/auto-recover.js';
 import type { Data } from '../../cli/output/outputs.js';
@@ -12,10 +14,10 @@ import { namesText } from '../../core/text/names-text.js';
 import { advice, seq } from '../../core/errors/steps.js';
 import {
   forgetStores,
-  forkWarnings,
   readRoster,
   refusalWithoutQuorum,
   selectStores,
+  storesThatMayRecoverAlone,
   type RosterAt,
 } from '../../core/change/roster/edit-roster.js';
 import { onlyCopyWarnings, readLaneCopies } from '../../core/change/roster/only-copies.js';
@@ -39,9 +41,9 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
     'With or without automatic recovery, its stopped sequencer no longer counts as a standby, so the nodes hold ' +
       'no extra blocks for it. A new store that lacks older blocks also stops waiting for this one. ' +
       'Its readers then get BLOCK_TRIMMED instead of BLOCK_PENDING. It still copies the blocks if they appear again.',
-    'Do not start a sequencer on a forgotten store again. If it starts first after a power cut, and ' +
-      "that store's own copy of the roster lists none of the remaining stores, it can recover an " +
-      'outdated chain and cause a fork. The command warns about such stores. See docs/RECOVERY.md.',
+    "On the store's host, the command marks its directory, so that it never recovers an outdated chain after a " +
+      'power cut. A store that knows none of the remaining stores needs that mark, or else --never-runs-again. ' +
+      'See docs/RECOVERY.md.',
     'STORE is a store id, or a sequencer id, which selects the stores of that sequencer that are not ' +
       'in use. --dry-run without STORE lists the roster, or without automatic recovery the stopped sequencers. ' +
       'It also names those that a backfill waits for. A process that is drained with seq lane drain ' +
@@ -55,7 +57,15 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
   static completesRest: Completion[] = ['sequencers'];
   static override deadline = false;
   static override args = { store: Args.string({ description: 'ids of the stores, or of their sequencers' }) };
-  static override flags = { 'dry-run': ACT_FLAGS['dry-run'], yes: ACT_FLAGS.yes, reason: ACT_FLAGS.reason };
+  static override flags = {
+    'dry-run': ACT_FLAGS['dry-run'],
+    yes: ACT_FLAGS.yes,
+    'never-runs-again': Flags.boolean({
+      helpGroup: 'CHANGE',
+      description: 'state that a store which cannot be marked is destroyed, or that nothing will ever start it',
+    }),
+    reason: ACT_FLAGS.reason,
+  };
   protected readonly kind = 'store.forget';
 
   protected async perform(): Promise<ResultOf<'store.forget'>> {
@@ -77,21 +87,34 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
     const served = [...listed.filter((lane) => !unserved.includes(lane)), ...lost.map(({ found }) => found.lane)];
     const copies = ids.length > 0 ? await readLaneCopies(at, served) : [];
     const existing = copies.filter(({ lane }) => lane !== DEFAULT_LANE || mainLane === DEFAULT_LANE);
+    const markable = gone.length > 0 ? await findMarkableStores(gone) : [];
+    const isolated = storesThatMayRecoverAlone(gone, seen);
+    const unguarded = isolated.filter((one) => !markable.includes(one));
+    const forkRisk = unguarded.length > 0 ? forkRiskOf(unguarded.map(describeRosterStore)) : undefined;
+    const isVouchedFor = Boolean(flags['never-runs-again']);
     const warnings = [
       ...onlyCopyWarnings({ name: namesText(described) }, existing),
       ...(ids.length > 0 && unserved.length > 0 ? [unservedWarning(unserved)] : []),
-      ...forkWarnings(gone, seen),
+      ...(forkRisk !== undefined && dryRun ? [forkRisk] : []),
     ];
+    const marked: string[] = [];
     if (!dryRun && ids.length > 0) {
       const what = `forget ${described.join(', ')}`;
       const effect = [
         ...(gone.length > 0 ? ['automatic recovery will no longer wait for this store'] : []),
+        ...markable.map(({ dir }) => `${dir} will be marked, so that it never recovers alone`),
         ...(lost.length > 0 ? ['readers of blocks that only this store has will get BLOCK_TRIMMED'] : []),
         ...(unregistered.length > 0 ? [`the nodes will no longer hold blocks for ${namesText(unregistered)}`] : []),
         ...warnings,
       ].map((line) => `  ${line}`);
-      await this.confirmed({ level: 'disruptive', what, effect }, flags);
+      const against = forkRisk && { against: { rule: forkRisk, flag: 'never-runs-again', given: isVouchedFor } };
+      await this.confirmed({ level: 'disruptive', what, effect, ...against }, flags);
       this.changing();
+      // The marks come first, because the command cannot be repeated for a store that has left the roster.
+      const unmarked = markStores(markable);
+      const failed = unmarked.find((one) => isolated.includes(one));
+      if (failed && !isVouchedFor) throw markFailed(failed, unmarked.length < markable.length);
+      marked.push(...markable.filter((one) => !unmarked.includes(one)).map(({ dir }) => dir));
       await declareLost(at, lost);
       if (gone.length > 0)
         await forgetStores(
@@ -111,7 +134,7 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
       return { store: id, sequencer: name, state: isGone ? 'forgotten' : post ? running : 'absent', host, dir };
     });
     const columns = ['store', 'sequencer', 'state', 'host', 'dir'].map((key) => ({ key }));
-    const forget = seq('store forget', ...ids, { yes: true });
+    const forget = seq('store forget', ...ids, { yes: true, ...(isVouchedFor && { 'never-runs-again': true }) });
     const isForked = openForks(seen.roster).size > 0;
     const apply = isForked
       ? [seq('status'), advice('only after you have resolved the fork of the chain', forget)]
@@ -120,6 +143,7 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
       data: { dryRun, forgets: ids, stores },
       facts: [
         [dryRun ? 'would forget' : 'forgot', ids.join(', ') || 'no store'],
+        ...(marked.length > 0 ? [['marked', marked.join(', ')] as [string, string]] : []),
         ...(stopped.length > 0 ? [['stopped sequencers', stopped.join(', ')] as [string, string]] : []),
         ...(awaited.length > 0 ? [['sequencers wait for', awaited.join(', ')] as [string, string]] : []),
       ],
@@ -152,6 +176,14 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
     );
     return { listed: open.map(({ name }) => name), unserved: found.flat() };
   }
+}
+
+function forkRiskOf(stores: readonly string[]): string {
+  return (
+    `${namesText(stores)} cannot be marked from here, and could recover alone after a power cut, which would fork ` +
+    "the chain. Run this command on the store's host, as its owner. Add --never-runs-again only if the store is " +
+    'destroyed, or nothing will ever start it'
+  );
 }
 
 /** The roster does not say which lanes a store has. It may be the only store of a lane that nobody runs. */

@@ -153,6 +153,8 @@ export interface RosterStore {
   dir: string;
   /** `isCopy`: the record was written into another file than this one. */
   read(): { text: string; isCopy: boolean } | undefined;
+  /** Whether `seq store forget` has marked the store under this identity. */
+  isForgotten?(id: string): boolean;
   /** Resolves when it is synced, together with all that was put before. */
   write(text: string): Promise<void>;
   /** What is synced of every chain. */

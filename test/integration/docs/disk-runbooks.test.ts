@@ -2,7 +2,7 @@
 // The runbooks about backups, disks and forks, line by line. They start sequencers of their own, so they have no lab.
 import { execFileSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePort } from '../../../src/lab/free-port.js';
@@ -257,17 +257,34 @@ test('a store that a restore has left out returns → it is refused, and does no
   expect(stores).toMatchObject([{ sequencer: 'seq-new' }]);
 });
 
+test('the only store is moved, and the original starts first after a power cut → it waits for the copy', async () => {
+  const { home, old, seq, run, kill, cutPower } = await withOldStore();
+  await kill(old);
+  cpSync(join(home, 'stores/old'), join(home, 'stores/new'), { recursive: true });
+  const moved = await run('new');
+  await until('the mark', async () => (await seq('store', 'forget', 'seq-old', '--yes')).code === 0 || undefined);
+  const receipt = await until('a receipt', () => moved.submit('order-1'));
+
+  await kill(moved);
+  await cutPower();
+  const original = await run('old');
+  await until('the wait', async () => original.log.some((line) => /the recovery of .* waits/.test(line)) || undefined);
+  await run('new');
+  expect(await until('a receipt', () => original.submit('order-1'))).toMatchObject({ height: receipt.height });
+});
+
 test.each(['automatic', 'manual'])('runbook: a forked chain, after a recovery that is %s', async (recovery) => {
   const { home, nodes, old, seq, run, kill, cutPower, recoverFrom } = await withOldStore();
   await kill(old);
 
   cpSync(join(home, 'stores/old'), join(home, 'stores/new'), { recursive: true });
   const moved = await run('new');
-  const forgot = await until('the old store to be absent', async () => {
-    const answer = await seq('store', 'forget', 'seq-old', '--yes');
-    return answer.code === 0 ? answer : undefined;
-  });
-  expect(forgot.stderr).toContain('SAVE');
+  // The old store is out of reach, and the operator's statement about it is wrong.
+  renameSync(join(home, 'stores/old'), join(home, 'stores/away'));
+  const forget = ['store', 'forget', 'seq-old', '--yes'];
+  await until('the refusal of --yes alone', async () => (await seq(...forget)).code === 81 || undefined);
+  expect((await seq(...forget, '--never-runs-again')).code).toBe(0);
+  renameSync(join(home, 'stores/away'), join(home, 'stores/old'));
   const receipt = await until('a receipt', () => moved.submit('order-1'));
 
   await kill(moved);

@@ -103,7 +103,7 @@ const STORIES: ScriptedStory<CopiesSite>[] = [
     ONE_LANE,
     async (site) => {
       const { lost } = await openGap(site);
-      await site.succeed('store', 'forget', lost.id, '--yes');
+      await site.succeed('store', 'forget', lost.id, '--yes', '--never-runs-again');
       const printed = [await site.plan(), await site.type(['status'])];
       for (const { text } of printed.flatMap(({ steps }) => steps)) assert(!text.includes(lost.dir), text);
       assert.equal((await site.plan('--abandon-gap', 'other')).data!['result'], 'not-needed');

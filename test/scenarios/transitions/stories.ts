@@ -71,7 +71,8 @@ const STORIES: ScriptedStory<TransitionSite>[] = [
       const moved = await site.add({ lane: '' });
       site.stage.copyStore(old.dir, moved.dir);
       site.start(moved);
-      await site.until('a is forgotten', async () => (await site.ask(['store', 'forget', 'a', '--yes'])).exit === 0);
+      const forget = ['store', 'forget', 'a', '--yes', '--never-runs-again'];
+      await site.until('a is forgotten', async () => (await site.ask(forget)).exit === 0);
       await site.commit('');
       await site.cutPower();
       site.start(old);

@@ -18,6 +18,7 @@ import {
   type Remaining,
 } from '../../fleet/processes.js';
 import { askProcessLane, processViews, requireProcess, requireProcessViews, type SteerOptions } from './fleet-state.js';
+import { awaitDeparture } from '../roster/await-departure.js';
 import { onlyCopyWarnings, readLaneCopies } from '../roster/only-copies.js';
 import {
   claimDeparture,
@@ -34,6 +35,8 @@ import {
 import { HOST_TIMES } from '../../timings/times.js';
 
 export interface DrainOptions extends SteerOptions {
+  /** The id of the cluster. */
+  cluster: string;
   id: string;
   /** Until it has ended. Otherwise until it has begun. */
   wait: boolean;
@@ -73,7 +76,12 @@ export async function drainProcess(options: DrainOptions): Promise<Drained> {
     const change = { before: `${id} leads ${plan.led} lanes`, after: `${id} ends` };
     plan.warnings.push(...(await order(orderCall(drainOrder(id), process.instance, operator.by), change, options)));
   }
-  return { ...plan, ...(await watch(process, options)) };
+  const outcome = await watch(process, options);
+  if (options.wait) {
+    options.step(`waiting until the store of ${id} has left the roster`);
+    await awaitDeparture(id, options);
+  }
+  return { ...plan, ...outcome };
 }
 
 /** The process takes its lanes again, and is ready again. One that is not being drained is left as it is. */

@@ -163,17 +163,24 @@ export function headOnNodes(found: FoundLane): Height | undefined {
 }
 
 /**
- * The warning for those of `forgotten` that may know no surviving store. A store that knows one waits for it after a
- * power cut, and learns from it that it was forgotten. `posts`: what each store has synced, as far as that is known.
+ * Those of `forgotten` that may know no surviving store. A store that knows one waits for it after a power cut, and
+ * learns from it that it was forgotten. `posts`: what each store has synced, as far as that is known.
  */
+export function storesThatMayRecoverAlone<Store extends { id: string }>(
+  forgotten: readonly Store[],
+  { roster, posts }: { roster: Roster; posts: readonly Membership[] },
+): Store[] {
+  const survivors = [...roster.stores.keys()].filter((id) => !forgotten.some((one) => one.id === id));
+  return forgotten.filter(
+    ({ id }) => !posts.some((post) => post.id === id && survivors.some((other) => post.roster.stores.has(other))),
+  );
+}
+
 export function forkWarnings(
   forgotten: readonly (Seat & { id: string })[],
   { roster, posts }: { roster: Roster; posts: readonly Membership[] },
 ): string[] {
-  const survivors = [...roster.stores.keys()].filter((id) => !forgotten.some((one) => one.id === id));
-  const isolated = forgotten.filter(
-    ({ id }) => !posts.some((post) => post.id === id && survivors.some((other) => post.roster.stores.has(other))),
-  );
+  const isolated = storesThatMayRecoverAlone(forgotten, { roster, posts });
   if (isolated.length === 0) return [];
   const isCertain = isolated.every(({ id }) => posts.some((post) => post.id === id));
   const knows = !isCertain ? 'may know' : isolated.length === 1 ? 'knows' : 'know';

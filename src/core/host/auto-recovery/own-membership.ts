@@ -9,6 +9,7 @@ import {
   EMPTY_ROSTER,
   hasJoined,
   isMember,
+  leaving,
   merged,
   seatsIn,
   withSeats,
@@ -23,6 +24,8 @@ const ID_BYTES = 6;
 export class OwnMembership {
   /** A write of the roster is waiting for the disk. */
   isSyncing = false;
+  /** The store had the mark of `seq store forget` when the process started. */
+  readonly wasForgotten: boolean;
   private synced: Membership;
   /** False until the store has a record of its present identity. */
   private isStored: boolean;
@@ -47,6 +50,9 @@ export class OwnMembership {
     this.isStored = kept !== null && !record!.isCopy;
     this.inherited = parseInherited(record?.text ?? '');
     this.synced = this.isStored ? { id, joined, round, roster } : this.newcomer({ round, roster });
+    this.wasForgotten = this.isStored && store.isForgotten?.(id) === true;
+    // As if it had read this on the nodes. It then takes a new identity, and a newcomer cannot recover alone.
+    if (this.wasForgotten) this.synced = leaving(this.synced, new Map());
   }
 
   get now(): Membership {

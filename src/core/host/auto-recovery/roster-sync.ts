@@ -29,6 +29,7 @@ import {
   merged,
   reportingFork,
   EMPTY_ROSTER,
+  type Membership,
   type Post,
   type Roster,
 } from '../../protocol/roster.js';
@@ -44,6 +45,10 @@ import { OwnMembership } from './own-membership.js';
 import { NO_MEMBER, NO_ROSTER, RecoveryRounds } from './recovery-rounds.js';
 
 const KEEP_STORE = advice('keep this store unchanged, because it may hold the only copy of acknowledged items');
+
+const FORGOTTEN_WARNING =
+  "this sequencer's store was retired with seq store forget, so it joins as a new store and never recovers alone; " +
+  'after a power cut, start the store that has replaced it';
 
 export class RosterSync {
   /** Its store was on no roster when the process started. */
@@ -88,6 +93,7 @@ export class RosterSync {
     const cluster = clusterIdOf(ports.cluster.identity.cluster);
     this.own = new OwnMembership(cluster, store, { name: settings.id, host: settings.hostname, random: ports.random });
     this.isNewcomer = this.own.isOutside;
+    if (this.own.wasForgotten) ports.log.line('warn', FORGOTTEN_WARNING, { event: 'roster' });
     this.home = new RosterDefaultLane(cluster, ports, host.stored, settings.seeksNodes);
     this.posts = new RosterHeartbeats(cluster, { limitMs: ports.cluster.limitMs, clock: ports.clock });
     this.lacking = new IncompleteLanes(store, ports.clock);
@@ -385,7 +391,22 @@ export class RosterSync {
     const { clock, log } = this.host.ports;
     const { id } = this.own.now;
     const others = (seen: RosterReading) => seen.posts.filter((post) => post.id !== id && post.isLive && post.joined);
-    if (this.seen === null || this.own.isOutside || others(this.seen).length === 0) return;
+    if (!this.isActive || this.own.isOutside) return;
+    const exchange = (post?: Membership): Promise<RosterReading> =>
+      this.home.withNodes((nodes) => this.posts.exchange(nodes, post));
+    // A reading that has timed out shows no other store, which does not mean that there is none.
+    let last = this.seen;
+    for (const until = clock.now() + HOST_TIMES.recovery.leaveMs; last?.trouble !== '' && clock.now() < until;) {
+      await pause(clock, HOST_TIMES.recovery.urgentMs);
+      last = await exchange();
+    }
+    if (last === null || others(last).length === 0) {
+      const why = last?.trouble === '' ? 'no other registered store is running' : 'the roster cannot be read';
+      const text =
+        `this sequencer's store ${id} stays registered for automatic recovery, because ${why}; ` +
+        `if it will never run again, run seq store forget ${id}`;
+      return log.line('warn', text, { event: 'roster' });
+    }
     const folder = this.store.folder();
     const least = [...headsOf(folder, folder.lanes)].map(([lane, { cluster, height }]) => {
       // A slow disk may still sync blocks, whose receipts then leave.
@@ -394,7 +415,7 @@ export class RosterSync {
     });
     await this.own.keep(leaving(this.own.now, new Map(least)));
     for (const until = clock.now() + HOST_TIMES.recovery.leaveMs; clock.now() < until;) {
-      const seen = await this.home.withNodes((nodes) => this.posts.exchange(nodes, this.own.now));
+      const seen = await exchange(this.own.now);
       if (others(seen).some((post) => post.roster.gone.has(id)))
         return log.line('info', `this sequencer's store ${id} is no longer registered for automatic recovery`, {
           event: 'roster',

@@ -240,7 +240,10 @@ test(
       expect(await lab.leader()).toBeNull();
       expect(await lab.status('seq-a')).toMatchObject({ height: 0 });
       expect((await seq(lab, 'store', 'forget', 'seq-x', '--yes')).error.code).toBe('STORE_NOT_FOUND');
-      expect((await seq(lab, 'store', 'forget', 'seq-a', '--yes')).data.forgets).toHaveLength(1);
+      // The new store has the path of the old one, so marking that directory would protect nothing.
+      const forget = ['store', 'forget', 'seq-a', '--yes'];
+      expect((await seq(lab, ...forget)).error.code).toBe('CONFIRMATION_NEEDED');
+      expect((await seq(lab, ...forget, '--never-runs-again')).data.forgets).toHaveLength(1);
       await lab.waitForLeader();
     }),
   LONG_MS,
@@ -301,7 +304,7 @@ test(
       await lab.waitForLog('seq-b', /store is registered/, { timeoutMs: 120_000, from });
       // Only seq-b knew the first store of seq-a.
       await statusWith(lab, /STORE_ABSENT/);
-      expect((await seq(lab, 'store', 'forget', 'seq-a', '--yes')).data.forgets).toHaveLength(1);
+      expect((await seq(lab, 'store', 'forget', 'seq-a', '--yes', '--never-runs-again')).data.forgets).toHaveLength(1);
       await cutPower(lab);
       await powerOn(lab);
       await lab.waitForLeader();
