@@ -8,6 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { httpCall } from '../core/net/http-call.js';
 import { NUMERIC_SETTINGS } from '../core/protocol/lane-settings.js';
 import { isPortTaken, START_LIMIT_MS, waitUntilAnswering } from './answering.js';
+import { disposableStoreVariables } from './environment.js';
 import { freePorts } from './free-port.js';
 import { getJson } from './http-get.js';
 import {
@@ -237,7 +238,7 @@ export class PrivateCluster {
             ]),
             nodeUrl: (sequencer, node) =>
               this.edited.get(sequencer)?.nodes?.[node.name] ?? this.wayTo(node.name, sequencer),
-            env: { ...this.options.env, ...this.edited.get(name)?.env },
+            env: { ...disposableStoreVariables(paths.data), ...this.options.env, ...this.edited.get(name)?.env },
           });
     for (const startedAt = performance.now(); ; await delay(50)) {
       const identity = await spawnDetached({ ...spec, logFile: this.options.logTo?.(name) ?? spec.logFile });

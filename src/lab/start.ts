@@ -3,6 +3,7 @@
 // lines of its log.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { waitUntilAnswering } from './answering.js';
+import { disposableStoreVariables } from './environment.js';
 import { pathsOf, redisSpec, sequencerSpec } from './plan.js';
 import { spawnDetached, stopProcess } from './processes.js';
 import { findRedisServer, redisConfig } from './redis-server.js';
@@ -26,7 +27,13 @@ export async function startRecorded(options: StartOptions): Promise<void> {
   const spec =
     record.kind === 'redis'
       ? redisSpec(directory, record, findRedisServer())
-      : sequencerSpec({ directory, place: record, places: state.processes, settings: state.settings });
+      : sequencerSpec({
+          directory,
+          place: record,
+          places: state.processes,
+          settings: state.settings,
+          env: disposableStoreVariables(paths.data),
+        });
   if (record.kind === 'redis') {
     writeFileSync(
       paths.config,

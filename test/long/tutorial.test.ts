@@ -36,7 +36,7 @@ test('tutorial: every line typed in order → each ends with 0 and says what the
   const ports = await freePorts(WRITTEN_PORTS.length);
   const own = (line: string) =>
     WRITTEN_PORTS.reduce((text, port, at) => text.replaceAll(port, String(ports[at])), line).replaceAll(
-      '/tmp/first',
+      '/var/tmp/first',
       join(home, 'first'),
     );
   const lines = linesOf(page).map(own);

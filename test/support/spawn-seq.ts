@@ -3,6 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { disposableStoreVariables } from '../../src/lab/environment.js';
 import { canReuseProcess, runInReusedProcess } from './command-pool.js';
 import { checkNext } from './manual/next-lines.js';
 import { STANDSTILL_MS } from './patience.js';
@@ -44,6 +45,9 @@ export function newHome(): string {
   return home;
 }
 
+/** The tests keep their stores in the temporary folder, also where that is a tmpfs or a container's layer. */
+const STORES_IN_TMP = disposableStoreVariables(tmpdir());
+
 /** The environment for a home folder: without the variables of this process, colour rules and outside settings. */
 export function environment(home: string, more: Record<string, string | undefined> = {}): NodeJS.ProcessEnv {
   const { PATH, LANG } = process.env;
@@ -53,6 +57,7 @@ export function environment(home: string, more: Record<string, string | undefine
     HOME: home,
     XDG_CONFIG_HOME: join(home, 'config'),
     XDG_STATE_HOME: join(home, 'state'),
+    ...STORES_IN_TMP,
     ...more,
   } as unknown as NodeJS.ProcessEnv;
 }

@@ -282,9 +282,12 @@ export const SHELL = {
     todo: ['set --max-block-bytes to a value from 1KiB to 16MiB'],
   },
   BAD_RETENTION: {
-    meaning: 'The nodes must retain at least two blocks: the newest one and its parent.',
-    causes: ['--retain-blocks is less than 2'],
-    todo: ['set --retain-blocks to 2 or more'],
+    meaning: 'A retention would keep too little, or has two possible meanings.',
+    causes: [
+      '--retain-blocks is less than 2, although the nodes need the newest block and its parent',
+      '--keep or --backup-keep is 0, which can mean "no limit", or is like 6m, which can mean months',
+    ],
+    todo: ['set --retain-blocks to 2 or more', 'write an age as 180d or 360s, or use --backup-keep all'],
   },
   BAD_ID: {
     meaning:

@@ -1,7 +1,7 @@
 // Joins a backup's target with a store or a reader. LMDB and the S3 library are loaded only where they are used.
 import { currentChains } from '../../core/backup/catalog/current.js';
 import { backupDamaged } from '../../core/backup/errors.js';
-import type { ChainNote } from '../../core/backup/layout/files.js';
+import { ROOT_PREFIX, type ChainNote } from '../../core/backup/layout/files.js';
 import { folderTarget } from '../../adapters/backup/folder-target.js';
 import { firstOf, headOf, noteMissing } from '../../core/backup/catalog/holdings.js';
 import { surveyLane, type LaneByLane } from '../../core/backup/read/lane-by-lane.js';
@@ -10,7 +10,7 @@ import { readBackup } from '../../core/backup/read/read.js';
 import { BackedSnapshots } from '../../core/backup/layout/snapshots.js';
 import type { BackupSource, SourceChain } from '../../core/backup/source.js';
 import { withSurplus } from '../../core/backup/catalog/surplus.js';
-import type { BackupTarget } from '../../core/backup/target.js';
+import { holdsAny, type BackupTarget } from '../../core/backup/target.js';
 import { snapshotFolder } from '../../adapters/snapshot/folder.js';
 import { SeqError } from '../../core/errors/errors.js';
 import type { CommittedBlock } from '../../core/ports/ports.js';
@@ -21,7 +21,7 @@ import { parseEntry } from '../../core/fleet/entries.js';
 import { lanesOfOtherGroups } from '../../core/fleet/old-copies.js';
 import { systemClock } from '../../core/base/system-clock.js';
 import type { Hash, Height } from '../../core/protocol/types.js';
-import { checkTarget } from '../support/flags/backup-target.js';
+import { checkTarget, isMisleadingTarget, misleadingTargetError } from '../support/flags/backup-target.js';
 
 type OnClose = (close: () => Promise<void> | void) => void;
 
@@ -30,6 +30,7 @@ export async function openTarget(name: string, signal: AbortSignal, onClose: OnC
     ? await (await import('../../adapters/backup/s3-target.js')).openS3Target(name, signal, systemClock)
     : folderTarget(name);
   onClose(() => target.close());
+  if (isMisleadingTarget(name) && !(await holdsAny(target, ROOT_PREFIX))) throw misleadingTargetError(name);
   return target;
 }
 

@@ -22,6 +22,7 @@ import { Interrupted } from '../support/process/interrupt.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
 import type { Cluster } from './open-cluster.js';
 import { isBackupDropped } from '../run/backup-mark.js';
+import { describeRisks } from '../run/data-checks.js';
 import { ownSummary } from '../run/own-summary.js';
 import { retryStart } from '../run/retry-start.js';
 import { describeFleet, describeLane } from '../run/service-status.js';
@@ -38,6 +39,7 @@ import { openRunStore } from './run-store.js';
 import type { ServiceManager } from '../../adapters/systemd/service-manager.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { InitGuard } from '../../core/host/start/init-guard.js';
+import { storeDirFor } from '../../core/host/start/own-store.js';
 import type { StartObstacle } from '../../core/host/start/ports.js';
 import type { StartReporter } from '../../core/host/start/start-reporter.js';
 import { createReporter, WaitingListener } from './run-report.js';
@@ -103,6 +105,11 @@ async function runOnce(
   try {
     const machine = await scopedMachine(unscoped, around, settings, log);
     const { scope, clock } = machine;
+    const listed = around.clusterSettings();
+    const checkData = (store: string) => machine.checkData?.({ sources: around.sources, store, cluster: listed });
+    // A refused start must not have created a cluster, whose id is not known yet and names the default store.
+    const mayBootstrap = settings.bootstrap || settings.bootstrapWith.length > 0;
+    if (mayBootstrap && settings.formerStores().length === 0) await checkData(settings.storeDir('new', listed.lane));
     // The producer of a lane that is only held does not matter here. Each other lane has its own.
     const adoptProducer = settings.adoptProducer || onlyHolds(settings.lanes, DEFAULT_LANE);
     const found = await waitForCluster(
@@ -125,6 +132,8 @@ async function runOnce(
     closers.defer(() => cluster.close());
     for (const text of outdatedWarnings(settings.agreed, agreed)) log.line('warn', text, { event: 'settings' });
     await refuseDroppedDefaultLane(machine, settings, cluster);
+    const risks = (await checkData(storeDirFor(settings, cluster.identity))) ?? {};
+    for (const text of describeRisks(risks)) log.line('warn', text, { event: 'settings' });
     const guard = new InitGuard(cluster, reporter);
     manager?.status('opening the store');
     const store = await openRunStore(machine, settings, cluster.identity, log, signal);
@@ -136,6 +145,7 @@ async function runOnce(
     const closing = new AbortController();
     closers.defer(() => closing.abort());
     const facts: HostFacts = { host: settings.hostname, store: store.roster.dir, producer: settings.producer };
+    Object.assign(facts, risks);
     closers.defer(await watchDisk(store.dir, facts));
     closers.defer(watchDescriptors(facts));
     if (machine.optionalParts) closers.defer(machine.optionalParts.report(facts));

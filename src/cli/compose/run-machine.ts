@@ -6,6 +6,7 @@ import { commitReason } from '../../adapters/store/chain-file.js';
 import { LaneStores } from '../../adapters/store/lane-stores.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { advice } from '../../core/errors/steps.js';
+import { checkData, type DataRisks, type DataStart } from '../run/data-checks.js';
 import { EventLoopMonitor } from '../run/event-loop-monitor.js';
 import { RunningBackup } from '../run/running-backup.js';
 import type { BackupSettings } from '../run/settings.js';
@@ -22,6 +23,8 @@ export interface RunMachine extends Machine {
     settings: BackupSettings,
     host: Omit<ConstructorParameters<typeof RunningBackup>[1], 'openTarget'>,
   ): Pick<RunningBackup, 'blocksOf' | 'finish' | 'stop'>;
+  /** Absent where stores and backups are not on real disks. */
+  checkData?(start: Omit<DataStart, 'openTarget'>): Promise<DataRisks>;
   /** Absent where children take no snapshots. */
   snapshotsOf?: typeof snapshotsOf;
   /** Absent in virtual time, where no call blocks. */
@@ -46,6 +49,7 @@ export function thisRunMachine(onHangup: RunMachine['onHangup'], optionalParts: 
     loadChildSpawner: async () => (await import('../../adapters/child/child-process.js')).childSpawner,
     startBackup: (settings, host) =>
       new RunningBackup(settings, { ...host, openTarget: async (name) => optionalParts.backupTarget(name) }),
+    checkData: (start) => checkData({ ...start, openTarget: (name) => optionalParts.backupTarget(name) }),
     snapshotsOf,
     optionalParts,
     runRecords: runRecordsOnDisk(),

@@ -1,7 +1,7 @@
 // What would keep a printed service from working, as far as it can be seen on the host where it is printed.
 import { statSync } from 'node:fs';
 import { shellWord } from '../../core/errors/step-lines.js';
-import { isLoopback } from '../../core/net/loopback.js';
+import { isLoopbackNode } from '../../core/net/loopback-node.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { parseBound, parseSize } from '../support/flags/units.js';
 import { USER } from './containers.js';
@@ -14,7 +14,7 @@ const WRITE = 0o2;
 
 /** Nodes that a container cannot reach: it has a loopback and a file system of its own. */
 export function localNodeWarnings({ nodes }: Service): string[] {
-  const local = nodes.map(({ url }) => url).filter((url) => url.startsWith('unix:') || hostsOf(url).some(isLoopback));
+  const local = nodes.map(({ url }) => url).filter(isLoopbackNode);
   if (local.length === 0) return [];
   return [
     `containers cannot reach ${local.join(', ')}, because each has its own loopback interface and sockets. Use ` +
@@ -77,11 +77,6 @@ export function separateLaneWarnings({ lane, env }: Service): string[] {
     `on empty nodes, lane ${lane} is created as a separate cluster without automatic recovery. For automatic ` +
       `recovery, print with --lanes ${lane} instead, and create the lane with seq lane add`,
   ];
-}
-
-/** A sentinel address has several. */
-function hostsOf(url: string): string[] {
-  return (url.split('/')[2] ?? '').split(',').map((host) => host.replace(/:\d+$/, '').replace(/^\[|\]$/g, ''));
 }
 
 /** Compose mounts a secret with the owner and mode that it has on the host. */

@@ -4,6 +4,7 @@ import type { KeptFor } from '../../core/backup/prune/expire.js';
 import type { PrunePlan, Pruned } from '../../core/backup/prune/prune.js';
 import { lanesLeftBehind } from '../../core/backup/catalog/recoveries.js';
 import { namesText } from '../../core/text/names-text.js';
+import { EXIT } from '../../core/errors/errors.js';
 import { seq, type NextStep } from '../../core/errors/steps.js';
 import { formatSize } from '../../core/text/units.js';
 import { FIRST, LANE, count, named, number, ok, sum } from './backup.js';
@@ -72,6 +73,7 @@ export function presentPruned(
   const done = apply
     ? `about ${removed} would be compacted or removed; ${expired ?? 'no block'} would expire`
     : `${removed} removed, ${written} written; ${expired ?? 'no block'} expired`;
+  const reason = counts.purgedLanes ? `${done}; ${count(counts.purgedLanes, 'purged lane')} deleted` : done;
   const held = lanes.filter(
     ({ keptFor }) => keptFor === 'child' || keptFor === 'damage' || keptFor === 'unknown-child',
   );
@@ -85,7 +87,12 @@ export function presentPruned(
   ];
   return {
     data: { target, dryRun: apply !== undefined, ...allKeys(counts), lanes },
-    verdict: ok(counts.purgedLanes ? `${done}; ${count(counts.purgedLanes, 'purged lane')} deleted` : done),
+    ...(damages.length === 0
+      ? { verdict: ok(reason) }
+      : {
+          verdict: { verdict: 'WARN', reasonCode: 'BACKUP_DAMAGED', reason: `${reason}; damaged files were skipped` },
+          exit: EXIT.no,
+        }),
     tables: [
       { columns, rows: lanes.map((lane) => named({ ...lane, keptFor: lane.keptFor && KEPT_FOR[lane.keptFor] })) },
     ],

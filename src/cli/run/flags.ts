@@ -2,6 +2,7 @@
 import { SeqError } from '../../core/errors/errors.js';
 import { checkTiming, DEFAULT_TIMING, type Timing } from '../../core/timings/config.js';
 import { findViolations, lowValues } from '../config/rules.js';
+import { checkServiceData } from './data-checks.js';
 import { logLevelOf } from './settings.js';
 import { setting, settingAs, settingText, type Sources } from '../config/settings.js';
 import { checkAddressSetting } from '../support/flags/address-flags.js';
@@ -13,8 +14,6 @@ import {
   type DeclaredSetting,
   type SettingName,
 } from '../support/flags/settings-table.js';
-import { shortBackupAgeWarning, shortStoreAgeWarning } from '../support/flags/short-age.js';
-import { parseBound } from '../support/flags/units.js';
 
 /** As text by flag name. Throws for a value that cannot be parsed, because the service would fail with it. */
 export function runFlagsOf(sources: Sources): Record<string, string> {
@@ -55,6 +54,7 @@ export function checkServiceSettings(given: Sources, used: readonly SettingName[
   const names = RUN_SETTINGS.filter((name) => declarationOf(name).service || used.includes(name));
   // A printed service repeats the text of each setting.
   for (const name of names) checkAddressSetting(name, String(settingText(given, name).value));
+  checkServiceData(given);
   const broken = findViolations(sources, names).map(({ rule, text, error }) => {
     if (error && REFUSED_IN_SERVICE.includes(rule.setting)) throw error;
     return error ? `the service will not start: ${text}` : `${text}; --${rule.setting} is ignored`;
@@ -79,21 +79,7 @@ function valueWarnings(sources: Sources, names: readonly SettingName[], conseque
     nodeTimeoutMs: setting(sources, 'node-timeout').value,
   };
   const refusals = [() => logLevelOf(sources), () => checkTiming(timing)].flatMap(refusalsOf);
-  return [
-    ...lowValues(sources, names),
-    ...shortAgeWarnings(sources),
-    ...refusals.map((message) => `${consequence}: ${message}`),
-  ];
-}
-
-/** A running sequencer can only log these, when it may already have deleted the blocks. */
-function shortAgeWarnings(sources: Sources): string[] {
-  const keepText = setting(sources, 'keep').value;
-  const keep = keepText === undefined ? undefined : parseBound(keepText, '--keep');
-  return [
-    shortStoreAgeWarning(keep?.unit === 'ms' ? keep.amount : Infinity),
-    shortBackupAgeWarning('--backup-keep', setting(sources, 'backup-keep').value ?? Infinity),
-  ].filter((text) => text !== undefined);
+  return [...lowValues(sources, names), ...refusals.map((message) => `${consequence}: ${message}`)];
 }
 
 function refusalsOf(check: () => unknown): string[] {

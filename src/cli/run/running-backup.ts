@@ -24,7 +24,6 @@ import { union, without, type Range } from '../../core/backup/ranges.js';
 import { acceptLoss, afterRound, NOTHING_SAVED, type SavedRanges } from '../../core/backup/save/saved-ranges.js';
 import { formatSize } from '../../core/text/units.js';
 import { EARLY_ROUND_SIGNAL, LAST_ROUND_MESSAGE } from '../support/process/early-round.js';
-import { shortBackupAgeWarning } from '../support/flags/short-age.js';
 import {
   EXPECTS_FILES_VARIABLE,
   SUPERVISED_VARIABLE,
@@ -157,8 +156,6 @@ export class RunningBackup {
     if (settings.acceptsLoss) this.ranges = new Map([...this.ranges].map(([lane, one]) => [lane, acceptLoss(one)]));
     this.noteLag();
     this.prunes = new PruneSchedule(settings.keepMs);
-    const shortAge = shortBackupAgeWarning('--backup-keep', settings.keepMs ?? Infinity);
-    if (shortAge !== undefined) host.log.line('warn', shortAge, { event: 'backup', keepMs: settings.keepMs });
     this.timers = [
       setInterval(() => this.noteLag(), LAG_EVERY_MS),
       setTimeout(() => this.start(), FIRST_ROUND_MS),

@@ -24,13 +24,13 @@ import { readGivenAgreedSettings } from './given-agreed-settings.js';
 import { describeStart, REMEMBERED_SETTINGS, type ChildCommand, type StartDescription } from './run-record.js';
 import { checkTarget } from '../support/flags/backup-target.js';
 import { usageError } from '../support/terminal/failure.js';
-import { shortStoreAgeWarning } from '../support/flags/short-age.js';
 import { parseBound } from '../support/flags/units.js';
-import { asChoice, asList } from '../support/flags/setting-types.js';
+import { asAge, asChoice, asList } from '../support/flags/setting-types.js';
 import { checkSettings } from '../config/rules.js';
 import { setting, withoutEmptyProtection, type Sources } from '../config/settings.js';
 import { LOG_LEVELS, RUN_SETTINGS, type SettingName, type SettingValue } from '../support/flags/settings-table.js';
 import type { ClusterSettings } from '../cluster/settings.js';
+import { findAmbiguousRetentions } from './data-checks.js';
 import { defaultStoreDir } from './default-store.js';
 
 export interface BackupSettings {
@@ -139,16 +139,16 @@ export async function runSettings(
   if (lanes !== '') runPattern(lanes);
   const identity = runIdentity(sources);
   const keepText = get('keep');
-  const keep = keepText === undefined ? undefined : parseBound(keepText, '--keep');
-  const shortAge = keep?.unit === 'ms' ? shortStoreAgeWarning(keep.amount) : undefined;
-  if (shortAge !== undefined) warnings.push(shortAge);
+  // An ambiguous retention deletes nothing. data-checks.ts refuses or reports it.
+  const ambiguous = findAmbiguousRetentions(sources);
+  const keep = keepText === undefined || ambiguous.keep ? undefined : parseBound(keepText, '--keep');
   const peers = get('peer');
   for (const peer of peers) {
     const problem = baseUrlProblem(peer);
     if (problem !== undefined)
       throw bad('PEER_URL', `--peer: ${problem}`, 'a peer is the HTTP address of a sequencer, http://HOST:PORT');
   }
-  const backup = backupOf(get('backup'), get('backup-every'), get('backup-keep'));
+  const backup = backupOf(get('backup'), get('backup-every'), ambiguous.backupKeep ? 'all' : get('backup-keep'));
   const intended = intendedOf(sources.flags['intended'] as string | undefined);
   if (backup && intended.includes('backup-loss')) backup.acceptsLoss = true;
   return {
@@ -238,8 +238,9 @@ function bootstrapSettings(given: BootstrapSettings, { pinned }: ClusterSettings
   return pinned === undefined ? { ...given, bootstrapWith } : { bootstrap: false, bootstrapWith: [] };
 }
 
-function backupOf(target: string, everyMs: number, keepMs: number | undefined): BackupSettings | null {
+function backupOf(target: string, everyMs: number, keep: string | undefined): BackupSettings | null {
   if (everyMs < 1000) throw usageError('--backup-every must be at least 1s, because each backup run writes a file', []);
+  const keepMs = keep === undefined ? undefined : asAge(keep, '--backup-keep');
   return target === '' ? null : { target: checkTarget(target), everyMs, keepMs };
 }
 

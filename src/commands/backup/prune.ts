@@ -5,7 +5,7 @@ import { pruneQuestion, presentPruned } from '../../cli/present/backup-prune.js'
 import type { ResultOf } from '../../cli/present/result.js';
 import { confirmChange, givenCommand } from '../../cli/support/terminal/confirm.js';
 import { usageError } from '../../cli/support/terminal/failure.js';
-import { shortBackupAgeWarning } from '../../cli/support/flags/short-age.js';
+import { ambiguousRetentionError, findAmbiguousRetention } from '../../cli/support/flags/ambiguous-retention.js';
 import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
 import { requireCatalog } from '../../core/backup/catalog/catalog.js';
 import { estimatePrune, planPrune, pruneBackup } from '../../core/backup/prune/prune.js';
@@ -42,11 +42,8 @@ export default class BackupPrune extends BackupCommand<'backup.prune'> {
     if (flags.lane !== undefined)
       throw usageError('seq backup prune does not accept --lane, because it always covers every lane', []);
     const keepMs = asAge(flags.keep ?? 'all', '--keep');
-    // A sequencer runs its prunes with -q, and has warned at its start.
-    const shortAge = flags.quiet ? undefined : shortBackupAgeWarning('--keep', keepMs);
-    const willAsk = this.mayAsk && !flags.yes && !flags['dry-run'];
-    if (shortAge !== undefined && willAsk) this.note(`warning: ${shortAge}`);
-    else if (shortAge !== undefined) this.warning(shortAge);
+    const ambiguous = findAmbiguousRetention('--keep', flags.keep);
+    if (ambiguous) throw ambiguousRetentionError(ambiguous);
     const catalog = await requireCatalog(await this.openTarget(args.target));
     this.step('finding the blocks to keep');
     const plan = await planPrune(catalog, keepMs === Infinity ? undefined : systemClock.wall() - keepMs);

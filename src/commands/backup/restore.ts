@@ -3,6 +3,8 @@ import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { restoreBackup } from '../../cli/compose/backup-restore.js';
 import { presentRestored } from '../../cli/present/backup.js';
 import type { ResultOf } from '../../cli/present/result.js';
+import { checkRestoredStore } from '../../cli/run/data-checks.js';
+import { settingFlag } from '../../cli/support/flags/setting-flags.js';
 import { heightFlag } from '../../cli/support/flags/flags.js';
 import { parseTime } from '../../cli/support/flags/time-window.js';
 import { parseCount } from '../../cli/support/flags/units.js';
@@ -38,6 +40,7 @@ export default class BackupRestore extends BackupCommand<'backup.restore'> {
       exclusive: ['to-height'],
       description: 'restore each lane as it was at this time (ISO 8601 with a time zone)',
     }),
+    'volatile-store': settingFlag('volatile-store'),
     'accept-missing-keys': Flags.boolean({
       description: 'restore even if the backup does not cover the whole de-duplication window',
     }),
@@ -55,6 +58,7 @@ export default class BackupRestore extends BackupCommand<'backup.restore'> {
     const toTime = flags['to-time'];
     const toTimeMs =
       toTime === undefined ? toTime : parseTime(toTime, '--to-time', Date.now(), (text) => this.note(text));
+    for (const text of checkRestoredStore((await this.surroundings()).sources, flags.store)) this.warning(text);
     const target = await this.openTarget(args.target);
     this.step('restoring the store');
     const restored = await restoreBackup({

@@ -68,6 +68,7 @@ export const ROWS: Record<SettingName, Row[]> = {
   ],
   'backup-every': [['1h', 'harmless']],
   'backup-keep': [['90d', 'harmless']],
+  'volatile-store': [['warn', 'harmless']],
 
   apply: [[null, 'CHILD_MISSING']],
   producer: [['exec', 'refused']],

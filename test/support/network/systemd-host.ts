@@ -61,7 +61,9 @@ export class SystemdHost {
   /** Runs lines there as root, and returns what they wrote. Rejects at the first one that fails. */
   run(lines: string): Promise<string> {
     const inside = ['-t', String(this.firstPid()), '-m', '-u', '-i', '-n', '-p', '-r', '-w'];
-    return output('nsenter', [...inside, 'env', '-i', `PATH=${PATH}`, 'HOME=/run/home', 'bash', '-ec', lines]);
+    // The host's root is an overlay in memory. A printed unit copies the setting.
+    const variables = [`PATH=${PATH}`, 'HOME=/run/home', 'SEQ_VOLATILE_STORE=ignore'];
+    return output('nsenter', [...inside, 'env', '-i', ...variables, 'bash', '-ec', lines]);
   }
 
   private firstPid(): number {

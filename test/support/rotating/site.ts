@@ -268,7 +268,7 @@ export class Site {
       'snapshot-every': '500',
       backup: 's3://chains/site',
       'backup-every': '2s',
-      'backup-keep': '10m',
+      'backup-keep': '600s',
     }).map(([name, value]) => `--${name}=${value}`);
     const child = [process.execPath, join(root, 'test/support/children/state-child.mjs')];
     return startSequencer(this.home, [...flags, '--eager', '--apply', '--', ...child], {

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
+import { disposableStoreVariables } from '../../../src/lab/environment.js';
 import { freePort } from '../../../src/lab/free-port.js';
 import { waitUntil } from '../../../src/lab/processes.js';
 import { generateAgedStore, type AgedOptions, type AgedShape } from '../store/aged-store.js';
@@ -39,7 +40,14 @@ export class AgedCluster {
     readonly bin: string,
   ) {
     const nodes = servers.map(({ url }, at) => `r${at + 1}=${url}`).join(' ');
-    this.env = { PATH: process.env['PATH'], HOME: this.home, SEQ_NODE: nodes, SEQ_NODE_TIMEOUT: '1s', SEQ_TTL: '5s' };
+    this.env = {
+      ...disposableStoreVariables(this.home),
+      PATH: process.env['PATH'],
+      HOME: this.home,
+      SEQ_NODE: nodes,
+      SEQ_NODE_TIMEOUT: '1s',
+      SEQ_TTL: '5s',
+    };
     process.once('exit', this.cleanUp);
   }
 

@@ -1,7 +1,9 @@
 // Checks the name of a backup's target, before anything is opened.
+import type { SeqError } from '../../../core/errors/errors.js';
 import { advice } from '../../../core/errors/steps.js';
 import { hasOptions } from '../../../core/text/address.js';
 import { usageError } from '../terminal/failure.js';
+import { isSpelledAsRemote } from './remote-spelling.js';
 
 /** Throws SeqError USAGE (64) for a target that is neither a directory nor a bucket. */
 export function checkTarget(name: string): string {
@@ -14,4 +16,21 @@ export function checkTarget(name: string): string {
       advice('write a relative directory as ./DIR, and give the keys of a bucket in the AWS variables or profile'),
     ]);
   return name;
+}
+
+/** Whether a valid target is a local directory, although it reads as a bucket or another host. */
+export function isMisleadingTarget(name: string): boolean {
+  return !name.startsWith('s3://') && isSpelledAsRemote(name);
+}
+
+export function misleadingTargetError(name: string): SeqError {
+  return usageError(
+    `the backup target ${name} is spelled like a remote place`,
+    [
+      advice('write a bucket as s3://BUCKET[/PREFIX], and mount the disk of another host'),
+      advice(`if a local directory is meant, write ./${name}`),
+    ],
+    'BAD_VALUE',
+    'seq would keep the backup in a local directory of that name',
+  );
 }

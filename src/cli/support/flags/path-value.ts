@@ -6,6 +6,7 @@ import { resolve } from 'node:path';
 import { EXIT, SeqError } from '../../../core/errors/errors.js';
 import { advice } from '../../../core/errors/steps.js';
 import { masked } from '../../../core/text/redact.js';
+import { isSpelledAsRemote } from './remote-spelling.js';
 import { shownSecretFile } from './secret-file.js';
 import { badValue } from './units.js';
 
@@ -51,7 +52,10 @@ export function checkPath(path: string, what: string): string {
 
 /** The same for a name that must be on this host. */
 export function checkDirectory(path: string, what: string): string {
-  if (!/^[a-z][a-z0-9+]*:\/\//i.test(path)) return checkPath(path, what);
+  const isUrl = /^[a-z][a-z0-9+]*:\/\//i.test(path);
+  if (!isUrl && isSpelledAsRemote(path) && !existsSync(path))
+    throw badValue(what, path, 'a local directory; begin the name of one with ./ or /');
+  if (!isUrl) return checkPath(path, what);
   // The value is not repeated, because a URL may have a secret in it.
   throw new SeqError({
     code: 'BAD_VALUE',

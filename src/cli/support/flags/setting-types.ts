@@ -112,7 +112,11 @@ export const durationFrom = (minMs: number): SettingType<number> => ({
 });
 export const SIZE: SettingType<number> = { ...parsed('SIZE', parseSize), format: formatSize };
 export const COUNT = parsed('N', (typed, what) => parseCount(typed, what));
-export const AGE = parsed('AGE|all', asAge);
+/** It stays text, because the spelling decides whether it is ambiguous. */
+export const AGE = parsed('AGE|all', (typed, what) => {
+  asAge(typed, what);
+  return typed;
+});
 export const NODE_IDS = parsed('ID[,ID]', asList);
 export const SNAPSHOT_INTERVAL = parsed('DURATION|N|never', asSnapshotEvery);
 export const FILE_PATH: SettingType<string> = { ...text('FILE'), parse: checkFile };

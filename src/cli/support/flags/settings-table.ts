@@ -101,6 +101,13 @@ export const RUN_GROUPS = {
       ...FILE,
       defaultHelp: 'under $XDG_STATE_HOME/seq/run',
     }),
+    'volatile-store': declare(
+      choice(['refuse', 'warn', 'ignore']),
+      'refuse',
+      "for a store or backup in memory or in a container's own layer: refuse to create it, only warn, or treat it " +
+        'as a disk',
+      SERVICE,
+    ),
     ttl: declare(DURATION, DEFAULT_TIMING.ttlMs, 'duration of the leader lease', EVERYWHERE),
     priority: declare(COUNT, 0, 'election priority; the lowest number takes over first', SERVICE),
     'log-level': declare({ ...text('LEVEL'), options: LOG_LEVELS }, 'info', LOG_LEVELS.join('|'), SERVICE),

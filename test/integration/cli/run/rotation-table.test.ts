@@ -32,11 +32,8 @@ inOwnNetwork(import.meta.filename, 'rotation: every row of the table, in a netwo
     await site.expectWorking();
   });
 
-  test('logs: a short --backup-keep is spelled out, an expiry is announced, and no secret is shown', () => {
+  test('logs: an expiry is announced, and no secret is shown', () => {
     const lines = site.sequencers[0]!.lines();
-    expect(lines).toContainEqual(
-      expect.objectContaining({ keepMs: 600_000, message: expect.stringContaining('10 minutes') }),
-    );
     expect(lines).toContainEqual(expect.objectContaining({ code: 'CERTIFICATE_EXPIRED', use: 'node', source: 'r1' }));
     expect(lines).toContainEqual(expect.objectContaining({ event: 'dns', host: 'r1.test' }));
     expect(JSON.stringify(lines)).not.toContain('secret-');

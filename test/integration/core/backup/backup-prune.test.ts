@@ -490,8 +490,9 @@ test('the command: a dry run changes nothing, an age needs --yes, and the answer
   expect(await ask(...words)).toMatchObject({
     code: 81,
     error: { code: 'CONFIRMATION_NEEDED' },
-    warnings: [expect.stringContaining('--keep is 1 hour')],
   });
+  for (const age of ['0', '6m'])
+    expect(await ask(...words.with(-1, age), '--yes')).toMatchObject({ code: 64, error: { code: 'BAD_RETENTION' } });
   expect(await rangesIn(target, lanes)).toEqual(['1-60']);
   expect(await ask(...words, '--yes')).toMatchObject({ code: 0, data: planned });
   expect(await ask('verify', target.name)).toMatchObject({

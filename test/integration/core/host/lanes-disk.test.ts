@@ -23,7 +23,10 @@ const nodeFlags = () => [...lab.nodeFlags.flatMap((flag) => ['--node', flag]), '
 
 function start(id: string, { priority = 0, store = `${home}/${id}`, before = [] as string[] } = {}): SequencerProcess {
   const args = `--id ${id} --priority ${priority} --lanes * --http 127.0.0.1:0 --ttl 2s --block-time 300ms --eager`;
-  const one = startSequencer(home, [...args.split(' '), '--store', store, ...nodeFlags()], { before });
+  const one = startSequencer(home, [...args.split(' '), '--store', store, ...nodeFlags()], {
+    before,
+    env: { SEQ_VOLATILE_STORE: 'ignore' },
+  });
   running.push(one);
   return one;
 }

@@ -279,7 +279,7 @@ test.each(REMEMBERED_SETTINGS)('--%s is empty → it is dropped, unless it is a 
 });
 
 test.each<[SettingName, object, boolean?]>([
-  ['backup', { backup: 's3://bucket', 'backup-keep': 1e10, 'backup-every': 5000 }],
+  ['backup', { backup: 's3://bucket', 'backup-keep': '10000000s', 'backup-every': 5000 }],
   ['http', { http: '127.0.0.1:1', admin: '127.0.0.1:2', advertise: 'http://a:1' }],
   ['lanes', { lanes: '*', group: 'eu', capacity: 2, 'drain-timeout': 5000 }],
   ['apply', { apply: true }, true],

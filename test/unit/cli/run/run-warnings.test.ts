@@ -63,8 +63,16 @@ test.each([
 });
 
 test.each([
+  ['6m', '0', undefined, Infinity],
+  ['360s', '6m', 360_000, Infinity],
+  ['1d', '1s', 86_400_000, 1000],
+])('--keep %s and --backup-keep %s → an ambiguous one deletes nothing', async (keep, backupKeep, ...expected) => {
+  const settings = await settingsWith({}, {}, { keep, backup: '/backup', backupKeep });
+  expect([settings.keep?.amount, settings.backup?.keepMs]).toEqual(expected);
+});
+
+test.each([
   [{ 'http-token-file': '' }, []],
-  [{ keep: '6m' }, [expect.stringContaining('--keep is 6 minutes')]],
   [{ keep: '1d' }, []],
   [{ keep: '1000' }, []],
 ])('flags %j alone → warnings %j', async (flags, expected) =>

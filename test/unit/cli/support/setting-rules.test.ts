@@ -120,7 +120,7 @@ describe.each(ORIGINS.slice(1))('from a %s', (origin) => {
     [{ capacity: '0', lanes: '*' }, 'USAGE', 'accepted', 'warning', 'warning'],
     [{ 'block-time': '2s' }, 'TTL_TOO_SHORT', 'accepted', 'warning', 'warning'],
     [{ 'block-time': '2s', ttl: '4100ms' }, 'accepted', 'accepted', 'accepted', 'accepted'],
-    [{ keep: '6m' }, 'warning', 'accepted', 'warning', 'warning'],
+    [{ keep: '6m' }, 'accepted', 'accepted', 'BAD_RETENTION', 'accepted'],
     [{ keep: '6000' }, 'accepted', 'accepted', 'accepted', 'accepted'],
   ])('%j → run: %s, submit: %s, service print: %s, config validate: %s', async (values, ...expected) => {
     const commands = [run, submit, print, configFileWarnings];
@@ -129,8 +129,6 @@ describe.each(ORIGINS.slice(1))('from a %s', (origin) => {
   });
 
   test.each<[Values, number]>([
-    [{ backup: '/backup', 'backup-keep': '6m' }, 1],
-    [{ backup: '/backup', 'backup-keep': '0' }, 1],
     [{ backup: '/backup', 'backup-keep': '1d' }, 0],
     [{ backup: '/backup', 'backup-keep': 'all' }, 0],
     [{ 'node-timeout': '1001ms' }, 1],

@@ -21,7 +21,7 @@ const SAMPLES: Record<string, [text: string, value: unknown]> = {
   'HOST:PORT': ['host:7', 'host:7'],
   URL: ['http://host:7', 'http://host:7'],
   FILE: ['/seven', '/seven'],
-  'AGE|all': ['7d', 7 * 86_400_000],
+  'AGE|all': ['7d', '7d'],
   'AGE|SIZE|BLOCKS': ['7GiB', '7GiB'],
   'DURATION|N|never': ['7', { blocks: 7, ms: Infinity }],
   'ID[,ID]': ['a,b', ['a', 'b']],

@@ -10,6 +10,7 @@ import { OWN_PROCESSES } from './own-processes.js';
 import { OPTIONAL_PARTS } from './optional-parts.js';
 import { OUTAGE } from './outage.js';
 import { REFUSED_TRAFFIC } from './refused-traffic.js';
+import { DATA_SETTINGS } from './data-settings.js';
 import { DELETED_STORE } from './deleted-store.js';
 import { ERRORS } from './errors.js';
 import { FAILOVERS } from './flapping.js';
@@ -61,6 +62,7 @@ export const TOPICS = [
   OWN_PROCESSES,
   OLDER_SEQUENCERS,
   REFUSED_TRAFFIC,
+  DATA_SETTINGS,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 
