@@ -74,7 +74,9 @@ export class DebianHosts {
   }
 
   private inside(name: string, env: Record<string, string>): string[] {
-    const clean = ['env', '-i', `PATH=${PATH}`, 'HOME=/root', ...Object.entries(env).map(([k, v]) => `${k}=${v}`)];
+    // The host's root is an overlay in memory.
+    const variables = { PATH, HOME: '/root', SEQ_VOLATILE_STORE: 'ignore', ...env };
+    const clean = ['env', '-i', ...Object.entries(variables).map(([k, v]) => `${k}=${v}`)];
     return ['-t', String(this.pidOf(name)), '-n', '-m', '-u', '-i', '-p', '-r', '-w', ...clean];
   }
 
