@@ -24,7 +24,6 @@ import {
   givenOut,
   isSnapshotId,
   newestFirst,
-  proveContent,
   provenContent,
   quoted,
   snapshotDamaged,
@@ -92,7 +91,7 @@ class Folder implements SnapshotFolder {
     yield* this.readFiles(id, decodeManifest(id, await this.manifest(id)));
   }
 
-  async prove(id: string): Promise<SnapshotManifest> {
+  async prove(id: string, onChunk?: (bytes: number) => Promise<void>): Promise<SnapshotManifest> {
     const manifest = this.ofThisChain(id, await this.manifest(id));
     const found = await this.disk
       .listTree(this.pathOf(id))
@@ -100,7 +99,8 @@ class Folder implements SnapshotFolder {
     const named = new Set(manifest.files.map(({ path }) => path));
     const added = found.files.find((path) => !named.has(path));
     if (added !== undefined) throw snapshotDamaged(id, `the file ${quoted(added)} was added to the snapshot`);
-    await proveContent(id, manifest, this.readFiles(id, manifest));
+    for await (const { piece } of provenContent(id, manifest, this.readFiles(id, manifest)))
+      await onChunk?.(piece.length);
     return manifest;
   }
 

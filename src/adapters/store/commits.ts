@@ -80,6 +80,11 @@ export class Commits implements JournalTail {
     });
   }
 
+  /** See `JournalWriter.check`. */
+  async checkJournal(): Promise<string | undefined> {
+    return this.journal?.check();
+  }
+
   /** The next blocks go straight to LMDB, so that none of them is synced before what was put there so far. */
   bypassOnce(): void {
     this.mustBypass = true;

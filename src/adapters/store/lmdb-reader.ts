@@ -41,6 +41,8 @@ import { RegistryRecords } from './records/registry-records.js';
 import { readNodeList, readRosterRecord } from './records/roster-record.js';
 import { damagedBlock, noSuchLane, readFailed, twoChains, unreadable } from './store-errors.js';
 import { readMark, readRecord, readRecords, type BlockAt } from './records/stored-history.js';
+import { findStartDamage } from './integrity/start-damage.js';
+import { ProvenBlocks } from './integrity/proven.js';
 
 export type { StoreFolder, StoreReader };
 
@@ -235,6 +237,13 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
     backfillTo,
     isBackfillSuspended: () => fresh(() => readBackfill(file)?.isSuspended === true),
     keysWholeAt: () => fresh(() => readKeysWholeAt(file)),
+    findStartDamage() {
+      const isIntact = (height: Height): boolean => new ProvenBlocks(file).read(height) !== undefined;
+      const find = (): string | undefined =>
+        findStartDamage({ file, dir, storedHeight: fresh(() => lastHeight(file)), isIntact });
+      // A running writer may commit between two reads of one attempt.
+      return find() && find() && find();
+    },
     head,
     get,
     *range(from, to = head().height) {

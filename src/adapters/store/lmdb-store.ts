@@ -27,6 +27,9 @@ import { ProvenBlocks } from './integrity/proven.js';
 import { RetainedFloor } from './retained-floor.js';
 import { Scrub, warmBlocks } from './integrity/scrub.js';
 import { StoredHistory } from './records/stored-history.js';
+import type { StartCheck, StartCheckOptions } from '../../core/ports/block-check.js';
+import type { OpenFiles } from './integrity/open-files.js';
+import { findStartDamage } from './integrity/start-damage.js';
 
 export interface StoreOptions {
   dir: string;
@@ -40,6 +43,8 @@ export interface StoreOptions {
   keepMs?: number;
   /** Absent: a kill loses the newest history records. */
   recent?: RecentRecords;
+  /** Absent: only the chain's own records are checked. */
+  files?: OpenFiles;
 }
 
 const KEEP_ITEMS = 1_000_000;
@@ -276,6 +281,21 @@ export class LmdbStore implements ChainStore {
       throw writeFailed(this.options.dir, error);
     });
     return this.scrubbing;
+  }
+
+  async checkFiles(options: StartCheckOptions): Promise<Pick<StartCheck, 'bytes' | 'faults'>> {
+    const { dir, files } = this.options;
+    const shared = (await files?.check(options)) ?? { bytes: 0, faults: [] };
+    if (shared.faults.length > 0) return shared;
+    await this.warm(Math.max(1, this.storedHeight()), { blocks: 1, bytes: Infinity });
+    this.mustBeOpen();
+    const block = [...this.damaged.values()].find(({ isUnrepairable }) => isUnrepairable);
+    const isIntact = (height: Height): boolean => this.get(height) !== undefined;
+    const why = block
+      ? `block ${block.height} cannot be repaired, because the structure of the database file is damaged`
+      : findStartDamage({ file: this.file, dir, storedHeight: this.storedHeight(), isIntact });
+    if (why === undefined) return shared;
+    return { ...shared, faults: [{ code: 'STORE_UNREADABLE', height: block?.height ?? null, why }] };
   }
 
   /** True while the key index is being rebuilt. Until then, a missing key does not prove that the item is new. */

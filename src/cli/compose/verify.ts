@@ -17,6 +17,11 @@ import { openTarget } from './backups.js';
 import { thisMachine, type Machine } from './machine.js';
 import type { Cluster } from './open-cluster.js';
 import { askOptions } from './target.js';
+import { snapshotFolder } from '../../adapters/snapshot/folder.js';
+import type { ClusterIdentity } from '../../core/ports/ports.js';
+import type { SnapshotFolder } from '../../core/ports/snapshots.js';
+import { readRunRecordFile } from '../../adapters/store/records/run-record-file.js';
+import { parseRunRecord } from '../run/run-record.js';
 
 export interface VerifyRequest {
   cluster: Cluster;
@@ -101,7 +106,18 @@ async function readBackup(verification: Verification, name: string, request: Ver
 async function openStore(dir: string, request: VerifyRequest, waiter: Waiter): Promise<StoppedStore> {
   const folder = (await (request.machine ?? thisMachine).storeReader())(dir);
   request.onClose(() => folder.close());
-  return new StoppedStore(dir, folder, waiter);
+  const folderOf = ({ cluster, lane }: ClusterIdentity): SnapshotFolder => snapshotFolder(dir, { cluster, lane });
+  return new StoppedStore(dir, folder, waiter, { folderOf, mayHaveChild: mayHaveChild(dir) });
+}
+
+/** A lane may have its child process on other sequencers only. Only the record of the last start tells. */
+function mayHaveChild(dir: string): boolean {
+  try {
+    const record = parseRunRecord(readRunRecordFile(dir)?.content);
+    return record === undefined || record.child !== undefined;
+  } catch {
+    return true;
+  }
 }
 
 async function readProcesses(cluster: Cluster): Promise<FleetMember[]> {

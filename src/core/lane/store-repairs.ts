@@ -64,7 +64,13 @@ export class StoreRepairs {
     const heights = [...(this.options.store.damaged?.keys() ?? [])].sort((a, b) => a - b);
     if (heights.length === 0) return {};
     const more = heights.length > MOST_ANNOUNCED ? ` and ${heights.length - MOST_ANNOUNCED} more` : '';
-    return { storeDamaged: `${heights.slice(0, MOST_ANNOUNCED).join(', ')}${more}` };
+    const storeDamaged = `${heights.slice(0, MOST_ANNOUNCED).join(', ')}${more}`;
+    return { storeDamaged, storeUnrepairable: this.isUnrepairable || undefined };
+  }
+
+  /** A write that fails takes the others in its transaction with it, so no further repair is tried. */
+  get isUnrepairable(): boolean {
+    return this.options.store.damaged?.values().some(({ isUnrepairable }) => isUnrepairable) ?? false;
   }
 
   private keysRepaired(height: Height, what: string): void {
@@ -89,9 +95,9 @@ export class StoreRepairs {
     const { store, clock } = this.options;
     // The current reader of the store must finish first: a repaired block must not appear in the middle of its read.
     await Promise.resolve();
-    while (store.damaged !== undefined && store.damaged.size > 0 && !this.signal.aborted) {
+    while (store.damaged !== undefined && store.damaged.size > 0 && !this.isUnrepairable && !this.signal.aborted) {
       const source = new BlockSource(await this.copies(), { signal: this.signal, silenceClock: clock });
-      for (const height of [...store.damaged.keys()]) await this.repair(height, source);
+      for (const height of [...store.damaged.keys()]) if (!this.isUnrepairable) await this.repair(height, source);
       if (store.damaged.size > 0) await pause(clock, TIMES.storeRepairMs);
     }
     this.running = false;
@@ -106,7 +112,8 @@ export class StoreRepairs {
       emit({ type: 'store', state: 'repaired', height, why });
     } catch (error) {
       if (this.signal.aborted) return;
-      const why = error instanceof Error ? error.message : String(error);
+      const failure = error instanceof Error ? error.message : String(error);
+      const why = this.isUnrepairable ? 'the database file is damaged, so replace the store (see seq status)' : failure;
       emit({ type: 'store', state: 'damaged', height, why: `the block could not be repaired: ${why}` });
     }
   }

@@ -1,6 +1,6 @@
 // What the engine needs from outside: nodes, clock, randomness, store, producer. Production, simulator and tests each
 // bring their own implementation.
-import type { BlockCheck } from './block-check.js';
+import type { BlockCheck, StartCheck, StartCheckOptions } from './block-check.js';
 import type { GenerationProof } from '../protocol/provenance.js';
 import type { Configuration } from '../protocol/configuration.js';
 import type {
@@ -179,6 +179,8 @@ export interface Receipt {
 export interface DamagedBlock {
   height: Height;
   why: string;
+  /** A valid copy could not be written, because the structure of the file is damaged. */
+  isUnrepairable?: boolean;
 }
 
 /** The lane registry as a process last read it. Its store keeps it for a recovery. */
@@ -271,6 +273,8 @@ export interface ChainStore {
    * synced to disk.
    */
   append(block: CommittedBlock): Promise<void>;
+  /** Checks that a start would accept the store's files. Throws if that is unknown. A store in memory has none. */
+  checkFiles?(options: StartCheckOptions): Promise<Pick<StartCheck, 'bytes' | 'faults'>>;
   /** Syncs a write that changes nothing. It measures the disk. A store in memory has none. */
   checkDisk?(): Promise<void>;
   /** Keeps the lane's agreed settings, so that a recovery has them when every node has lost them. */
@@ -429,6 +433,8 @@ export interface SequencerApi {
   terms?(below: Height, limit: number): StoredTerm[];
   /** Checks the first blocks of `from`…`to` in the local store. A damaged block is repaired in the background. */
   checkStore?(from: Height, to: Height): Promise<BlockCheck>;
+  /** Checks the local store's files and snapshots, and replaces a bad snapshot. Throws if it could not check. */
+  checkStart?(options: StartCheckOptions): Promise<StartCheck>;
   /** Of its child's state. Absent: it has no child. */
   readonly snapshots?: SnapshotApi | undefined;
   /** Absent: it runs without a child. */

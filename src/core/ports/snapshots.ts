@@ -44,8 +44,8 @@ export interface SnapshotFolder extends SnapshotSource {
   held(): Promise<string[]>;
   /** The folder that a child loads. */
   pathOf(id: string): string;
-  /** Reads every file. Throws SNAPSHOT_DAMAGED or FORMAT_NEWER. */
-  prove(id: string): Promise<SnapshotManifest>;
+  /** Reads every file, and awaits `onChunk` after each chunk. Throws SNAPSHOT_DAMAGED or FORMAT_NEWER. */
+  prove(id: string, onChunk?: (bytes: number) => Promise<void>): Promise<SnapshotManifest>;
   /** One draft at a time: it removes what an earlier one has left. */
   draft(): Promise<SnapshotDraft>;
   /** Removes what drafts have left. None may be under way. */

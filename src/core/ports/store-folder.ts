@@ -42,6 +42,8 @@ export interface StoreReader {
   keysWholeAt(): Height;
   /** Highest synced block; height 0 and the genesis hash when empty. */
   head(): { height: Height; hash: Hash };
+  /** Why a sequencer would refuse to open this chain, if it would. */
+  findStartDamage?(): string | undefined;
   /** Throws STORE_DAMAGED when the block's bytes do not match its hash. */
   get(height: Height): CommittedBlock | undefined;
   /**

@@ -45,6 +45,7 @@ export const CLIENT_ROUTES = {
   getStatus: { maxReplyBytes: 256 * KIB, decode: decodeStatus },
   listTerms: { maxReplyBytes: MIB, decode: decodeTerms },
   verifyStore: { maxReplyBytes: 64 * KIB, decode: decodeStoreCheck },
+  verifyStart: { maxReplyBytes: 256 * KIB, decode: decodeStartCheck },
   trace: { maxReplyBytes: 256 * KIB, decode: decodeTrace },
   listSnapshots: { maxReplyBytes: MIB, decode: decodeSnapshotIds },
   takeSnapshot: { maxReplyBytes: MIB, decode: decodeSnapshot },
@@ -100,6 +101,18 @@ function decodeStoreCheck(json: Json): Received<'StoreCheck'> | undefined {
     Array.isArray(damages) &&
     damages.every(isDamage);
   return isValid ? (json as Received<'StoreCheck'>) : undefined;
+}
+
+function decodeStartCheck(json: Json): Received<'StartCheck'> | undefined {
+  const { id, cluster, lane, done, snapshots, faults, replaced } = json;
+  const isFault = (one: Json | null): boolean =>
+    typeof one?.['code'] === 'string' && typeof one['why'] === 'string' && isInteger(one['height'] ?? 0);
+  const isValid =
+    [id, cluster, lane].every((value) => typeof value === 'string') &&
+    typeof done === 'boolean' &&
+    isInteger(snapshots) &&
+    [faults, replaced].every((list) => Array.isArray(list) && list.every(isFault));
+  return isValid ? (json as Received<'StartCheck'>) : undefined;
 }
 
 function decodeTrace(json: object): TraceAnswer | undefined {

@@ -3,15 +3,17 @@
 import { SeqError } from '../errors/errors.js';
 import type { NextStep } from '../errors/steps.js';
 import { joinChecks } from '../format/chain/block-check.js';
-import type { BlockCheck } from '../ports/block-check.js';
+import type { BlockCheck, StoreFault } from '../ports/block-check.js';
 import { formatCount } from '../inspect/view/text/words.js';
 import type { Hash, Height } from '../protocol/types.js';
-import { emptyCopy, problemOf, type LaneCopy, type Location } from './lane-copy.js';
+import { emptyCopy, isUnchecked, problemOf, type LaneCopy, type Location, type Problem } from './lane-copy.js';
 
 export interface StoreSource {
   location: Location;
   /** Checks the first blocks of `from`…`to`. Throws SeqError. */
   check(from: Height, to?: Height): Promise<BlockCheck>;
+  /** Checks the store's files and the lane's snapshots. Throws SeqError. */
+  checkStart(): Promise<Problem[]>;
   /** What to do about a damaged block. */
   cure: readonly NextStep[];
 }
@@ -22,8 +24,27 @@ export interface BlockCounter {
   advance(blocks: number): void;
 }
 
-/** It ends at the store's head of the first page, because a busy lane never stops growing. */
+/** A store is intact if it would start again and could lead, and if all its blocks are intact. */
 export async function verifyStore(lane: string, source: StoreSource, counter: BlockCounter): Promise<LaneCopy> {
+  const ofStart = await source.checkStart().catch((error: unknown) => {
+    if (!(error instanceof SeqError)) throw error;
+    return [problemOf(error)];
+  });
+  // LMDB trusts its pages, so reading the blocks of such a file could end a sequencer that still works.
+  if (ofStart.some(({ result, code }) => result === 'damaged' && code === 'STORE_UNREADABLE'))
+    return emptyCopy(source.location, lane, ...ofStart);
+  const copy = await verifyBlocks(lane, source, counter);
+  // A store that cannot be asked fails both checks for one reason.
+  const added = isUnchecked(copy) ? ofStart.filter(({ result }) => result === 'damaged') : ofStart;
+  return { ...copy, problems: [...added, ...copy.problems] };
+}
+
+export function problemOfFault({ code, height, why }: StoreFault, next: readonly NextStep[]): Problem {
+  return { result: 'damaged', code, height, why, next };
+}
+
+/** It ends at the store's head of the first page, because a busy lane never stops growing. */
+async function verifyBlocks(lane: string, source: StoreSource, counter: BlockCounter): Promise<LaneCopy> {
   const copy: LaneCopy = { ...emptyCopy(source.location, lane), readHash: (height) => readHash(source, height) };
   let check: BlockCheck | undefined;
   try {

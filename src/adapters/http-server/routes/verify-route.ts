@@ -10,6 +10,7 @@ import type { SequencerApi } from '../../../core/ports/ports.js';
 import type { Height } from '../../../core/protocol/types.js';
 import { malformed, unavailable } from '../../../core/routing/envelope.js';
 import { RequestParameters } from '../request-parameters.js';
+import { verifyStartRoute } from './verify-start-route.js';
 
 /** A request starts no further step after this time. */
 const PAGE_MS = 250;
@@ -48,4 +49,5 @@ export function verifyRoute(app: FastifyInstance, { apiOf, prefix }: VerifyRoute
       check = joinChecks(check, await step(request, check.heightTo + 1, to));
     return presentBody('StoreCheck', { id, cluster, lane, ...check });
   });
+  verifyStartRoute(app, prefix, apiOf);
 }

@@ -6,9 +6,9 @@ import { keyNamesOf } from '../../../core/format/chain/items.js';
 import type { FetchBlock } from '../../../core/ports/peer-port.js';
 import type { CommittedBlock, DamagedBlock } from '../../../core/ports/ports.js';
 import type { Block, Hash, Height } from '../../../core/protocol/types.js';
-import { lastHeight, putBlock, readBlock, readHeader, written, type ChainFile } from '../chain-file.js';
+import { commitReason, lastHeight, putBlock, readBlock, readHeader, written, type ChainFile } from '../chain-file.js';
 import { headerOf, type StoredHeader } from '../records/records.js';
-import { lmdbSays } from '../store-errors.js';
+import { hasOutsideCause, lmdbSays } from '../store-errors.js';
 
 /** Replaces a damaged head block with a copy that has the hash in the stored header. Throws STORE_WRITE_FAILED. */
 export async function repairHead(file: ChainFile, dir: string, fetch: FetchBlock): Promise<void> {
@@ -44,8 +44,10 @@ export class ProvenBlocks {
           : "the block's bytes do not match its hash";
     } catch (error) {
       why = lmdbSays(error);
+      // LMDB fails every later read of a transaction that has met a damaged page.
+      this.file.root.resetReadTxn();
     }
-    const damaged = { height, why };
+    const damaged = { ...this.known.get(height), height, why };
     const first = !this.known.has(height);
     this.known.set(height, damaged);
     if (first) this.found(damaged);
@@ -81,7 +83,16 @@ export class ProvenBlocks {
     const former = this.header(block.height);
     if (former?.hash === block.hash && former.parent === block.parent && former.timestamp === block.timestamp)
       header.epoch = former.epoch;
-    await this.file.root.batch(() => putBlock(this.file, header, block.data));
-    this.known.delete(block.height);
+    const { height } = block;
+    try {
+      await this.file.root.batch(() => putBlock(this.file, header, block.data));
+    } catch (error) {
+      const reason = await commitReason(error);
+      const damaged = this.known.get(height);
+      // LMDB copies a page before it changes it, so it cannot write past one that is damaged.
+      if (damaged && !hasOutsideCause(reason)) this.known.set(height, { ...damaged, isUnrepairable: true });
+      throw reason;
+    }
+    this.known.delete(height);
   }
 }

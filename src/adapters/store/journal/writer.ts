@@ -5,13 +5,14 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { promisify } from 'node:util';
 import { syncPath } from '../../../core/base/descriptor.js';
+import { unlessMissing } from '../../../core/base/missing-file.js';
 import { written } from '../chain-file.js';
 import { lanesPath, type Environment } from '../lmdb/environment.js';
 import { isAt } from '../files/open-file.js';
 import { journalPath, putCheckpoint, removeCheckpoint, type Checkpoint } from './checkpoint.js';
 import { encodeEntries, entryBytes, type JournalEntry } from './entries.js';
 import { FRAME_PAGES, ID_BYTES, JOURNAL_BYTES, PAIR_BYTES, RING_PAGES } from './pages.js';
-import { encodeFrame, offsetOf, pagesFor } from './pages.js';
+import { decodePair, encodeFrame, offsetOf, pagesFor } from './pages.js';
 
 const write = promisify(fs.write);
 const fdatasync = promisify(fs.fdatasync);
@@ -26,6 +27,8 @@ export class JournalWriter {
   private readonly frame = Buffer.alloc(FRAME_PAGES * PAIR_BYTES);
   /** Every page below this one is synced. */
   private next = 0;
+  /** The newest frame that is synced. */
+  private last = 0;
   /** The frame of the newest checkpoint, which may not be synced yet. */
   private taken = 0;
   /** LMDB has the blocks of every page below this one, so their place may be used again. */
@@ -88,8 +91,24 @@ export class JournalWriter {
     const frame = encodeFrame(this.frame, { id: this.id, frame: this.next }, encodeEntries(entries));
     await this.writeAround(frame, offsetOf(this.next));
     await fdatasync(this.fd);
+    this.last = this.next;
     this.next += frame.length / PAIR_BYTES;
     synced();
+  }
+
+  /** Says why a start after a crash would refuse the file. Undefined if it would not. */
+  async check(): Promise<string | undefined> {
+    const path = journalPath(this.dir);
+    const { ino } = fs.fstatSync(this.fd);
+    await using file = await fs.promises.open(path, 'r').catch(unlessMissing);
+    const stats = await file?.stat();
+    if (file === undefined || stats?.ino !== ino) return `${path} was deleted, moved or replaced`;
+    if (stats.size !== JOURNAL_BYTES) return `${path} has ${stats.size} bytes instead of ${JOURNAL_BYTES}`;
+    const { last } = this;
+    const { buffer } = await file.read(Buffer.alloc(PAIR_BYTES), 0, PAIR_BYTES, offsetOf(last));
+    // Later frames may have taken its place meanwhile.
+    const isIntact = last !== this.last || decodePair(buffer, this.id, (frame) => frame === last) !== undefined;
+    return isIntact ? undefined : `${path} was overwritten, and has lost its newest record`;
   }
 
   /** This checkpoint is synced. */

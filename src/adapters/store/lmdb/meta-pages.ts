@@ -16,7 +16,7 @@ import { closingDescriptor } from '../../../core/base/descriptor.js';
 import { exists } from '../../../core/base/missing-file.js';
 import { LEAST_MAP_BYTES } from './map-size.js';
 import { readFailed, unreadable } from '../store-errors.js';
-import { damagedPage, NO_ROOT, type Snapshot } from './tree-pages.js';
+import { walkPages, NO_ROOT, type Snapshot } from './tree-pages.js';
 
 // MDB_meta behind a page header of 24 bytes: magic, version, address, map size, two trees of 48 bytes (free pages,
 // main), last page.
@@ -55,6 +55,23 @@ export function checkPages(dir: string, path: string, { readOnly, mostPages }: P
   if (needed > size + FREE_TAIL_BYTES && readOnly)
     throw unreadable(dir, `${path} is truncated (${size} of ${needed} bytes)`);
   checkTrees(file.fd, dir, path, mostPages);
+}
+
+function damagedPage(fd: number, snapshot: Snapshot, maxPages: number): string | undefined {
+  const { pageSize } = snapshot;
+  const read = (page: bigint): Buffer => {
+    const bytes = Buffer.allocUnsafe(pageSize);
+    return bytes.subarray(0, readSync(fd, bytes, 0, pageSize, Number(page) * pageSize));
+  };
+  const walk = walkPages(snapshot, maxPages);
+  for (let step = walk.next(); ; step = walk.next(step.value.map(read))) if (step.done) return step.value;
+}
+
+/** The newest state, limited to the pages that the file has. Throws STORE_UNREADABLE if the first pages are damaged. */
+export function newestSnapshot(fd: number, dir: string, path: string): Snapshot {
+  const newest = newestOf(readMetas(fd, dir, path));
+  const lastInFile = BigInt(Math.floor(fstatSync(fd).size / newest.pageSize) - 1);
+  return { ...newest, lastPage: lastInFile < newest.lastPage ? lastInFile : newest.lastPage };
 }
 
 /** The two first pages, each the start of a snapshot. */

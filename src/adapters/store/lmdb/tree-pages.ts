@@ -2,7 +2,6 @@
 // other pages. One changed bit there ends the process (segmentation fault) without an error message. The levels of
 // every tree are checked from the root down. So a small store is checked as a whole, and in a large store the upper
 // levels, which every read needs. The content of blocks is proven by their hashes (proven.ts).
-import { readSync } from 'node:fs';
 
 /** The head of a tree: MDB_db. */
 interface TreeHead {
@@ -41,8 +40,13 @@ interface Visit {
   levels: number;
 }
 
-/** Undefined when nothing is wrong with the pages that were looked at. Otherwise what is. */
-export function damagedPage(fd: number, snapshot: Snapshot, mostPages: number): string | undefined {
+/** Yields the numbers of the pages that it needs next, and is given their bytes. Returns what is wrong, if anything. */
+export type PageWalk = Generator<bigint[], string | undefined, Buffer[]>;
+
+/** Few enough that a sync of the journal does not wait long behind their reads. */
+const PAGES_AT_ONCE = 8;
+
+export function* walkPages(snapshot: Snapshot, mostPages: number): PageWalk {
   const queue: Visit[] = [];
   const seen = new Set<bigint>();
   const grown = ({ root, depth }: TreeHead): string | undefined => {
@@ -57,20 +61,25 @@ export function damagedPage(fd: number, snapshot: Snapshot, mostPages: number): 
     const wrong = grown(tree);
     if (wrong !== undefined) return wrong;
   }
-  const bytes = Buffer.alloc(snapshot.pageSize);
   const walk = { snapshot, queue, maxPages: mostPages, grown };
-  for (let at = 0; at < queue.length && at < mostPages; at++) {
-    const { page, levels } = queue[at]!;
-    if (seen.has(page)) return `page ${page} is referenced twice`;
-    seen.add(page);
-    const wrong = pageIsWrong(fd, bytes, queue[at]!, snapshot) ?? nodesAreWrong(bytes, levels, walk);
-    if (wrong !== undefined) return `page ${page}: ${wrong}`;
+  for (let at = 0; at < queue.length && at < mostPages;) {
+    const visits = queue.slice(at, Math.min(at + PAGES_AT_ONCE, mostPages));
+    const contents = yield visits.map(({ page }) => page);
+    for (const [index, visit] of visits.entries()) {
+      const { page, levels } = visit;
+      const bytes = contents[index]!;
+      if (seen.has(page)) return `page ${page} is referenced twice`;
+      seen.add(page);
+      const wrong = pageIsWrong(bytes, visit, snapshot) ?? nodesAreWrong(bytes, levels, walk);
+      if (wrong !== undefined) return `page ${page}: ${wrong}`;
+    }
+    at += visits.length;
   }
   return undefined;
 }
 
-function pageIsWrong(fd: number, bytes: Buffer, { page, levels }: Visit, { txnid }: Snapshot): string | undefined {
-  if (readSync(fd, bytes, 0, bytes.length, Number(page) * bytes.length) < bytes.length) return 'it is truncated';
+function pageIsWrong(bytes: Buffer, { page, levels }: Visit, { txnid, pageSize }: Snapshot): string | undefined {
+  if (bytes.length < pageSize) return 'it is truncated';
   if (bytes.readBigUInt64LE(0) !== page) return `the page header has page number ${bytes.readBigUInt64LE(0)}`;
   if (bytes.readBigUInt64LE(AT.txnid) > txnid) return "the page's transaction id is newer than the last commit";
   const kind = bytes.readUInt16LE(AT.flags) & KIND;

@@ -210,6 +210,8 @@ const SEQUENCER = {
   clockOffMs: number,
   /** The heights at which its store is damaged, in words. */
   storeDamaged: text,
+  /** Its store cannot take a valid copy of such a block, so the store must be replaced. */
+  storeUnrepairable: yesOrNo,
   /** A follower's store is about to leave the range that the nodes retain, or has left it. */
   margin: oneOf('falling', 'outside'),
   /** It has left that range and the peers have trimmed what it needs: what it waits for. */

@@ -223,6 +223,8 @@ const feedEvent = fields(
   },
 );
 
+const storeFault = fields({ code: text, height: long.nullable(), why: text });
+
 /** By their names in the OpenAPI document. */
 export const BODIES = {
   Error: fields(
@@ -282,6 +284,15 @@ export const BODIES = {
     hash: sha256.nullable().describe('The hash of the last block. Null if that block is damaged or absent.'),
     damaged: count.describe('The number of damaged blocks.'),
     damages: list(fields({ height: long, why: text })).describe('The lowest 20 of them.'),
+  }),
+  StartCheck: fields({
+    id: text,
+    cluster: text,
+    lane: text,
+    done: boolean.describe('False: the check is still running and has no result yet. Send the request again.'),
+    snapshots: count.describe('The number of intact snapshots.'),
+    faults: list(storeFault).describe('Why the store would not start again, or its sequencer could then not lead.'),
+    replaced: list(storeFault).describe('The bad snapshots that the check has found, and that are no longer needed.'),
   }),
   Trace: trace,
   Snapshots: fields({ snapshots: list(fields(snapshot)) }),

@@ -336,6 +336,16 @@ const TABLE = {
     },
     responses: ok('The result for as much of the range as fits into 250 ms. Continue above `heightTo`.', 'StoreCheck'),
   },
+  verifyStart: {
+    method: 'GET',
+    path: '/verify/start',
+    ofLane: true,
+    needs: 'read',
+    isLocal: true,
+    summary: "Check that this sequencer's store would start again, and replace a damaged snapshot",
+    parameters: { pages: flag('Also check the pages of the database file, which all lanes share.') },
+    responses: ok("The result for the store's files and the lane's snapshots, after at most 10 s.", 'StartCheck'),
+  },
   trace: {
     method: 'GET',
     path: '/trace',

@@ -27,6 +27,15 @@ import type { SequencerOptions } from '../options.js';
 import { hashAt, SnapshotChoice, type ChoiceParts } from './snapshot-choice.js';
 import type { SnapshotFetch } from './snapshot-fetch.js';
 import { dueHeight, dueTimeMs } from './snapshot-schedule.js';
+import type { StartCheck, StartCheckOptions, StoreFault } from '../../ports/block-check.js';
+import {
+  canRebuildState,
+  checkSnapshots,
+  missingSnapshotFault,
+  noSnapshotFault,
+  snapshotFault,
+  type SnapshotCheck,
+} from '../../format/chain/snapshot-check.js';
 
 const KEPT = 3;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
@@ -63,6 +72,8 @@ export class Snapshots implements SnapshotApi {
   /** Snapshots whose manifest had an I/O error. They are not pruned, because a rollback may need them. */
   private readonly unreadable = new Set<string>();
   private attempts = 0;
+  /** The number of offers that are under way. Each checks the snapshots itself, and may wait long for blocks. */
+  private offers = 0;
   private cancelTimer: Cancel | null = null;
   /** Changes of the folder happen one after the other. */
   private changes: Promise<unknown> = Promise.resolve();
@@ -139,6 +150,7 @@ export class Snapshots implements SnapshotApi {
     this.choice.greeted(version);
     if (this.wayBack === undefined || this.wayBack.version !== version)
       this.wayBack = { version, since: this.options.clock.now(), heights: [] };
+    this.offers++;
     return this.change(async () => {
       await this.ports.folder.clearDrafts().catch((error: unknown) => this.warn(error));
       await this.dropDoubted();
@@ -146,7 +158,46 @@ export class Snapshots implements SnapshotApi {
       const { offer, heights } = await this.choice.choose(ended);
       if (!ended.aborted) this.heights = heights;
       return offer;
-    });
+    }).finally(() => this.offers--);
+  }
+
+  /** Reads every snapshot, and replaces bad ones while the child has the state. Throws if it could not check. */
+  async check({ pace }: StartCheckOptions): Promise<StartCheck> {
+    const { folder, turns } = this.ports;
+    const { store } = this.options;
+    const read = (): Promise<SnapshotCheck> =>
+      checkSnapshots(folder, { pace, hashAt: (height) => hashAt(store, height) });
+    // A paced check would keep its turn for a long time, and a child that loads a snapshot needs one.
+    const { intact, damaged, bytes } = await (pace ? read() : turns.disk(read));
+    const result = { snapshots: intact.length, bytes, faults: [], replaced: [] };
+    // Until a child has the lane open, nobody has sorted out the snapshots that it cannot use.
+    const hasStart = (): boolean =>
+      canRebuildState(this.child.toldHeight === null ? intact : this.heights, store.first());
+    const isComplete = damaged.length === 0 && this.heights.every((height) => intact.includes(height));
+    if (isComplete && (!this.wasAsked || hasStart())) return result;
+    if (this.offers > 0) throw new Error('the child process is still looking for a snapshot to start from');
+    const lost = await this.change(() => this.dropLost(damaged));
+    if (lost.length === 0 && (!this.wasAsked || canRebuildState(this.heights, store.first()))) return result;
+    const failure = await this.take().then(
+      () => undefined,
+      (error: SeqError) => error.why,
+    );
+    if (failure === undefined || canRebuildState(this.heights, store.first())) return { ...result, replaced: lost };
+    const fault = noSnapshotFault(store.first());
+    return { ...result, faults: [...lost, { ...fault, why: `${fault.why}; no new snapshot was taken: ${failure}` }] };
+  }
+
+  /** Stops relying on the snapshots that are damaged or gone, so that `--keep` spares the blocks of an older one. */
+  private async dropLost(damaged: SnapshotCheck['damaged']): Promise<StoreFault[]> {
+    const { folder } = this.ports;
+    const held = await folder.held();
+    const missing = this.heights.filter((height) => !held.some((id) => heightOfSnapshot(id) === height));
+    const present = damaged.filter(({ id }) => held.includes(id));
+    const lost = [...present.map(snapshotFault), ...missing.map(missingSnapshotFault)];
+    this.heights = this.heights.filter((height) => !lost.some((fault) => fault.height === height));
+    for (const { id } of present) await folder.setAside(id);
+    for (const { why } of lost) this.options.emit({ type: 'alarm', code: 'SNAPSHOT_DAMAGED', reason: why });
+    return lost;
   }
 
   /** When an attempt to fill the store has failed, the blocks may be trimmed. A later snapshot may have come since. */

@@ -62,6 +62,7 @@ const OF_A_LANE = {
     'GET /sync',
     'GET /terms',
     'GET /verify',
+    'GET /verify/start',
     'GET /trace?key=k',
     'GET /snapshots',
     'GET /snapshots/1',

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { withLab } from '../../../support/lab.js';
 import { newHome, root, runSeq } from '../../../support/spawn-seq.js';
 
-const BUDGET = { bytes: 1_720_000, files: 26 };
+const BUDGET = { bytes: 1_740_000, files: 26 };
 const RECORD = join(root, 'test/integration/cli/start/start-budget.json');
 
 /** KB of source text, by source file or package. */

@@ -18,6 +18,7 @@ import { lossOf, restartWith, serves } from './host-settings.js';
 import { needsManualRepair } from './remedies.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { fact, time } from '../text/statements.js';
+import { replaceStore } from '../../../errors/store-cures.js';
 
 const FINDINGS = {
   PENDING_BLOCK: {
@@ -283,9 +284,11 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
   if (s.storeDamaged !== '') {
     const damaged = [
       `the store of ${s.id} is damaged at height ${s.storeDamaged}`,
-      'no node or other sequencer has supplied the block yet',
+      s.storeUnrepairable
+        ? 'its database file cannot take the repair, so the store must be replaced'
+        : 'no node or other sequencer has supplied the block yet',
     ];
-    found.push(observed('STORE_DAMAGED', damaged, [], [doctor]));
+    found.push(observed('STORE_DAMAGED', damaged, [], s.storeUnrepairable ? replaceStore(s.id) : [doctor]));
   }
   // A backup that fails keeps the store from being trimmed, so the cause comes first.
   if (s.backupBehind !== undefined) found.push(lateBackup(s));

@@ -38,6 +38,8 @@ export interface SequencerRow extends CopyFacts, Pick<SequencerFacts, (typeof OP
   retentionWhy: string;
   /** The heights at which its own store is damaged and not repaired yet. '' when there are none. */
   storeDamaged: string;
+  /** Its store cannot take a valid copy of such a block. */
+  storeUnrepairable?: true;
   /** The lowest block of its store. */
   heightFrom?: Height;
   /** Present while it copies the blocks from this height up to `heightFrom`. */
@@ -216,6 +218,7 @@ const OPTIONAL_FACTS = [
   'child',
   'blockedByChild',
   'storeDeleted',
+  'storeUnrepairable',
   'storeVolatile',
   'backupOnStoreDevice',
   'backupMisplaced',
