@@ -3,7 +3,7 @@ import { SeqCommand } from '../cli/command/base-command.js';
 import { replayPorts } from '../cli/compose/replay.js';
 import { isInOtherLanes, replayLane, replayLanes, type ReplayRequest } from '../core/replay/replay-lanes.js';
 import { warnOfAcceptedLoss } from '../cli/compose/stores.js';
-import { presentReplay } from '../cli/present/replay.js';
+import { allowUncompared, presentReplay } from '../cli/present/replay.js';
 import { presentFleetReplay } from '../cli/present/replay-fleet.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { usageError } from '../cli/support/terminal/failure.js';
@@ -21,15 +21,15 @@ export default class Replay extends SeqCommand<'replay'> {
       'state digests and results with the recorded ones. The replay needs no cluster and does not ' +
       'change the store or backup, which may be in use.',
     'The replay starts at block 1, or at the oldest usable snapshot if older blocks were removed. If no item ' +
-      'follows the snapshot of --from-snapshot, changed logic passes with a warning, so set --to to that ' +
-      "snapshot's height to start before it.",
+      "follows the snapshot of --from-snapshot, set --to to that snapshot's height to start before it.",
     'After --trust-state, the replay starts at the oldest snapshot of the new logic. A backup learns of that ' +
       'only with the next snapshot, so run `seq snapshot`, or use --from-snapshot until then. A changed build ' +
       'that was started from a snapshot without --trust-state, or under its old version, needs that flag too.',
     'At the end, the child has 10 minutes to write a trial snapshot into TMPDIR, with which the kits check save ' +
       'and load. Without a kit, or with your own digest, run `seq snapshot` on the new build and replay that ' +
       'store with --from-snapshot.',
-    'Exits with 0 if the build passes, and says how many blocks were compared. Otherwise it exits with 1, and ' +
+    'Exits with 0 if the build passes, and says how many blocks were compared, and with 3 if nothing was ' +
+      'compared. Otherwise it exits with 1, and ' +
       'reports the first block that differs (data.firstDifferent) or fails (data.failedAt). A slow block, and a ' +
       'timer that is later or missing, cause a warning.',
     'With --lanes, each lane gets a new child and a row: passed, different, failed, error (its blocks cannot be ' +
@@ -59,6 +59,9 @@ export default class Replay extends SeqCommand<'replay'> {
       description: 'start at the newest snapshot below --to that the child process accepts',
     }),
     to: heightFlag({ description: 'the last block to replay (default: the newest)' }),
+    'allow-uncompared': Flags.boolean({
+      description: "exit with 0 although nothing was compared, as in an application's first deployment",
+    }),
     'max-apply-time': settingFlag('max-apply-time'),
   };
   static override strict = false;
@@ -104,14 +107,16 @@ export default class Replay extends SeqCommand<'replay'> {
         { command, args, log: (line) => this.note(`child: ${printable(line)}`) },
       ),
     };
+    const finish = (result: ResultOf<'replay'>): ResultOf<'replay'> =>
+      flags['allow-uncompared'] ? allowUncompared(result) : result;
     try {
-      if (lanes !== undefined) return presentFleetReplay(await replayLanes(request, lanes), fromSnapshot);
+      if (lanes !== undefined) return finish(presentFleetReplay(await replayLanes(request, lanes), fromSnapshot));
       const outcome = await replayLane(request);
       const isSelected = to !== undefined || (await this.setting('lane')).origin !== 'default';
-      if (isSelected || !(await isInOtherLanes(outcome, request))) return presentReplay(outcome, fromSnapshot);
+      if (isSelected || !(await isInOtherLanes(outcome, request))) return finish(presentReplay(outcome, fromSnapshot));
       progress.end();
       const ofAll = { ...request, lanes: '*', progress: this.longReading('replayed', 'lanes').at };
-      return presentFleetReplay(await replayLanes(ofAll, '*'), fromSnapshot);
+      return finish(presentFleetReplay(await replayLanes(ofAll, '*'), fromSnapshot));
     } finally {
       progress.end();
     }

@@ -215,7 +215,7 @@ test('a new format through three replicas under load, with --keep, and back → 
       );
     };
     const deploy = async (child: string[]) => {
-      expect(await operator.replay(child, '--from-snapshot')).toMatchObject({ code: 0 });
+      expect(await operator.replay(child, '--from-snapshot', '--allow-uncompared')).toMatchObject({ code: 0 });
       await operator.roll(child);
     };
     const gapsMs = { handOvers: [] as number[], rolls: [] as number[] };

@@ -7,7 +7,7 @@ import { snapshotFolder } from '../../adapters/snapshot/folder.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import type { RegistryCopy } from '../../core/ports/ports.js';
 import { entriesOf } from '../../core/fleet/entries.js';
-import { uncheckedPattern } from '../../core/fleet/pattern.js';
+import { selectionPattern } from '../../core/fleet/run-pattern.js';
 import { systemClock } from '../../core/base/system-clock.js';
 import type { BackupChain } from './backups.js';
 import { openBackupChain, openStoreChain } from './local-chains.js';
@@ -44,19 +44,22 @@ async function openBackupLanes(
   const { backupChain, openTarget } = await import('./backups.js');
   const { LaneByLane } = await import('../../core/backup/read/lane-by-lane.js');
   const target = await openTarget(backup, signal, onClose);
-  const lanes = new LaneByLane(target, { isSelected: uncheckedPattern(pattern), clock: systemClock, signal });
+  const lanes = new LaneByLane(target, { isSelected: selectionPattern(pattern), clock: systemClock, signal });
   return (lane) => backupChain(target, lane, lanes);
 }
 
 async function listLanes({ store, backup = '', signal, onClose }: Place): ReturnType<ReplayRequest['listLanes']> {
-  const listed = (lanes: string[], registry: RegistryCopy | undefined) => ({
-    held: [...new Set(lanes)].filter((lane) => lane !== DEFAULT_LANE),
+  const listed = (lanes: string[], registry: RegistryCopy | undefined, defaultHasChild: boolean) => ({
+    held: [...new Set(lanes)].filter((lane) => lane !== DEFAULT_LANE || defaultHasChild),
     registry: entriesOf(registry?.entries ?? []),
   });
   if (store !== undefined) {
     const folder = (await import('../../adapters/store/lmdb-reader.js')).openStoreFolder(store);
-    await folder.close();
-    return listed(folder.lanes, folder.registry);
+    try {
+      return listed(folder.lanes, folder.registry, folder.chainOf(DEFAULT_LANE)?.hasChild === true);
+    } finally {
+      await folder.close();
+    }
   }
   const { requireCatalog } = await import('../../core/backup/catalog/catalog.js');
   const { chains, registry } = await requireCatalog(
@@ -65,6 +68,7 @@ async function listLanes({ store, backup = '', signal, onClose }: Place): Return
   return listed(
     chains.map(({ lane }) => lane),
     registry,
+    chains.some(({ lane, child }) => lane === DEFAULT_LANE && child === 'yes'),
   );
 }
 

@@ -127,7 +127,7 @@ export const APPLICATION_OUTPUTS = {
         ),
       },
       {
-        verdict: derived(oneOf('OK', 'CRIT')),
+        verdict: derived(oneOf('OK', 'CRIT', 'UNKNOWN')),
         reason: derived(text),
         reasonCode: derived(text),
         lanesPassed: count.describe('with --lanes: how many lanes got through'),

@@ -108,7 +108,7 @@ export const BACKUPS_OUTPUTS = {
     title: 'What is damaged in a backup: `data` of kind backup.verify (null on failure)',
     data: fields(
       {
-        verdict: derived(oneOf('OK', 'CRIT')),
+        verdict: derived(oneOf('OK', 'CRIT', 'UNKNOWN')),
         reason: derived(text),
         reasonCode: derived(text),
         target: text,
@@ -129,7 +129,7 @@ export const BACKUPS_OUTPUTS = {
     title: 'The store that was made: `data` of kind backup.restore (null on failure)',
     data: fields(
       {
-        verdict: derived(oneOf('OK', 'CRIT')),
+        verdict: derived(oneOf('OK', 'WARN', 'CRIT')),
         reason: derived(text),
         reasonCode: derived(text),
         target: text,

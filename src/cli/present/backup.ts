@@ -5,15 +5,18 @@ import {
   describeDamage,
   describeDamages,
   describeShortOfKeys,
+  holeCure,
   laneName,
 } from '../../core/backup/errors.js';
 import type { Damage } from '../../core/backup/errors.js';
 import {
   absencesOf,
   childUnserved,
+  describeHole,
   firstOf,
   headOf,
   heldOf,
+  holesOf,
   mayHaveChild,
   missingOf,
   trimmedGaps,
@@ -26,12 +29,15 @@ import { surplusOf } from '../../core/backup/catalog/surplus.js';
 import { namesText } from '../../core/text/names-text.js';
 import { systemctl } from '../../core/errors/launch.js';
 import { unitOfStore } from '../../core/errors/service-steps.js';
-import { advice, seq, type NextStep } from '../../core/errors/steps.js';
+import { advice, blank, seq, type NextStep } from '../../core/errors/steps.js';
 import { EXIT } from '../../core/errors/errors.js';
 import { formatSize } from '../../core/text/units.js';
 import type { Data } from '../output/outputs.js';
 import { allKeys } from './all-keys.js';
 import type { Column, Display, ResultOf } from './result.js';
+import { problemsOfHoles } from '../../core/verify/backup-copies.js';
+import type { Problem } from '../../core/verify/lane-copy.js';
+import { assessOutcome, conclude, EXIT_OF_OUTCOME } from '../../core/verify/outcome.js';
 
 export const LANE: Column = { key: 'lane' };
 export const number = (key: string, label?: string): Column => ({ key, align: 'right', ...(label && { label }) });
@@ -41,7 +47,7 @@ export const count = (number: number, what: string): string => `${number} ${what
 export const ok = (reason: string): Display['verdict'] => ({ verdict: 'OK', reason, reasonCode: 'OK' });
 
 export function presentSaved(target: string, round: SavedRound): ResultOf<'backup.create'> {
-  const { lanes, snapshots, missing, asOfMs } = round;
+  const { lanes, snapshots, missing, holes, newHoles = [], asOfMs } = round;
   const failures = round.failures.map(({ lane, error }) => ({
     lane,
     code: error.code,
@@ -74,7 +80,14 @@ export function presentSaved(target: string, round: SavedRound): ResultOf<'backu
     warnings: [...round.warnings, ...failures.slice(1).map(({ why }) => why), ...lacks],
     verdict: ok(held),
     tables: [{ columns, rows: lanes.map((lane) => named({ ...lane })) }],
+    exit: newHoles.length > 0 ? EXIT.no : EXIT.ok,
   };
+  if (failures[0] === undefined && holes.length > 0 && missing.length === 0) {
+    const [hole, ...others] = newHoles.length > 0 ? newHoles : holes;
+    const more = others.length > 0 ? `; and ${count(others.length, 'more hole')}` : '';
+    const reason = `${describeHole(hole!.lane, hole!)}${more}; ${held}`;
+    return { ...result, verdict: { verdict: 'WARN', reason, reasonCode: 'CHAIN_GAP' }, next: holeCure(target) };
+  }
   if (failures[0] === undefined && lacks.length === 0) return result;
   if (failures[0] === undefined && missing.length === 0)
     return {
@@ -220,30 +233,56 @@ function untilOf({ chains }: Catalog, damages: readonly Damage[]): string {
   return `${why}; to get a complete backup, use a new target`;
 }
 
+const NEVER_SAVED = 'these blocks were trimmed before they were backed up';
+const COMPARE_HEIGHT = advice(
+  'compare the HEIGHT column with seq status, because verification cannot detect that the newest files were deleted',
+);
+
 export function presentVerified(target: string, catalog: Catalog, found: Damage[]): ResultOf<'backup.verify'> {
   const lanes = lanesOf(catalog);
   const whole = wholeOf(catalog);
-  const damages = found.map(damageData);
-  const data = { target, ...whole.data, lanes, damages: allKeys(damages) };
-  const warnings = warningsOf(catalog);
-  if (found.length === 0) {
-    const saved = sum(catalog.chains.map(({ snapshots }) => snapshots.length));
-    const blocks = count(sum(catalog.chains.map((chain) => sizeOf(heldOf(chain)))), 'block');
+  const holes = catalog.chains.flatMap((chain) =>
+    holesOf(chain).map((range): Damage => ({ lane: chain.lane, range, file: null, why: NEVER_SAVED })),
+  );
+  const damages = [...found, ...holes].map(damageData);
+  const ofFiles = found.slice(0, 1).map((first): Problem => {
+    const next = [
+      ...backupCure(target, found),
+      advice(`blocks that are no longer in any store stay missing from the backup${untilOf(catalog, found)}`),
+      advice('if all stores are lost, seq backup restore reports what it can still restore'),
+    ];
+    return { result: 'damaged', code: 'BACKUP_DAMAGED', height: null, why: describeDamage(first), next };
+  });
+  const outcome = conclude(
+    [...ofFiles, ...catalog.chains.flatMap((chain) => problemsOfHoles(target, chain))],
+    { blocks: sum(catalog.chains.map((chain) => sizeOf(heldOf(chain)))) },
+    {
+      why: 'nothing was verified, because the backup has no block',
+      next: [seq('backup create', target, { store: blank('DIR') })],
+    },
+  );
+  const saved = sum(catalog.chains.map(({ snapshots }) => snapshots.length));
+  const { next, ...verdict } = assessOutcome(
+    outcome,
+    ({ blocks }) =>
+      `verified every hash and link of ${count(blocks, 'block')}${saved === 0 ? '' : ` and ${count(saved, 'snapshot')}`}`,
+  );
+  const result = {
+    data: { target, ...whole.data, lanes, damages: allKeys(damages) },
+    warnings: warningsOf(catalog),
+    exit: EXIT_OF_OUTCOME[outcome.result],
+  };
+  if (outcome.result !== 'damaged') {
+    const tables = [{ columns: HELD, rows: heldRows(catalog) }];
     return {
-      data,
-      verdict: ok(`verified every hash and link of ${blocks}${saved === 0 ? '' : ` and ${count(saved, 'snapshot')}`}`),
+      ...result,
+      verdict,
       facts: whole.facts,
-      warnings,
-      next: [
-        advice(
-          'compare the HEIGHT column with seq status, because verification cannot detect that the newest ' +
-            'files were deleted',
-        ),
-      ],
-      tables: [{ columns: HELD, rows: heldRows(catalog) }],
+      next: outcome.result === 'intact' ? [COMPARE_HEIGHT] : next,
+      tables,
     };
   }
-  const more = found.length > 1 ? `; and ${found.length - 1} more` : '';
+  const more = damages.length > 1 ? `; and ${damages.length - 1} more` : '';
   const columns = [
     LANE,
     number('heightFrom', 'FROM'),
@@ -252,18 +291,8 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
     { key: 'why', prose: true },
     { key: 'file', wide: true },
   ];
-  return {
-    data,
-    verdict: { verdict: 'CRIT', reason: `${describeDamage(found[0]!)}${more}`, reasonCode: 'BACKUP_DAMAGED' },
-    warnings,
-    tables: [{ columns, rows: damages.map(damageRow) }],
-    next: [
-      ...backupCure(target, found),
-      advice(`blocks that are no longer in any store stay missing from the backup${untilOf(catalog, found)}`),
-      advice('if all stores are lost, seq backup restore reports what it can still restore'),
-    ],
-    exit: EXIT.no,
-  };
+  const tables = [{ columns, rows: damages.map(damageRow) }];
+  return { ...result, verdict: { ...verdict, reason: `${verdict.reason}${more}` }, tables, next };
 }
 
 export function presentRestored(target: string, store: string, restored: PlannedLane[]): ResultOf<'backup.restore'> {
@@ -282,14 +311,28 @@ export function presentRestored(target: string, store: string, restored: Planned
         command: systemctl('start', { unit }),
       }
     : advice('if the cluster is still running, start a sequencer with this --store; it fetches the newer blocks');
+  const done = `restored ${count(lanes.length, 'lane')} into ${store}`;
+  const holes = restored.flatMap(({ chain: { lane }, first, hole }) =>
+    hole ? `${describeHole(lane, hole)}, so the store begins at block ${first}` : [],
+  );
+  const olderBlocks = advice(
+    'to get the blocks below the hole, restore them into another directory',
+    seq('backup restore', target, { store: blank('DIR'), 'to-height': blank('HEIGHT') }),
+  );
   return {
     data: { target, store, lanes },
-    warnings: restored.filter(lacksKeys).map((one) => describeShortOfKeys({ ...one, lane: one.chain.lane })),
-    verdict: ok(`restored ${count(lanes.length, 'lane')} into ${store}`),
+    warnings: [
+      ...holes.slice(1),
+      ...restored.filter(lacksKeys).map((one) => describeShortOfKeys({ ...one, lane: one.chain.lane })),
+    ],
+    verdict:
+      holes.length > 0 ? { verdict: 'WARN', reason: `${done}, but ${holes[0]}`, reasonCode: 'CHAIN_GAP' } : ok(done),
+    exit: holes.length > 0 ? EXIT.no : EXIT.ok,
     tables: [{ columns: [LANE, { key: 'cluster' }, FIRST, number('height'), SNAPSHOT], rows: lanes.map(named) }],
     next: [
       start,
       advice('if all nodes and stores are lost, pass this --store to seq cluster recover (docs/RECOVERY.md)'),
+      ...(holes.length > 0 ? [olderBlocks] : []),
     ],
   };
 }

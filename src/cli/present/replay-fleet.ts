@@ -1,9 +1,18 @@
 // What `seq replay --lanes` found: one row for each lane, and the details of the first lane that did not pass.
 import type { FleetReplay, LaneReplay, ReplayOutcome } from '../../core/ports/replayed.js';
-import { ok } from '../../core/errors/verdicts.js';
-import { agreementText, blocksOf, comparedText, count, NO_ITEM_AFTER_SNAPSHOT, presentReplay } from './replay.js';
+import {
+  agreementText,
+  blocksOf,
+  comparedBlocks,
+  comparedText,
+  concludeReplay,
+  count,
+  NO_ITEM_AFTER_SNAPSHOT,
+  presentReplay,
+} from './replay.js';
 import type { Data } from '../output/outputs.js';
 import type { ResultOf, Table } from './result.js';
+import { DEFAULT_LANE_NAME } from '../../core/text/default-lane.js';
 
 const COLUMNS: Table['columns'] = [
   { key: 'lane' },
@@ -28,7 +37,7 @@ export function presentFleetReplay(lanes: FleetReplay, fromSnapshot: boolean): R
   const blocks = { retained: sum((one) => one.retained), replayed: sum((one) => blocksOf(one).replayed) };
   const rows = lanes.map((one) => rowOf(one, fromSnapshot));
   const shared = { lanesPassed: passed.length, lanes: rows };
-  const tables = [{ columns: COLUMNS, rows }];
+  const tables = [{ columns: COLUMNS, rows: rows.map((row) => ({ ...row, lane: row.lane || DEFAULT_LANE_NAME })) }];
   const warnings = warningsOf(lanes, passed, fromSnapshot);
   const bad = outcomes.find(({ end }) => end !== 'through');
   if (bad !== undefined) {
@@ -37,7 +46,7 @@ export function presentFleetReplay(lanes: FleetReplay, fromSnapshot: boolean): R
     return {
       ...first,
       data: { ...first.data, ...shared },
-      verdict: { ...first.verdict!, reason: `lane ${bad.lane}: ${first.verdict!.reason}` },
+      verdict: { ...first.verdict!, reason: `lane ${bad.lane || DEFAULT_LANE_NAME}: ${first.verdict!.reason}` },
       facts: [...first.facts!, ['lanes', `${passed.length} of ${tried} passed`]],
       tables,
       warnings: [...first.warnings!, ...warnings],
@@ -66,8 +75,11 @@ export function presentFleetReplay(lanes: FleetReplay, fromSnapshot: boolean): R
     ],
     tables,
     warnings,
-    verdict: ok(`the build passed in ${count(passed.length, 'lane')}: ${agreementText(compared, blocks.retained)}`),
-    next: [],
+    ...concludeReplay(
+      sum(comparedBlocks),
+      `the build passed in ${count(passed.filter(comparedBlocks).length, 'lane')}: ${agreementText(compared, blocks.retained)}`,
+      { why: 'no lane that was replayed has an item with a recorded state digest or result', next: [] },
+    ),
   };
 }
 
@@ -78,7 +90,8 @@ function rowOf(one: LaneReplay, fromSnapshot: boolean): NonNullable<Data<'replay
     return { lane, result, snapshotHeight: null, retained: null, replayed: null, compared: null, reason };
   }
   const { outcome } = one;
-  const reason = result === 'passed' ? null : presentReplay(outcome, fromSnapshot).verdict!.reason;
+  const reason =
+    result === 'passed' && comparedBlocks(outcome) > 0 ? null : presentReplay(outcome, fromSnapshot).verdict!.reason;
   const snapshotHeight = outcome.snapshot ?? null;
   return { lane, result, snapshotHeight, ...blocksOf(outcome), compared: outcome.compared.blocks, reason };
 }

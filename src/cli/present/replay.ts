@@ -3,8 +3,8 @@ import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import type { ReplayOutcome } from '../../core/ports/replayed.js';
 import { EXIT } from '../../core/errors/errors.js';
 import type { CommittedBlock } from '../../core/ports/ports.js';
-import { advice, seq } from '../../core/errors/steps.js';
-import { ok } from '../../core/errors/verdicts.js';
+import { advice, seq, type NextStep } from '../../core/errors/steps.js';
+import { assessOutcome, conclude, EXIT_OF_OUTCOME } from '../../core/verify/outcome.js';
 import { NOT_DETERMINISTIC } from '../../core/format/heartbeat/child-report.js';
 import { decodeBlockData } from '../../core/format/chain/items.js';
 import { differences } from '../../core/format/chain/state-history.js';
@@ -41,11 +41,10 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
   const warnings =
     fromSnapshot && snapshot === undefined && openedAt !== undefined ? [NO_SNAPSHOT[replayed.whyNoSnapshot]] : [];
   if (replayed.end === 'through') {
-    if (compared.blocks === 0) warnings.push(whyNothing(hasBlocks, replayed));
-    else if (replayed.onlyLoaded)
-      warnings.push(`${NO_ITEM_AFTER_SNAPSHOT}: --to ${snapshot} starts the replay before that snapshot`);
-    const verdict = ok(`the build passed: ${agreementText(compared, replayed.retained)}`);
-    return { data, facts, warnings, verdict, next: [] };
+    const why = compared.blocks === 0 ? whyNothing(hasBlocks, replayed) : NO_ITEM_AFTER_SNAPSHOT;
+    const earlier = replayed.onlyLoaded ? [advice(`to start before that snapshot, add --to ${snapshot}`)] : [];
+    const passed = `the build passed: ${agreementText(compared, replayed.retained)}`;
+    return { data, facts, warnings, ...concludeReplay(comparedBlocks(replayed), passed, { why, next: earlier }) };
   }
   const items = itemsOf(replayed.block);
   const keys: NonNullable<Display['facts']> = replayed.block ? [['keys', keysText(items)]] : [];
@@ -92,6 +91,28 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
   };
 }
 
+/** The digest of a loaded snapshot alone says nothing about how the build applies items. */
+export function comparedBlocks({ compared, onlyLoaded }: ReplayOutcome): number {
+  return onlyLoaded ? 0 : compared.blocks;
+}
+
+/** For a replay without a difference or a failure. `ifNothing` says why no block was compared. */
+export function concludeReplay(
+  blocks: number,
+  passed: string,
+  ifNothing: { why: string; next: NextStep[] },
+): Pick<Display, 'verdict' | 'next' | 'exit'> {
+  const next = [...ifNothing.next, advice("for an application's first deployment, add --allow-uncompared")];
+  const outcome = conclude([], { blocks }, { why: `nothing was compared: ${ifNothing.why}`, next });
+  const { next: steps, ...verdict } = assessOutcome(outcome, () => passed);
+  return { verdict, next: steps, exit: EXIT_OF_OUTCOME[outcome.result] };
+}
+
+/** The verdict stays UNKNOWN, because the flag changes only what a script does next. */
+export function allowUncompared(result: ResultOf<'replay'>): ResultOf<'replay'> {
+  return result.exit === EXIT_OF_OUTCOME.unchecked ? { ...result, exit: EXIT.ok, next: [] } : result;
+}
+
 function hintsAfterLoad(height: number, { loadedAsSaved }: ReplayOutcome): string[] {
   const older = `a sequencer would skip this snapshot; --to ${height} tries an older one`;
   if (loadedAsSaved) return [OTHER_HISTORY, older];
@@ -112,22 +133,16 @@ export function comparedText({ digests, results }: ReplayOutcome['compared']): s
 
 /** The block of a loaded snapshot counts as compared, also when it is just below the retained ones. */
 export function agreementText({ blocks }: ReplayOutcome['compared'], retained: number): string {
-  if (blocks === 0) return 'nothing was compared';
   return `${Math.min(blocks, retained)} of ${count(retained, 'retained block')} compared, all equal`;
 }
 
 function whyNothing(hasBlocks: boolean, { snapshot, applied }: ReplayOutcome): string {
   if (applied === 0) return 'the store or backup holds no block of this lane yet';
-  if (hasBlocks)
-    return (
-      'nothing could be compared, because no block has a state digest or result from both the original ' +
-      'run and this replay'
-    );
+  if (hasBlocks) return 'no block has a state digest or result from both the original run and this replay';
   return snapshot === undefined
     ? 'the child process was sent no block, because the state that it keeps on its own already ' +
         'includes every block'
-    : 'no block follows the snapshot, so the state that the child process loaded is unchecked; --to ' +
-        `${snapshot} uses an older snapshot`;
+    : 'no block follows the snapshot, so the state that the child process loaded is unchecked';
 }
 
 const NEW_LOGIC =
@@ -141,7 +156,7 @@ const OTHER_HISTORY =
   'this build loads the snapshot, but the loaded state differs from the recorded state history; a ' +
   'later run with --trust-state may have replaced that history';
 export const NO_ITEM_AFTER_SNAPSHOT =
-  'the chain has no item after the snapshot, so the replay did not check how this build applies items';
+  'no item with a recorded outcome follows the snapshot, so the replay did not check how this build applies items';
 const NO_SNAPSHOT = {
   'no-feature':
     'the child process was offered no snapshot, because its hello message does not list the feature "snapshot"',

@@ -1,13 +1,13 @@
 // `seq verify` → Result. Pure. The names in `data` are a contract (schemas/verify.json).
 import { sizeOf } from '../../core/backup/ranges.js';
-import { EXIT } from '../../core/errors/errors.js';
-import { distinct, inLane, type NextStep } from '../../core/errors/steps.js';
-import { ok, type Assessment } from '../../core/errors/verdicts.js';
+import { distinct, inLane, seq, type NextStep } from '../../core/errors/steps.js';
+import type { Assessment } from '../../core/errors/verdicts.js';
 import { formatCount } from '../../core/inspect/view/text/words.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { describeLocation, isDamaged, isUnchecked, type LaneCopy, type Problem } from '../../core/verify/lane-copy.js';
 import type { VerifyReport } from '../../core/verify/verification.js';
 import type { Cell, Column, ResultOf, Table } from './result.js';
+import { assessOutcome, conclude, EXIT_OF_OUTCOME, type Outcome } from '../../core/verify/outcome.js';
 
 /** With more lanes, a terminal shows one row for all lanes of a location. */
 const MAX_LISTED_LANES = 4;
@@ -41,7 +41,8 @@ export function presentVerification({ copies, warnings }: VerifyReport, isBrief:
     ...all.filter(({ result }) => result !== 'damaged'),
   ];
   const lanes = new Set(copies.flatMap(({ lane }) => lane ?? [])).size;
-  const { next, ...verdict } = assess(copies, problems, lanes);
+  const outcome = outcomeOf(copies, problems);
+  const { next, ...verdict } = assess(outcome, copies, lanes);
   const byLocation = Map.groupBy(copies, ({ location }) => describeLocation(location));
   const groups = isBrief && lanes > MAX_LISTED_LANES ? [...byLocation.values()] : copies.map((copy) => [copy]);
   const rows = copies.map((copy) => ({ ...identify(copy), ...summarize([copy]) }));
@@ -65,29 +66,39 @@ export function presentVerification({ copies, warnings }: VerifyReport, isBrief:
       { columns: COPY_COLUMNS, rows: groups.map((group) => ({ ...cellsOf(group), ...summarize(group) })) },
       problemTable(problems, isBrief),
     ],
-    exit: { OK: EXIT.ok, WARN: EXIT.no, CRIT: EXIT.no, UNKNOWN: EXIT.unknown }[verdict.verdict],
+    exit: EXIT_OF_OUTCOME[outcome.result],
   };
 }
 
-function assess(copies: readonly LaneCopy[], problems: readonly Found[], lanes: number): Assessment {
-  const [first] = problems;
-  if (first === undefined) {
-    const count = (kind: string): number =>
-      new Set(copies.flatMap(({ location }) => (location.kind === kind ? location.name : []))).size;
-    const backups = count('backup') > 0 ? formatCount(count('backup'), 'backup') : 'no backup';
-    return ok(
-      `${formatCount(lanes, 'lane')} intact; checked the nodes, ${formatCount(count('store'), 'store')} and ${backups}`,
-    );
-  }
-  const { copy, result, code, height, why } = first;
+function outcomeOf(copies: readonly LaneCopy[], problems: readonly Found[]): Outcome {
+  // Nodes that have no problem and no block have shown that their lane is empty.
+  const coverage = {
+    blocks: summarize(copies).blocks,
+    isEmpty: copies.some(({ location }) => location.kind === 'nodes'),
+  };
+  const headline = problems.slice(0, 1).map((first) => summarizeProblems(first, problems));
+  return conclude(headline, coverage, {
+    why: 'nothing was compared, because no lane was read',
+    next: [seq('lane ls')],
+  });
+}
+
+function assess(outcome: Outcome, copies: readonly LaneCopy[], lanes: number): Assessment {
+  const count = (kind: string): number =>
+    new Set(copies.flatMap(({ location }) => (location.kind === kind ? location.name : []))).size;
+  const backups = count('backup') > 0 ? formatCount(count('backup'), 'backup') : 'no backup';
+  const places = `the nodes, ${formatCount(count('store'), 'store')} and ${backups}`;
+  return assessOutcome(outcome, () => `${formatCount(lanes, 'lane')} intact; checked ${places}`);
+}
+
+function summarizeProblems({ copy, result, code, height, why }: Found, problems: readonly Found[]): Problem {
   const where = `${describeLocation(copy.location)}${copy.lane ? `, lane ${copy.lane}` : ''}`;
   const what =
     result === 'damaged'
       ? `damage in ${where}${height === null ? '' : `, at height ${height}`}`
       : `could not check ${where}`;
   const more = problems.length > 1 ? `; and ${formatCount(problems.length - 1, 'more problem')}` : '';
-  const verdict = result === 'damaged' ? 'CRIT' : 'UNKNOWN';
-  return { verdict, reason: `${what}: ${why}${more}`, reasonCode: code, next: stepsOf(problems) };
+  return { result, code, height, why: `${what}: ${why}${more}`, next: stepsOf(problems) };
 }
 
 /** A sequencer that is down fails in the same way for each of its lanes. */

@@ -28,6 +28,8 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
       'target. With --store, it also deletes the lanes that were removed with seq lane rm --purge.',
     'For an s3:// target, the endpoint, region and credentials come from AWS_ENDPOINT_URL, AWS_REGION, ' +
       'AWS_ACCESS_KEY_ID and the other standard sources of the AWS SDK.',
+    'Exits with 1 once for each new hole, which is a range of blocks that neither the backup nor the source has ' +
+      'any more. Everything else is saved all the same.',
     'For a continuous backup, use seq run --backup.',
   ].join('\n');
   static override examples = [

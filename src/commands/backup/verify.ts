@@ -9,7 +9,8 @@ export default class BackupVerify extends BackupCommand<'backup.verify'> {
   static override summary = 'Check a backup for damaged or missing data';
   static override description =
     'Reads every file and checks all block hashes and links. It does not connect to a cluster. If anything is ' +
-    'damaged or missing, it lists all of it and exits with 1.';
+    'damaged or missing, it lists all of it and exits with 1. That includes blocks that were trimmed before they ' +
+    'were backed up. It exits with 3 if the backup has no block.';
   static override examples = ['<%= config.bin %> backup verify s3://backups/seq'];
   static override args = TARGET_ARG;
   protected readonly kind = 'backup.verify';

@@ -13,6 +13,7 @@ import { plannedRepair } from '../../core/change/repair/repair.js';
 import { EXIT } from '../../core/errors/errors.js';
 import { verifyStreams } from '../../core/inspect/stream/verify.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
+import { requireIntact } from '../../cli/present/stream/stream-verify.js';
 
 export default class RepairVerify extends RepairCommand<'repair.verify'> {
   static override summary = 'Verify that nothing is left to repair';
@@ -58,6 +59,6 @@ export default class RepairVerify extends RepairCommand<'repair.verify'> {
       total: verified.total,
       first: first === undefined ? '' : `${first.node || 'between nodes'}${at}: ${first.witness}`,
     });
-    return { ...result, meta: { nodesAnswered: evidence.view.answered } };
+    return { ...requireIntact(result, verified), meta: { nodesAnswered: evidence.view.answered } };
   }
 }

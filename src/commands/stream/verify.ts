@@ -15,7 +15,8 @@ export default class StreamVerify extends SeqCommand<'stream.verify'> {
   static override description = [
     'Checks hashes, parent links, gaps, epochs, timestamps and admission, and lists each violation with its ' +
       'evidence. An unreachable node is reported as not verified. --on verifies only some nodes. Nothing is changed.',
-    'Exits with 1 if there is a violation, and with 69 if too few nodes could be read. A node that ' +
+    'Exits with 1 if there is a violation or a node holds another chain, with 69 if too few nodes could be read, ' +
+      'and with 3 if --from and --to select no block. A node that ' +
       'only lags or holds an uncommitted block is reported, but does not count as a violation. `seq ' +
       'repair verify` is stricter, and exits with 1 for such a node.',
   ].join('\n');
@@ -42,7 +43,7 @@ export default class StreamVerify extends SeqCommand<'stream.verify'> {
     const { flags } = await this.parse(StreamVerify);
     const verifyLane = async (lane: Cluster): Promise<LaneResult> => {
       const result = await this.verify(lane, flags, () => undefined);
-      return { ...result, isRoutine: result.data.total === 0 };
+      return { ...result, isRoutine: result.exit !== EXIT.no };
     };
     if (flags.lanes !== undefined) {
       const asLanes = this.switchKind('lanes');
@@ -73,9 +74,7 @@ export default class StreamVerify extends SeqCommand<'stream.verify'> {
       from: flags.from,
       to: flags.to,
     });
-    const result = verifyResult(verified);
-    const exit = verified.total > 0 ? EXIT.no : result.verdict?.verdict === 'UNKNOWN' ? EXIT.noQuorum : EXIT.ok;
-    return { ...result, exit };
+    return verifyResult(verified);
   }
 
   private async performFuel(cluster: FuelCluster): Promise<KindedResult> {

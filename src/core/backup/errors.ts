@@ -48,6 +48,15 @@ export function backupCure(target: string, damages: readonly Damage[]): NextStep
   ];
 }
 
+/** The steps for blocks that were trimmed before the backup got them. */
+export function holeCure(target: string): NextStep[] {
+  return [
+    advice('if a store still has these blocks, back it up', seq('backup create', target, { store: blank('DIR') })),
+    advice('otherwise the hole is reported until seq backup prune --keep deletes the blocks below it'),
+    advice('with seq run --backup, --keep deletes no block before the backup has it'),
+  ];
+}
+
 /** `next`: what can be done all the same. */
 export function backupDamaged(
   target: string,

@@ -23,7 +23,7 @@ export { replayOne as replayLane } from './replay-source.js';
 /** If the default lane has nothing to compare, the application runs in the other lanes of the source. */
 export async function isInOtherLanes(outcome: ReplayOutcome, request: ReplayRequest): Promise<boolean> {
   if (outcome.lane !== DEFAULT_LANE || outcome.end !== 'through' || outcome.compared.blocks > 0) return false;
-  return (await request.listLanes()).held.length > 0;
+  return (await request.listLanes()).held.some((lane) => lane !== DEFAULT_LANE);
 }
 
 /** Progress counts lanes. If the first lane that does not pass could not be read, its error is thrown at the end. */
@@ -60,15 +60,15 @@ export async function replayLanes(request: ReplayRequest, pattern: string): Prom
   if (first?.result !== 'error') return lanes;
   for (const one of others)
     request.warn(
-      `the replay of lane ${one.lane} did not pass either (${'error' in one ? one.error.code : one.result})`,
+      `the replay of lane ${one.lane || DEFAULT_LANE_NAME} did not pass either (${'error' in one ? one.error.code : one.result})`,
     );
   const passed = lanes.filter(({ result }) => result === 'passed').length;
   const why = `${first.error.why}. ${passed} of ${lanes.length} lanes passed`;
-  throw amended(first.error, { message: `lane ${first.lane}: ${first.error.message}`, why });
+  throw amended(first.error, { message: `lane ${first.lane || DEFAULT_LANE_NAME}: ${first.error.message}`, why });
 }
 
 async function replayOrError(request: ReplayRequest, lane: string): Promise<LaneReplay> {
-  const warn = (text: string): void => request.warn(`lane ${lane}: ${text}`);
+  const warn = (text: string): void => request.warn(`lane ${lane || DEFAULT_LANE_NAME}: ${text}`);
   try {
     const outcome = await replayOne({ ...request, lane, warn, progress() {} });
     return { lane, result: outcome.end === 'through' ? 'passed' : outcome.end, outcome };
@@ -79,10 +79,11 @@ async function replayOrError(request: ReplayRequest, lane: string): Promise<Lane
 }
 
 function noLaneMatches(request: ReplayRequest, pattern: string, held: readonly string[]): SeqError {
+  const others = held.filter((lane) => lane !== DEFAULT_LANE).length;
   return new SeqError({
     code: 'LANE_NOT_FOUND',
     message: `no lane in ${request.store ?? request.backup} matches ${pattern}`,
-    why: `it has ${held.length} ${held.length === 1 ? 'lane' : 'lanes'} besides the default lane`,
+    why: `it has ${others} ${others === 1 ? 'lane' : 'lanes'} besides the default lane`,
     changed: 'nothing',
     next: [replayStep({ ...request, lanes: held.length > 0 ? '*' : undefined })],
   });

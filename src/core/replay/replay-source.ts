@@ -27,7 +27,7 @@ export interface ReplayRequest extends Pick<
   lanes?: string | undefined;
   fromSnapshot: boolean;
   to: Height | undefined;
-  /** `held`: the lanes of the store or the backup, but not the default lane, to which a fleet gives no child. */
+  /** `held`: the lanes of the store or the backup, but the default lane only if it has had a child. */
   listLanes(): Promise<{ held: string[]; registry: Lanes }>;
   /** `lanes`: the pattern of the lanes that are opened one after another, in the order of their names. */
   openLane(lane: string, onClose: (close: () => Promise<void> | void) => void, lanes?: string): Promise<Source>;

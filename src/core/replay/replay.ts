@@ -65,6 +65,7 @@ class Replay {
   private version: string | undefined;
   private whyNoSnapshot: Replayed['whyNoSnapshot'] = 'no-feature';
   private hasAppliedItem = false;
+  private hasComparedItem = false;
   /** The first block with items after the last digest that was compared. */
   private uncheckedFrom: Height | undefined;
   private hasDroppedWish = false;
@@ -133,7 +134,7 @@ class Replay {
           'state is unchecked',
       );
     const snapshot = this.offered?.height;
-    const onlyLoaded = snapshot !== undefined && openedAt === snapshot && !this.hasAppliedItem;
+    const onlyLoaded = snapshot !== undefined && openedAt === snapshot && !this.hasComparedItem;
     const start = { saidHello: this.saidHello, version, snapshot, whyNoSnapshot, openedAt, loadedAsSaved };
     return { ...outcome, ...start, applied, compared, onlyLoaded };
   }
@@ -232,7 +233,10 @@ class Replay {
         this.uncheckedFrom = undefined;
       }
       if (hasResults) this.compared.results++;
-      if (hasDigests || hasResults) this.compared.blocks++;
+      if (hasDigests || hasResults) {
+        this.compared.blocks++;
+        this.hasComparedItem = this.hasAppliedItem;
+      }
       if (differences(record, replayed).length > 0)
         return this.finish({ end: 'different', height: block.height, block, recorded: record, replayed });
       this.compareWish(block.height, record, replayed);

@@ -1,8 +1,8 @@
 // Verifies a backup with the code of `seq backup verify`, and notes the hashes at which other copies end. A file may
 // hold blocks of many lanes, so the backup is read once for all of them.
 import { requireCatalog } from '../backup/catalog/catalog.js';
-import { heldOf, headOf, missingOf, type BackedChain } from '../backup/catalog/holdings.js';
-import { backupCure, backupForeign, describeDamage, type Damage } from '../backup/errors.js';
+import { describeHole, heldOf, headOf, holesOf, missingOf, type BackedChain } from '../backup/catalog/holdings.js';
+import { backupCure, backupForeign, describeDamage, holeCure, type Damage } from '../backup/errors.js';
 import { hashIn } from '../backup/layout/segments.js';
 import { union } from '../backup/ranges.js';
 import type { BackupTarget, Watcher } from '../backup/target.js';
@@ -49,6 +49,7 @@ export async function verifyBackupCopies(target: BackupTarget, request: BackupRe
       copy.problems.push(mayEndEarly(target.name, head, expected));
     if (chain || copy.problems.length > 0) copies.set(expected.lane, copy);
     if (chain === undefined) continue;
+    copy.problems.push(...problemsOfHoles(target.name, chain));
     // Missing files are reported as damage, so they are no gap as well.
     copy.ranges = union(heldOf(chain), missingOf(chain));
     const ends = copy.ranges.flatMap(({ from, to }) => [from - 1, to]);
@@ -71,7 +72,25 @@ export async function verifyBackupCopies(target: BackupTarget, request: BackupRe
     if (lane !== null && !coversAll && !covered.has(lane)) continue;
     copies.getOrInsertComputed(lane, () => emptyCopy(location, lane)).problems.unshift(problemOfDamages(found, cure));
   }
-  return copies.size > 0 ? [...copies.values()] : [emptyCopy(location, null)];
+  if (coversAll)
+    for (const chain of catalog.chains.filter(({ folder }) => !byFolder.has(folder)))
+      for (const hole of problemsOfHoles(target.name, chain))
+        copies.getOrInsertComputed(chain.lane, () => emptyCopy(location, chain.lane)).problems.push(hole);
+  if (copies.size > 0) return [...copies.values()];
+  return [emptyCopy(location, null, ...(lanes.some(({ committed }) => committed > 0) ? [holdsNone(target.name)] : []))];
+}
+
+/** The backup is incomplete even while a store has those blocks. */
+export function problemsOfHoles(target: string, chain: BackedChain): Problem[] {
+  return holesOf(chain).map((hole) => {
+    const why = describeHole(chain.lane, hole);
+    return { result: 'damaged', code: 'CHAIN_GAP', height: hole.from, why, next: holeCure(target) };
+  });
+}
+
+function holdsNone(target: string): Problem {
+  const next = [seq('backup create', target, { store: blank('DIR') })];
+  return { result: 'unchecked', code: 'NOT_COMPARED', height: null, why: 'it has no block of these lanes', next };
 }
 
 /** A lane that was made anew has left its earlier chain in the backup. */

@@ -8,6 +8,7 @@ import { formatCount } from '../inspect/view/text/words.js';
 import { bounded, tellAll } from '../nodes/ask-all.js';
 import type { Hash, Height } from '../protocol/types.js';
 import { emptyCopy, type LaneCopy, type Location, type Problem } from './lane-copy.js';
+import { conclude, type Outcome } from './outcome.js';
 
 export const NODES: Location = { kind: 'nodes', name: '' };
 
@@ -37,12 +38,20 @@ export async function verifyNodes(
   return { copy, view };
 }
 
-function problemsOf({ view, violations, total, nodes, untold }: Verified): Problem[] {
+/** For the commands that verify only the nodes. They report the same problems as `seq verify`. */
+export function outcomeOfStreams(verified: Verified): Outcome {
+  const { range } = verified;
+  const coverage = { blocks: range ? Math.max(0, range.to - range.from + 1) : 0, isEmpty: range === null };
+  const why = 'nothing was compared, because the nodes hold no block in the selected range';
+  return conclude(problemsOf(verified), coverage, { why, next: [seq('stream verify'), seq('verify')] });
+}
+
+function problemsOf({ view, violations, total, nodes, untold, narrowed }: Verified): Problem[] {
   // Empty nodes cannot show whether the cluster is new or has lost its data, and no repair applies to them.
   if (view.reasonCode === 'NOT_INITIALISED')
     return [{ result: 'unchecked', code: view.reasonCode, height: null, why: view.reason, next: view.next }];
   const problems: Problem[] = [];
-  const findings = streamFindings(view);
+  const findings = streamFindings(view, narrowed ? nodes.map(({ id }) => id) : undefined);
   const [first] = violations;
   if (first !== undefined) {
     const more = total > 1 ? `; and ${formatCount(total - 1, 'more violation')}` : '';

@@ -45,7 +45,9 @@ export async function checkOneChain(copies: readonly LaneCopy[], nodes: NodeCopy
   const gaps = gapsIn(covered, covered[0]?.from ?? Infinity, reference.to);
   for (const gap of gaps) {
     const { copy } = others.find(({ to }) => to === gap.from - 1)!;
-    copy.problems.push(gapAfter(copy, gap, copies.some(isUnchecked)));
+    // A backup has already reported a hole between its own blocks.
+    if (!copy.problems.some(({ code, height }) => code === 'CHAIN_GAP' && height === gap.from))
+      copy.problems.push(gapAfter(copy, gap, copies.some(isUnchecked)));
   }
   for (const { copy, to } of unmatched) {
     if (copy.problems.length > 0 || gaps.some(({ from }) => from > to)) continue;

@@ -1,12 +1,15 @@
 // `seq stream verify` → Result. Pure. The names in `data` are a contract (schemas/stream.verify.json).
 import { distinct, seq, type NextStep } from '../../../core/errors/steps.js';
-import { assessmentOf, ok, type Assessment } from '../../../core/errors/verdicts.js';
+import { assessmentOf, type Assessment } from '../../../core/errors/verdicts.js';
 import type { Verified } from '../../../core/inspect/stream/verify.js';
 import { streamFindings } from '../../../core/inspect/stream/stream-findings.js';
 import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
 import { formatCount, formatHeightRange } from '../../../core/inspect/view/text/words.js';
 import type { ResultOf, Table } from '../result.js';
 import { rangeData } from '../range.js';
+import { EXIT, type ExitCode } from '../../../core/errors/errors.js';
+import { outcomeOfStreams } from '../../../core/verify/node-copy.js';
+import { assessOutcome, EXIT_OF_OUTCOME, type Outcome } from '../../../core/verify/outcome.js';
 
 /** A node that answers and shows no stream of this chain is not silent. */
 function whyUnread({ view }: Verified, id: string): string {
@@ -15,7 +18,7 @@ function whyUnread({ view }: Verified, id: string): string {
   return ['DOWN', 'OK', 'WARN'].includes(state) ? 'is unreachable' : `is ${state}`;
 }
 
-function judgeVerified(verified: Verified, unread: readonly string[]): Assessment {
+function judgeVerified(verified: Verified, unread: readonly string[], outcome: Outcome): Assessment {
   const { view, range, violations, total, nodes, narrowed } = verified;
   const read = nodes.length - unread.length;
   const findings = streamFindings(
@@ -46,23 +49,41 @@ function judgeVerified(verified: Verified, unread: readonly string[]): Assessmen
   }
   const heights = range === null ? ', which hold no blocks' : `, ${formatHeightRange('height', range.from, range.to)}`;
   const valid = `no violation on ${read} of ${nodes.length} nodes${heights}`;
-  // A valid stream may still differ from the committed chain. That is no violation, so the exit code stays 0.
+  // A valid stream may still lag, or differ from the committed chain.
   const [fault] = findings.filter(({ code }) => code !== 'NODE_FENCED');
   if (fault !== undefined)
     return { ...assessmentOf(fault), reason: `${fault.reason}; ${valid}`, next: distinct(remedies) };
-  if (unread.length === 0) return ok(valid);
-  return { verdict: 'WARN', reason: [...unread, valid].join('; '), reasonCode: 'NODE_DOWN', next: [seq('status')] };
+  const doubts = unread.length > 0 ? unread : verified.untold;
+  if (doubts.length === 0) return assessOutcome(outcome, () => valid);
+  return { verdict: 'WARN', reason: [...doubts, valid].join('; '), reasonCode: 'NODE_DOWN', next: [seq('status')] };
+}
+
+/** Lag, and an unreachable minority of the nodes, leave it 0. */
+function exitOf({ total }: Verified, outcome: Outcome, { verdict, reasonCode }: Omit<Assessment, 'next'>): ExitCode {
+  if (total > 0 || outcome.result === 'damaged') return EXIT.no;
+  if (verdict !== 'UNKNOWN') return EXIT.ok;
+  return reasonCode === 'NOT_COMPARED' ? EXIT_OF_OUTCOME.unchecked : EXIT.noQuorum;
+}
+
+/** `seq repair verify` passes only if the verifier does, whatever the repair plan says. */
+export function requireIntact(result: ResultOf<'repair.verify'>, verified: Verified): ResultOf<'repair.verify'> {
+  const outcome = outcomeOfStreams(verified);
+  if (result.exit !== EXIT.ok || outcome.result === 'intact') return result;
+  const { next, ...verdict } = assessOutcome(outcome, () => '');
+  return { ...result, data: { ...result.data, ...verdict, result: 'not-repaired' }, verdict, next, exit: EXIT.no };
 }
 
 export function verifyResult(verified: Verified): ResultOf<'stream.verify'> {
   const { view, range, violations, total, nodes } = verified;
   const unread = nodes.filter((n) => !n.verified).map(({ id }) => `${id} ${whyUnread(verified, id)}`);
   const read = nodes.length - unread.length;
-  const { next, ...verdict } = withStandstill(judgeVerified(verified, unread), saidByAll(view));
+  const outcome = outcomeOfStreams(verified);
+  const { next, ...verdict } = withStandstill(judgeVerified(verified, unread, outcome), saidByAll(view));
   return {
     data: { cluster: view.cluster, range: rangeData(range), total, violations, nodes, next },
     verdict,
     next,
+    exit: exitOf(verified, outcome, verdict),
     items: violations,
     warnings: [...unread.map((text) => `${text}, so it was not verified`), ...verified.untold],
     tables: verifyTables(nodes, violations),

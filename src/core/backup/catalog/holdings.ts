@@ -61,13 +61,18 @@ export function neverSaved(chain: BackedChain, held: readonly Range[] = heldOf(c
   );
 }
 
-/** A warning for each gap above `height`. A backup that begins above block 1 has no gap. */
+/** The ranges that were never saved, between blocks that were. Blocks below the backup's beginning are no hole. */
+export function holesOf(chain: BackedChain): Range[] {
+  return neverSaved(chain).filter(({ from }) => from > floorOf(chain));
+}
+
+export function describeHole(lane: string, { from, to }: Range): string {
+  return `blocks ${from} to ${to} of ${laneName(lane)} were trimmed before they were backed up`;
+}
+
+/** A warning for each hole above `height`. */
 export function trimmedGaps(chain: BackedChain, height: Height = 1): string[] {
-  return neverSaved(chain)
-    .filter(({ from }) => from > Math.max(height, floorOf(chain)))
-    .map(
-      ({ from, to }) => `blocks ${from} to ${to} of ${laneName(chain.lane)} were trimmed before they were backed up`,
-    );
+  return holesOf(chain).flatMap((hole) => (hole.from > height ? describeHole(chain.lane, hole) : []));
 }
 
 export function missingOf(chain: BackedChain, held: readonly Range[] = heldOf(chain)): Range[] {

@@ -18,6 +18,7 @@ import {
   hasChild,
   headOf,
   heldOf,
+  holesOf,
   isUnfinished,
   keysWholeAt,
   missingHistoryOf,
@@ -58,6 +59,8 @@ export interface PlannedLane {
   snapshot?: BackedSnapshot | undefined;
   /** It begins lower than was asked, because its child must replay every block. */
   isWholeForChild?: boolean;
+  /** The lane begins higher than was asked, because the backup never got these blocks. */
+  hole?: Range | undefined;
 }
 
 export const lacksKeys = ({ height, keysWholeAt }: PlannedLane): boolean => height < keysWholeAt;
@@ -240,7 +243,8 @@ function planLane(
   if (isWholeForChild)
     plan.warnings.push(`${laneName(lane)} begins at block 1, because its child process has no snapshot`);
   const whole = window?.from === undefined ? keysWholeAt(chain, lowest) : to;
-  plan.lanes.push({ chain, first, height: to, snapshot, keysWholeAt: whole, isWholeForChild });
+  const hole = holesOf(chain).findLast((one) => one.to < to && one.to >= fromHeight);
+  plan.lanes.push({ chain, first, height: to, snapshot, keysWholeAt: whole, isWholeForChild, hole });
 }
 
 function newestUsable(

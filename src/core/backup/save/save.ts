@@ -18,12 +18,13 @@ import { copyBlocks, copyHistory, lackingOf, type Copying } from './copy.js';
 import type { Draft } from './draft.js';
 import { laneName, type Damage } from '../errors.js';
 import { chainFolder, type ChainNote } from '../layout/files.js';
-import { absencesOf, childUnserved, headOf, heldOf, missingOf, trimmedGaps } from '../catalog/holdings.js';
+import { absencesOf, childUnserved, headOf, heldOf, holesOf, missingOf, trimmedGaps } from '../catalog/holdings.js';
 import { mayHoldPurgedData } from '../catalog/purged-data.js';
 import { CatalogTracker } from './catalog-tracker.js';
 import { gapsIn, sizeOf, within, type Range } from '../ranges.js';
 import type { BackupSource } from '../source.js';
 import type { BackupTarget, Watcher } from '../target.js';
+import { takeNewHoles, type Hole } from './reported-holes.js';
 
 interface SavedChain {
   lane: string;
@@ -46,6 +47,10 @@ export interface SavedRound {
   warnings: string[];
   /** What the backup should hold, and neither it nor this source has. */
   missing: Damage[];
+  /** The blocks of `missing`, and those that were trimmed before they were saved. */
+  holes: Hole[];
+  /** Those of them that are reported for the first time. Absent in the rounds of a sequencer. */
+  newHoles?: Hole[];
   /** What the backup lacks because the source's backfill is suspended. */
   notBackfilled: (Range & { lane: string })[];
   /** The target may still hold data of a purged lane. */
@@ -135,6 +140,7 @@ export class BackupWriter {
       this.published = draft.published;
       this.newestRound = draft.catalog.log?.newest;
       const hasPurgedData = await this.findPurgedData(draft, isSurveyed);
+      if (this.options.takesTurns !== true) saved.newHoles = await takeNewHoles(target, saved.holes);
       return { ...saved, warnings: [...warnings, ...saved.warnings], ...(hasPurgedData && { hasPurgedData }) };
     } catch (error) {
       this.lookout.discardCatalog();
@@ -336,6 +342,12 @@ class Round {
           .flatMap((chain) => (failed.has(chain) ? [] : absencesOf(chain)))
           .filter(({ range, of }) => range !== null && of === undefined),
       ],
+      holes: chains
+        .filter((chain) => !failed.has(chain))
+        .flatMap((chain) => {
+          const { folder, lane } = chain;
+          return [...holesOf(chain), ...missingOf(chain)].map(({ from, to }) => ({ folder, lane, from, to }));
+        }),
       notBackfilled: this.current()
         .filter(({ source }) => source.isBackfillSuspended)
         .flatMap(({ source, chain }) =>

@@ -169,14 +169,17 @@ describe.each([
     expect(ranges).toEqual(['t-1 45-50', expect.stringMatching(/^t-2 \d+-50$/)]);
   });
 
-  test('gap: the store was trimmed beyond the backup → the round that leaves it warns, and verify counts both sides', async () => {
+  test('gap: the store was trimmed beyond the backup → the round that leaves it warns, and verify fails', async () => {
     const lanes = new Lanes(['t-1'], level).grow(10);
     const target = memoryTarget();
     await save(target, lanes.source());
     const { warnings } = await save(target, lanes.grow(20).source({ first: 21 }));
     expect(warnings).toEqual(['blocks 11 to 20 of lane t-1 were trimmed before they were backed up']);
     expect((await save(target, lanes.grow(1).source({ first: 21 }))).warnings).toEqual([]);
-    expect(presentVerified('memory', await requireCatalog(target), []).verdict!.reason).toContain('21 blocks');
+    expect(presentVerified('memory', await requireCatalog(target), [])).toMatchObject({
+      exit: 1,
+      data: { damages: [{ heightFrom: 11, heightTo: 20 }] },
+    });
   });
 
   test('time: before every block → a warning that the store is empty', async () => {

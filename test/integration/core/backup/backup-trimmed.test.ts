@@ -135,13 +135,43 @@ test('backup: the store was trimmed beyond it → it goes on above a gap, says s
   await hold(21, 30);
   await save();
   expect(await verified()).toMatchObject({
-    data: { lanes: [{ heightFrom: 21 }], damages: [] },
+    exit: 1,
+    verdict: { reasonCode: 'CHAIN_GAP' },
+    data: { lanes: [{ heightFrom: 21 }], damages: [{ heightFrom: 11, heightTo: 20 }] },
     warnings: [expect.stringContaining('blocks 11 to 20')],
   });
   await expect(read(1, { backup: at('backup') })).rejects.toMatchObject({ code: 'BLOCK_TRIMMED', firstHeight: 21 });
   await hold(1, 30, { dir: 'whole' });
   expect(await save({ dir: 'whole' })).toBe(10);
   expect(await restored()).toEqual([1, 30]);
+  expect(await verified()).toMatchObject({ exit: 0 });
+});
+
+async function created(first: number, head: number) {
+  await hold(first, head);
+  const round = await new BackupWriter({ wall: Date.now }).save(target(), await storeSource(at('a'), onClose), watcher);
+  await closeAll();
+  const { exit, verdict } = presentSaved('backup', round);
+  return `${exit} ${verdict!.reasonCode}`;
+}
+
+test('backup create: exits with 1 once for each new hole, and not for the blocks below its beginning', async () => {
+  const results = [await created(6, 10), await created(21, 30), await created(21, 35), await created(41, 50)];
+  expect(results).toEqual(['0 OK', '1 CHAIN_GAP', '0 CHAIN_GAP', '1 CHAIN_GAP']);
+  rmSync(segments()[0]!);
+  expect([await created(41, 50), await created(41, 50)]).toEqual(['1 BACKUP_DAMAGED', '0 BACKUP_DAMAGED']);
+});
+
+test.each([
+  [{}, 1],
+  [{ fromHeight: 15 }, 1],
+  [{ fromHeight: 21 }, 0],
+  [{ toHeight: 10 }, 0],
+])('restore %j of a backup that lacks blocks 11 to 20 → exit %i', async (more, exit) => {
+  await created(1, 10);
+  await created(21, 30);
+  const request = { target: target(), dir: at('new'), lane: undefined, toHeight: undefined, ...watcher, ...more };
+  expect(presentRestored('backup', 'new', await restoreBackup(request))).toMatchObject({ exit });
 });
 
 test('backup: a trimmed store that forked at the head of the backup → BACKUP_FOREIGN', async () => {

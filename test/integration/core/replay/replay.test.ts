@@ -185,9 +185,12 @@ describe('replay', () => {
     expect(ran).toMatchObject({ code: 0, warnings: [expect.stringMatching(/after block 88, .*wakeAt 5/)] });
   });
 
-  test('replay: a child that says nothing to compare → 0, with a warning', async () => {
-    const ran = await replay(['--store', store], 'delete reply.state; delete reply.results');
-    expect(ran).toMatchObject({ code: 0, data: { compared: { blocks: 0 } }, warnings: [expect.any(String)] });
+  test('replay: a child that says nothing to compare → UNKNOWN, which only a flag lets pass', async () => {
+    const change = 'delete reply.state; delete reply.results';
+    const data = { verdict: 'UNKNOWN', reasonCode: 'NOT_COMPARED', compared: { blocks: 0 } };
+    expect(await replay(['--store', store], change)).toMatchObject({ code: 3, data });
+    expect(await replay(['--store', store, '--allow-uncompared'], change)).toMatchObject({ code: 0, data });
+    expect(await replay(['--store', store, '--allow-uncompared'], 'process.exit(1)')).toMatchObject({ code: 1 });
   });
 
   test('replay: a producing child → gets the data of every block', async () => {
@@ -229,7 +232,7 @@ describe('replay', () => {
       if (flag === '--backup') await runSeq(newHome(), ['backup', 'create', source[1]!, '--store', dir]);
       const change = 'if (lane === "t-2" && height === 77) process.exit(1)';
       expect(await replay(source, change)).toMatchObject({ code: 1, data: { lane: 't-2', lanesPassed: 3 } });
-      expect(await replay([...source, '--lane', '_default'], change)).toMatchObject({ code: 0 });
+      expect(await replay([...source, '--lane', '_default'], change)).toMatchObject({ code: 3 });
       expect(await replay([...source, '--lanes', '*'], change)).toMatchObject({
         code: 1,
         data: {
@@ -241,7 +244,7 @@ describe('replay', () => {
       });
       // The backup of a store without a cluster's settings has the first layout, which keeps no history.
       expect(await replay([...source, '--lanes', 't-*', snapshot], change)).toMatchObject({
-        code: 0,
+        code: flag === '--store' ? 0 : 3,
         data: { lane: null, lanesPassed: 3, compared: { blocks: flag === '--store' ? 3 * 44 : 0 } },
       });
     },
@@ -253,6 +256,16 @@ describe('replay', () => {
   ])('replay: a trimmed store → from the oldest usable snapshot (%s)', async (change, data) => {
     const dir = await makeStore({ first: 100, snapshots: [51, 121, 151, 181] });
     expect(await replay(['--store', dir], change)).toMatchObject({ code: 0, data });
+  });
+
+  test("replay --lanes '*' → the default lane too, if it has had a child", async () => {
+    const dir = newHome();
+    for (const lane of ['', 't-1']) await makeStore({ dir, lane });
+    const stores = await LaneStores.open(dir);
+    await stores.noteChild('', true);
+    await stores.close();
+    const ran = await replay(['--store', dir, '--lanes', '*'], 'if (lane !== "t-1" && height === 77) process.exit(1)');
+    expect(ran).toMatchObject({ code: 1, data: { lanes: [{ lane: '', result: 'failed' }, { result: 'passed' }] } });
   });
 
   test('replay --lanes: removed, missing and unreadable lanes → each is reported, and the others are replayed', async () => {
@@ -329,15 +342,13 @@ test.each([
 });
 
 describe('replay from a snapshot that only an empty block follows', () => {
-  const unchecked =
-    'the chain has no item after the snapshot, so the replay did not check how this build applies items';
   test.each([
-    [[], [`${unchecked}: --to 199 starts the replay before that snapshot`]],
-    [['--lanes', '*'], [`in 1 lane, ${unchecked}`]],
-    [['--to', '199'], []],
-  ])('%j → warnings %j', async (flags, warnings) => {
+    [[], 3],
+    [['--lanes', '*'], 3],
+    [['--to', '199'], 0],
+  ])('%j → exit %i', async (flags, code) => {
     const dir = await makeStore({ snapshots: [151, 199] });
     const ran = await replay(['--store', dir, '--from-snapshot', ...flags], 'reply.state = String(total)');
-    expect(ran).toMatchObject({ code: 0, warnings });
+    expect(ran).toMatchObject({ code, data: { reasonCode: code === 0 ? 'OK' : 'NOT_COMPARED' } });
   });
 });
