@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import { SeqCommand } from '../cli/command/base-command.js';
+import { DiagnosingCommand } from '../cli/command/diagnosing-command.js';
 import { aimAt } from '../cli/cluster/aim.js';
 import { watchedLane } from '../cli/compose/watched-lane.js';
 import { eventLine, eventsResult } from '../cli/present/cluster/events.js';
@@ -13,7 +13,7 @@ import { fleetEvents, laneEvents, type ClusterEvent } from '../tui/event-feed.js
 import { FleetSource } from '../tui/sources/fleet-source.js';
 import { LaneSource } from '../tui/sources/lane-source.js';
 
-export default class Events extends SeqCommand<'events'> {
+export default class Events extends DiagnosingCommand<'events'> {
   static override summary = 'Print a line for each change of leader, node, verdict or membership, for scripts';
   static override description = [
     'Prints the current verdict and leader. With --follow, it then prints each change as an event, and keeps ' +
@@ -61,7 +61,7 @@ export default class Events extends SeqCommand<'events'> {
     const { clock, nodeTimeoutMs: limitMs } = cluster;
     const pace = { clock, signal, count, intervalMs: interval.from === 'default' ? undefined : interval.value };
     if (fleet === null) {
-      const lane = watchedLane(cluster, {
+      const lane = watchedLane(cluster, await this.hooksOf(cluster), {
         signal,
         surroundings: this.surroundings.bind(this),
         onClose: this.onClose.bind(this),

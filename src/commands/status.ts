@@ -1,16 +1,12 @@
-import { SeqCommand } from '../cli/command/base-command.js';
-import { sequencerAsker } from '../cli/compose/ask-sequencer.js';
-import type { Cluster } from '../cli/compose/open-cluster.js';
+import { DiagnosingCommand } from '../cli/command/diagnosing-command.js';
 import type { FuelCluster } from '../cli/compose/fuel-nodes.js';
 import { fleetStatusResult, statusResult } from '../cli/present/cluster/status.js';
 import type { KindedResult, ResultOf } from '../cli/present/result.js';
 import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS } from '../cli/support/flags/flags.js';
 import { readStatus } from '../core/inspect/report/status.js';
-import type { StartCommands } from '../core/inspect/view/cluster-view.js';
-import type { AskSequencer } from '../core/inspect/view/sequencers/silent-sequencers.js';
 import { refuseNoAnswer } from '../core/inspect/view/nodes/no-answer.js';
 
-export default class Status extends SeqCommand<'status'> {
+export default class Status extends DiagnosingCommand<'status'> {
   static override summary = 'Show the leader, the committed height, the health of every node, and what to do next';
   static override description = [
     'Queries all nodes in parallel. An unreachable node still gets a row. --on shows only some nodes, but the ' +
@@ -47,10 +43,6 @@ export default class Status extends SeqCommand<'status'> {
     ...LANES_FLAG,
   };
   protected readonly kind = 'status';
-  private readonly askSequencer = sequencerAsker(
-    () => this.callerAccess(),
-    () => this.signal,
-  );
 
   protected async perform(): Promise<ResultOf<'status'> | KindedResult> {
     const { flags } = await this.parse(Status);
@@ -64,16 +56,16 @@ export default class Status extends SeqCommand<'status'> {
     const isSelected = flags.on !== undefined || flags.fields !== undefined || Boolean(flags.quiet);
     const isForPeople = !isSelected && ['table', 'wide'].includes(await this.format());
     const status = await readStatus(scope, { isForPeople });
+    const { verdict, reason } = status.report.headline;
+    // The rows may all be OK while a lane is not. Scripts parse them, so the verdict goes to stderr.
+    if (flags.quiet && verdict !== 'OK' && !['json', 'yaml', 'ndjson'].includes(await this.format()))
+      this.warning(`the verdict is ${verdict}: ${reason}`);
     if (asLaneList) return asLaneList(fleetStatusResult(status, display));
     const result = statusResult(status, display);
     const { view } = status.own;
     // No node answered: the rows still say why, but there is no state to report.
     if (view.answered === 0) await this.presentBeforeFailure(result).then(() => refuseNoAnswer(view));
     return result;
-  }
-
-  protected override async hooksOf(cluster: Cluster): Promise<StartCommands & { askSequencer: AskSequencer }> {
-    return { ...(await super.hooksOf(cluster)), askSequencer: this.askSequencer };
   }
 
   private async performFuel(cluster: FuelCluster): Promise<KindedResult> {

@@ -132,7 +132,8 @@ export class Scheduler {
     while (!stopped.aborted) {
       const { state, dispatch } = this.store;
       const reading = state.readings.get(currentPage(state).scope);
-      if (state.message || (reading && staleAgeMs(reading, clock.now()) !== null)) dispatch({ type: 'tick' });
+      const isOverdue = reading && staleAgeMs(reading, clock.now()) !== null;
+      if (state.message || isOverdue) dispatch({ type: 'tick', awaitedNodes: this.shownSource?.awaitedNodes ?? [] });
       await pause(clock, 1000, stopped);
     }
   }

@@ -9,7 +9,8 @@ import { currentPage, type WatchSetup, type WatchState } from './model/state.js'
 import { summaryLines } from './model/summary.js';
 import { Scheduler, type SchedulerOptions } from './scheduler.js';
 import { Store } from './store.js';
-import { LiveTerminal, sizeOf, type SessionEnd, type TerminalOptions } from './terminal/live-terminal.js';
+import { LiveTerminal, type SessionEnd, type TerminalOptions } from './terminal/live-terminal.js';
+import { sizeOf } from './terminal/themed-output.js';
 import { clean, laneName } from './text.js';
 
 interface SessionOptions
@@ -23,7 +24,7 @@ interface SessionOptions
   /** Present with --allow-actions. */
   runAction: RunAction | undefined;
   /** Returns the path of the new file. */
-  saveSnapshot: (snapshot: ReturnType<typeof snapshotOf>) => Promise<string>;
+  saveSnapshot: (snapshot: ReturnType<typeof snapshotOf>, aim: Reading['aim']) => Promise<string>;
 }
 
 export async function runSession(options: SessionOptions): Promise<SessionEnd> {
@@ -52,7 +53,7 @@ export async function runSession(options: SessionOptions): Promise<SessionEnd> {
     refresh: () => scheduler.refresh(),
     copy: (text) => terminal.copy(text),
     run: (action) => terminal.lend(async () => runAction?.(action)),
-    save: (reading) => options.saveSnapshot(snapshotOf(reading)),
+    save: (reading) => options.saveSnapshot(snapshotOf(reading), reading.aim),
     readBlock: async (address) => (await scheduler.shownSource?.readBlock?.(address)) ?? null,
   };
   const ended = terminal.show(<App store={store} effects={effects} />);

@@ -12,7 +12,6 @@ const CLUSTER = 'c0ffee00c0ffee00.1';
 const home = newHome();
 const idOf = (at: number) => `r${at + 1}-${'abcdefghij'.repeat(6)}`.slice(0, 60);
 // No name has a zero-width joiner, because tmux 3.3 drops one that ends a read from the terminal.
-// test/unit/tui/tui-terminal.test.ts covers joined emoji.
 const sequencerAt = (at: number) =>
   at % 3 === 0
     ? `日本-${at}-${'列車'.repeat(20)}`

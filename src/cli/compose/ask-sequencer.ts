@@ -1,12 +1,14 @@
-// How `seq status` calls a silent sequencer.
+// How a diagnosis calls a silent sequencer.
 import { laneAddress } from '../../core/format/heartbeat/process-lane.js';
 import type { AskSequencer } from '../../core/inspect/view/sequencers/silent-sequencers.js';
 import type { CallerAccess } from './caller.js';
 
 /** A paused process or a lost host delays the report by this much. */
 const TIMEOUT_MS = 500;
+/** A command that keeps running must notice when a paused process is killed. */
+const ANSWER_TTL_MS = 2000;
 
-/** Calls each address once, so one lane of a fleet's process stands for all of them. */
+/** Keeps each address's answer for a moment, so one lane of a fleet's process stands for all of them. */
 export function sequencerAsker(readAccess: () => Promise<CallerAccess>, signalOf: () => AbortSignal): AskSequencer {
   const answers = new Map<string, ReturnType<AskSequencer>>();
   const ask = async (url: string, lane: string): ReturnType<AskSequencer> => {
@@ -28,6 +30,7 @@ export function sequencerAsker(readAccess: () => Promise<CallerAccess>, signalOf
     return hangs ? 'hangs' : undefined;
   };
   return (url, lane) => {
-    return answers.getOrInsertComputed(url, () => ask(url, lane));
+    const forgetLater = (): unknown => setTimeout(() => answers.delete(url), ANSWER_TTL_MS).unref();
+    return answers.getOrInsertComputed(url, () => ask(url, lane).finally(forgetLater));
   };
 }

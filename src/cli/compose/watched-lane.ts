@@ -1,12 +1,11 @@
 // A lane as `seq watch` and `seq events` follow it: its nodes, and the way to open them again when the members or the
 // generation have changed.
 import type { NodePort } from '../../core/ports/ports.js';
-import type { SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
+import type { StartCommands, SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
 import type { Aim } from '../../core/errors/step-lines.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { aimAt } from '../cluster/aim.js';
 import { openCluster, type Cluster } from './open-cluster.js';
-import { startCommands } from './target.js';
 import { membersAndListedNodes, mayReplace } from '../../core/nodes/discovery/found-cluster.js';
 
 export interface WatchedLane {
@@ -29,7 +28,7 @@ export interface Reopening {
 }
 
 /** Without `reopening` the nodes stay the same, as those of a bundle do. */
-export function watchedLane(cluster: Cluster, reopening?: Reopening): WatchedLane {
+export function watchedLane(cluster: Cluster, hooks: StartCommands, reopening?: Reopening): WatchedLane {
   const { settings, identity } = cluster;
   return {
     name: settings.lane,
@@ -42,7 +41,7 @@ export function watchedLane(cluster: Cluster, reopening?: Reopening): WatchedLan
       expectedCluster: settings.cluster,
       lane: settings.lane,
       aim: { ...aimAt(cluster), marksBlanks: true },
-      ...startCommands(settings),
+      ...hooks,
     },
   };
 }

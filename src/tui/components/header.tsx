@@ -121,11 +121,12 @@ function Vitals({ width }: { width: number }): ReactNode {
   ));
 }
 
-function freshnessText({ isBundle, frozen, now }: WatchState, reading: Reading): string {
+function freshnessText({ isBundle, frozen, now, awaitedNodes = [] }: WatchState, reading: Reading): string {
   if (isBundle) return `BUNDLE ${new Date(reading.wall).toISOString().slice(0, 10)}`;
   if (frozen) return `FROZEN ${age(now - reading.at)}`;
   const ageMs = staleAgeMs(reading, now);
-  return ageMs === null ? '' : `data ${age(ageMs)} old`;
+  const cause = awaitedNodes.length > 0 ? `, waiting for ${cut(awaitedNodes.join(' '), 12)}` : '';
+  return ageMs === null ? '' : `data ${age(ageMs)} old${cause}`;
 }
 
 /** Tabs that do not fit are counted, and the worst of their verdicts is shown. */

@@ -14,7 +14,8 @@ interface TableProps<Row> extends TableOptions<Row> {
   /** Shown in place of the rows. */
   empty: string;
   note?: string | false;
-  hasHeading?: boolean;
+  /** A low table gives up its heading for a row, unless the rows mean nothing without it (`always`). */
+  hasHeading?: boolean | 'always';
   /** Wraps the last column. `to fit` uses fewer lines for each row if that makes all rows visible. */
   wraps?: 'always' | 'to fit';
   /** Makes a table that spans the terminal only as high as its rows, up to this many lines. */
@@ -34,7 +35,7 @@ export function Table<Row>(props: TableProps<Row>): ReactNode {
   const terminalWidth = useWatch().state.size.columns;
   const width = maxLines === undefined ? measuredWidth : terminalWidth - border.columns;
 
-  const showsHeading = hasHeading && rows.length > 0 && height > Math.min(rows.length, 3);
+  const showsHeading = hasHeading && rows.length > 0 && height > Math.min(rows.length, hasHeading === 'always' ? 1 : 3);
   const room = height - Number(showsHeading);
   const reach = maxLines ?? room;
   const nearby = rows.slice(Math.max(0, cursor - reach), cursor + reach);
@@ -51,7 +52,7 @@ export function Table<Row>(props: TableProps<Row>): ReactNode {
   const notes = [props.note, filter && `/${filter}`, sortName && `by ${sortName}`, hidden > 0 && `+${hidden} more`];
   const fitted = maxLines !== undefined && {
     flexGrow: 0,
-    flexBasis: border.rows + Number(hasHeading) + Math.max(1, Math.min(maxLines, totalLines(Infinity))),
+    flexBasis: border.rows + Number(hasHeading !== false) + Math.max(1, Math.min(maxLines, totalLines(Infinity))),
   };
   return (
     <Panel title={title} notes={notes} contentRef={ref} {...fitted} {...props.box}>

@@ -20,11 +20,15 @@ export interface SequencerLine {
   note: string;
 }
 
-/** By group. Those that have stopped come last, unless they still hold leases. */
+/**
+ * The leader comes first, because a small panel shows only its top rows, and the others follow by group. Those that
+ * have stopped come last, unless they still hold leases.
+ */
 export function listSequencers(reading: Reading): SequencerLine[] {
   const { cluster, fleet } = reading;
   const known = fleet ? [...fleet.sequencers, ...fleet.processes] : [...cluster.sequencers, ...cluster.absent];
-  const rank = ({ isAlive, share }: SequencerLine): number => (isAlive ? 1 : share?.led ? 0 : 2);
+  const rank = ({ role, isAlive, share }: SequencerLine): number =>
+    role === 'LEADER' ? 0 : isAlive ? 1 : share?.led ? 0 : 2;
   return [...new Set(known.map(({ id }) => id))]
     .map((id) => describeSequencer(reading, id))
     .sort((a, b) => rank(a) - rank(b) || Number(a.group > b.group) - Number(a.group < b.group));

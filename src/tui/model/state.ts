@@ -46,6 +46,8 @@ export interface WatchState {
   /** On the monotonic clock. */
   now: number;
   readings: ReadonlyMap<Scope, Reading>;
+  /** The nodes for which an overdue reading is waiting. */
+  awaitedNodes?: readonly string[];
   frozen: ReadonlyMap<Scope, Reading> | null;
   marks: ReadonlyMap<Scope, Reading>;
   /** Enter pushes a page and Esc pops one. The first page is an overview. */
@@ -58,7 +60,7 @@ export interface WatchState {
 export type WatchAction =
   | { type: 'reading'; scope: Scope; reading: Reading }
   | { type: 'closed'; scope: Scope }
-  | { type: 'tick' }
+  | { type: 'tick'; awaitedNodes: readonly string[] }
   | { type: 'resize'; size: Size }
   | { type: 'open'; route: Route }
   /** Shows a view of the menu, directly above the nearest overview or above that of the fleet. */
@@ -116,7 +118,7 @@ function changeOf(state: WatchState, action: WatchAction, now: number): Partial<
     case 'closed':
       return { readings: new Map([...readings].filter(([scope]) => scope !== action.scope)) };
     case 'tick':
-      return {};
+      return { awaitedNodes: action.awaitedNodes };
     case 'resize':
       return { size: action.size };
     case 'open':

@@ -4,6 +4,7 @@ import type { Aim } from '../../core/errors/step-lines.js';
 import type { LaneEntry } from '../../core/fleet/entries.js';
 import { addRecordedAges } from '../../core/inspect/history/event-log.js';
 import type { Redact } from '../../core/inspect/history/history.js';
+import { reportForFleet } from '../../core/inspect/survey/fleet-report.js';
 import { overviewOf } from '../../core/inspect/survey/overview.js';
 import { openEntry, type LaneReader } from '../../core/inspect/survey/reader.js';
 import { reportForPattern } from '../../core/inspect/survey/scoped-report.js';
@@ -17,6 +18,8 @@ interface FleetOptions {
   aim: Aim;
   /** With this, the recorded timeline is read too. */
   redact?: Redact;
+  /** No pattern was given, so the report covers the default lane too, as that of plain `seq status` does. */
+  isWholeCluster?: boolean;
 }
 
 /** By default a node is asked about at most 500 lanes a second. */
@@ -48,10 +51,13 @@ export class FleetSource implements Source {
     const overview = await overviewOf({ ...lanes, survey }, request.isOnly ? ONCE_RATE_MS : 0);
     const intervalMs = request.intervalMs ?? Math.max(DEFAULT_INTERVAL_MS, PAUSE_MS_PER_LANE * this.entries.length);
     const context = { at: clock.now(), wall: clock.wall(), intervalMs, aim, cluster };
-    const { findings, notices, unfinished } = reportForPattern(overview.sources, overview.whole.counts, cluster);
+    const ofCluster = this.options.isWholeCluster ? reportForFleet(cluster, overview) : undefined;
+    const { findings, notices, unfinished } =
+      ofCluster ?? reportForPattern(overview.sources, overview.whole.counts, cluster);
+    const whole = { ...overview.whole, ...ofCluster?.headline };
     if (this.timeline && !this.reading) await addRecordedAges(findings, own, reader.options);
-    const report = { ...overview.report, findings, notices, unfinished };
-    const reading = nextFleetReading(this.reading, { ...overview, report }, context);
+    const report = { ...overview.report, ...(ofCluster && { verdict: whole.verdict }), findings, notices, unfinished };
+    const reading = nextFleetReading(this.reading, { ...overview, whole, report }, context);
     if (this.timeline) {
       const entries = await this.timeline.read(overview);
       // Without a fleet, each term already states the time since the previous block.

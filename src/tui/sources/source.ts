@@ -24,6 +24,8 @@ export interface Source {
   readonly scope: Scope;
   /** Undefined while there is no verdict yet. */
   read(request: ReadRequest): Promise<Reading | undefined>;
+  /** The nodes that the current reading is waiting for. */
+  readonly awaitedNodes?: readonly string[];
   /** Null when the node does not return that block. */
   readBlock?(address: BlockAddress): Promise<BlockContent | null>;
   close?(): Promise<void>;
@@ -45,7 +47,7 @@ export async function eachReading(source: Source, pace: Pace, use: (reading: Rea
   const { clock, signal, intervalMs, count = Infinity } = pace;
   try {
     for (let taken = 1; !signal.aborted; taken += 1) {
-      const reading = await source.read({ intervalMs });
+      const reading = await source.read({ intervalMs, demand: { newestEntries: false } });
       if (reading && !signal.aborted) await use(reading);
       if (taken >= count) return;
       await pause(clock, reading?.intervalMs ?? DEFAULT_INTERVAL_MS, signal);

@@ -52,6 +52,7 @@ export function Agreement(): ReactNode {
       title={TITLE}
       rows={isFiltered ? rows : foldAgreement(rows)}
       columns={columns}
+      hasHeading="always"
       idOf={({ verdict }) => String(verdict.height)}
       sorts={{ disagreement: (a, b) => b.verdict.candidates.length - a.verdict.candidates.length }}
       route={({ verdict }) => ({ view: 'height', height: verdict.height })}

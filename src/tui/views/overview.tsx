@@ -22,6 +22,8 @@ import { LoadSummary } from './load.js';
 import { Nodes } from './nodes.js';
 import { Sequencers } from './sequencers.js';
 
+const MIN_LIST_LINES = 1;
+
 export function Overview(): ReactNode {
   const { fleet } = useReading();
   const isRoomy = useTerminalFits(fleet ? 60 : 80, 24);
@@ -70,10 +72,12 @@ function LanePanels({ height, isRoomy }: LayoutProps): ReactNode {
   const { findings, request, frameRows } = useFindingsShare();
   const nodeCount = listNodes(reading).length;
   const sequencerCount = listSequencers(reading).length;
-  const hasLists = isRoomy && reading.cluster.nodes.length <= rows / 3;
   const tableRows = border.rows + 1;
+  // The findings give up lines for the lists, which are left out if not even a heading and one row would fit.
+  const spareRows = height - frameRows - 2 * tableRows - nodeCount - MIN_LIST_LINES;
+  const hasLists = isRoomy && nodeCount <= rows / 3 && spareRows >= Math.min(1, request.max);
   const lines = shareRows(height - frameRows - tableRows * (hasLists ? 2 : 1) - border.rows, {
-    findings: request,
+    findings: hasLists ? { ...request, min: Math.min(request.min, Math.max(1, spareRows - border.rows - 1)) } : request,
     nodes: { min: Math.floor(0.4 * rows), max: Math.max(1, nodeCount), rank: 1 },
     lists: {
       min: Math.min(Math.floor(rows / 5), Math.max(Math.floor(rows / 7), sequencerCount)),
@@ -89,7 +93,7 @@ function LanePanels({ height, isRoomy }: LayoutProps): ReactNode {
         <Nodes maxLines={lines.nodes} />
       </Focusable>
       {hasLists && (
-        <Box columnGap={1} flexBasis={tableRows + lines.lists} minHeight={tableRows} flexShrink={2}>
+        <Box columnGap={1} flexBasis={tableRows + lines.lists} minHeight={tableRows + MIN_LIST_LINES} flexShrink={2}>
           <Focusable id="sequencers">
             <Sequencers />
           </Focusable>

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { shellWords } from '../../support/manual/command-lines.js';
 import { schemaProblems } from '../../support/schemas.js';
 import { newHome, runSeq, type RunOptions } from '../../support/spawn-seq.js';
+import { expectSameFindingsInWatch } from '../../support/terminal/watch-findings.js';
 import { onTerminal } from '../../support/terminal/transcript.js';
 
 const ROUNDS = Number(process.env['SEQ_SCENARIO_ROUNDS'] ?? 1);
@@ -79,6 +80,8 @@ describe('in the default lab', { timeout: ROUNDS * 300_000 }, () => {
       expect(staged.error).toBeNull();
       slowestMs = Math.max(slowestMs, staged.meta.durationMs);
       STAGED[name]!(await status());
+      await expectSameFindingsInWatch(home);
+      expect((await seq(['status', '-q', ...LAB])).stderr).toMatch(/^warning: the verdict is (WARN|CRIT): /m);
       for (const line of staged.data.next) await follow(line);
       await expectHealthy();
     }
@@ -175,9 +178,11 @@ it('backlog changes status, check all and the metrics, but not wait, a single ch
     expect(JSON.stringify(await json(['check', 'all', ...LAB]))).toContain('BACKLOG');
     const screen = await onTerminal(home, 'seq status -c lab');
     expect(screen.length, screen.join('\n')).toBeLessThanOrEqual(22);
+    await expectSameFindingsInWatch(home);
     expect((await status()).load.bottleneck).toBe('block-size');
     await data(['lab', 'scenario', 'reset']);
     expect(await codes()).not.toContain('BACKLOG');
+    await expectSameFindingsInWatch(home);
   } finally {
     await seq(['lab', 'down']);
   }

@@ -1,4 +1,5 @@
 // The real components of `seq watch`, without a terminal or nodes. Readings and keys go in, and frames come out.
+import { EventEmitter } from 'node:events';
 import { createElement } from 'react';
 import { stepLine } from '../../../src/core/errors/step-lines.js';
 import type { Overview } from '../../../src/core/inspect/survey/overview.js';
@@ -36,14 +37,16 @@ export class WatchScreen {
       save: async () => `seq-watch-${'2'.repeat(40)}.json`,
       readBlock: async ({ node }) => ({ format: 'items', items: [{ data: Buffer.from(`from\u001b${node}`) }] }),
     };
-    this.app = mount(createElement(App, { store: this.store, effects }), {
-      columns: () => this.store.state.size.columns,
-      onError: (error) => (this.failure = error),
-      onFrame: (frame) => {
-        this.frame = frame;
-        this.frames += 1;
-      },
-    });
+    // In Ink's debug mode, each write is a whole frame.
+    const write = (frame: string, done?: () => void): void => {
+      this.frame = frame || this.frame;
+      this.frames += 1;
+      done?.();
+    };
+    const stdout = Object.assign(new EventEmitter(), { rows: Infinity, write }) as unknown as NodeJS.WriteStream;
+    Object.defineProperty(stdout, 'columns', { get: () => this.store.state.size.columns });
+    const root = createElement(App, { store: this.store, effects });
+    this.app = mount(root, { stdout, debug: true }, (error) => (this.failure = error));
   }
 
   get reading(): Reading {
@@ -58,8 +61,7 @@ export class WatchScreen {
 
   probe(words: string, options?: ProbeOptions): this {
     this.lane = probe(this.lane, words, options);
-    const reading = nextLaneReading(this.reading, this.lane, 1000, this.others);
-    return reading ? this.show(reading) : this.probe(words, options);
+    return this.show(nextLaneReading(this.reading, this.lane, 1000, this.others)!);
   }
 
   survey(overview: Overview): this {

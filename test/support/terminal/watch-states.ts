@@ -1,6 +1,7 @@
 // Makes probes of nodes from short words, for tests of the watch. `x9@3` has block x at head 9 under epoch 3, and seq-a
 // has the lock. `-` in front: the lock is free. `b:` in front: seq-b has it. `?`: no answer. Suffixes: `r` restarted,
 // `e7` node epoch 7.
+import { summarize } from '../../../src/core/inspect/view/model.js';
 import type { NodeProbe } from '../../../src/core/nodes/node-probe.js';
 import type { Entry, NodeView, Presence } from '../../../src/core/protocol/types.js';
 import { initialState, reduce } from '../../../src/tui/model/lane.js';
@@ -102,12 +103,9 @@ export interface ProbeOptions {
 
 /** One second later, every node has answered. */
 export function probe(state: LaneState, words: string, { sequencers = 2, change }: ProbeOptions = {}): LaneState {
+  const probes = words.split(' ').map((word, i) => observe(word, i, state.data.nodes[i]!.id, sequencers));
+  for (const { reply } of probes) if (reply.outcome === 'accepted') change?.(reply.value);
   const at = state.data.at + 1000;
-  let next = state;
-  for (const [i, word] of words.split(' ').entries()) {
-    const seen = observe(word, i, state.data.nodes[i]!.id, sequencers);
-    if (seen.reply.outcome === 'accepted') change?.(seen.reply.value);
-    next = reduce(next, { type: 'probed', probe: seen, askedAt: at - 2, at: at - 1 });
-  }
-  return reduce(next, { type: 'settled', at, wall: state.data.wall + 1000 });
+  const probed = probes.reduce((next, seen) => reduce(next, { type: 'probed', probe: seen, at: at - 1 }), state);
+  return reduce(probed, { type: 'settled', view: summarize(probes, state.options), at, wall: state.data.wall + 1000 });
 }

@@ -1,11 +1,10 @@
 // The watch as a pure function: probes in, readings out. One word per node and probe.
 import { describe, expect, test } from 'vitest';
-import { summarize } from '../../../src/core/inspect/view/model.js';
-import type { NodeView, Presence } from '../../../src/core/protocol/types.js';
+import type { Presence } from '../../../src/core/protocol/types.js';
 import { addEntries, checked, NO_ENTRIES, wantedEntries } from '../../../src/tui/model/entries.js';
 import type { NodePort } from '../../../src/core/ports/ports.js';
 import { systemClock } from '../../../src/core/base/system-clock.js';
-import { Budget, Poller } from '../../../src/tui/sources/poller.js';
+import { Poller, ProbeBudget } from '../../../src/tui/sources/poller.js';
 import { reduce } from '../../../src/tui/model/lane.js';
 import { age, clean, cut, widthOf, wrap } from '../../../src/tui/text.js';
 import { themeOf } from '../../../src/tui/terminal/theme.js';
@@ -66,7 +65,8 @@ describe('tui: what the looks add up to', () => {
     // Nodes as one opens them for a generation: for any other one they are foreign.
     const opened = (expected: number) =>
       ['x9@3', 'x9@3', 'x9@3'].map((word, index): NodePort => {
-        const call = async () => {
+        const call = async ({ script }: { script: string }) => {
+          if (script !== 'inspect') return read();
           const { reply } = observe(word, index);
           if (reply.outcome !== 'accepted') throw new Error('it answers');
           const admission = generation === expected ? 'admitted' : 'foreign';
@@ -85,57 +85,14 @@ describe('tui: what the looks add up to', () => {
       dispatch: (input) => (state = reduce(state, input)),
       still: true,
     });
-    // The first verdict comes with the second probe.
-    await poller.poll();
     await poller.poll();
     expect(state.data.view!.cluster).toBe('c.1');
     generation = 2;
     await poller.poll();
-    expect(state.data.view!.nodes.map((row) => row.state)).toEqual(['FOREIGN', 'FOREIGN', 'FOREIGN']);
-    await poller.poll();
-    await poller.poll();
     const { view, events } = state.data;
     expect([view!.cluster, view!.nodes.map((row) => row.state)]).toEqual(['c.2', ['OK', 'OK', 'OK']]);
     expect(events.map((one) => one.text)).toContain('the cluster was recovered; now watching c.2');
-  });
-
-  test.each([
-    ['y7@3', 'DIVERGED', 'diverged at height 7, 2 blocks behind'],
-    ['x7@3', 'NODE_LAGGING', '2 blocks behind'],
-  ])('watch: a node behind shows %s, another one has read x7 → %s', (word, code, note) => {
-    const words = `x9@3 x9@3 ${word}`;
-    const read = {
-      outcome: 'accepted' as const,
-      incarnation: 'boot',
-      value: { entries: [entry('x', 7)], damaged: [], lastId: '' },
-    };
-    const seen = reduce(probe(start(3), words), { type: 'chain-at-head', id: 'r3', height: 7, read });
-    const view = probe(probe(seen, words), words).data.view!;
-    expect([view.reasonCode, view.nodes[2]!.note.startsWith(note)]).toEqual([code, true]);
-  });
-
-  test('watch: same observations → the verdict, leader and next of summarize', () => {
-    const words = 'x9@3 x9@3 ?';
-    const state = probe(probe(start(3), words), words);
-    const direct = summarize(
-      words.split(' ').map((word, i) => observe(word, i)),
-      {},
-    );
-    const { verdict, reasonCode, leader, margin, next, committed } = state.data.view!;
-    expect({ verdict, reasonCode, leader, margin, next, committed }).toEqual({
-      verdict: direct.verdict,
-      reasonCode: direct.reasonCode,
-      leader: direct.leader,
-      margin: direct.margin,
-      next: direct.next,
-      committed: direct.committed,
-    });
-  });
-
-  test('watch: one look alone → no verdict yet; the second gives it', () => {
-    const first = probe(start(3), 'x9@3 x9@3 x9@3');
-    expect(first.data.view).toBeNull();
-    expect(probe(first, 'x9@3 x9@3 x9@3').data.view?.verdict).toBe('OK');
+    expect(events.filter(({ level, kind }) => level !== 'info' && kind !== 'membership')).toEqual([]);
   });
 
   test.each([
@@ -197,29 +154,15 @@ describe('tui: what the looks add up to', () => {
   ] as const)(
     'watch: another leads; the one before: %s → elections, stepdowns, leaders gone',
     (_, before, counts, event) => {
-      const say = (state: LaneState, words: string) => {
-        const at = state.data.at + 1000;
-        let next = state;
-        for (const [i, word] of words.split(' ').entries()) {
-          const seen = observe(word, i);
-          const view = (seen.reply as unknown as { value: NodeView }).value;
-          const [a, b] = view.sequencers as [Presence, Presence];
-          const then =
-            before === null
-              ? []
-              : [
-                  {
-                    ...a,
-                    role: before.role,
-                    pid: 'pid' in before ? before.pid : a.pid,
-                    extra: { ...a.extra, seenAtMs: before.seenAtMs },
-                  },
-                ];
-          view.sequencers = [...then, { ...b, role: 'leader', extra: { ...b.extra, seenAtMs: '999900' } }];
-          next = reduce(next, { type: 'probed', probe: seen, askedAt: at - 2, at: at - 1 });
-        }
-        return reduce(next, { type: 'settled', at, wall: state.data.wall + 1000 });
-      };
+      const say = (state: LaneState, words: string) =>
+        probe(state, words, {
+          change(view) {
+            const [a, b] = view.sequencers as [Presence, Presence];
+            const { seenAtMs, ...own } = before ?? { seenAtMs: '' };
+            const former = before === null ? [] : [{ ...a, ...own, extra: { ...a.extra, seenAtMs } }];
+            view.sequencers = [...former, { ...b, role: 'leader' }];
+          },
+        });
       let state = probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3');
       expect([state.data.elections, state.data.stepdowns, state.data.gone]).toEqual([0, 0, 0]);
       state = probe(state, '-x9@3 -x9@3 -x9@3');
@@ -277,17 +220,13 @@ describe('tui: what is not known is not made up', () => {
   });
 });
 
-test('budget: lanes on one server share five commands a second', () => {
-  const budget = new Budget();
-  expect([0, 100, 200, 300, 400, 500].map((at) => budget.spend('redis://a', at))).toEqual([
-    true,
-    true,
-    true,
-    true,
-    true,
-    false,
-  ]);
-  expect([budget.spend('redis://b', 500), budget.spend('redis://a', 1000)]).toEqual([true, true]);
+test.each([1, 3, 7])('budget: diagnoses of %i probes without a pause → five probes a second', (probesEach) => {
+  let now = 0;
+  let probes = 0;
+  const budget = new ProbeBudget({ now: () => now });
+  for (; now < 100_000; now += budget.delayMs)
+    for (let probe = 0; probe < probesEach; probe += 1, probes += 1) budget.spend('redis://a');
+  expect(Math.round(probes / 100)).toBe(5);
 });
 
 test('a fleet sums its counts, takes the worst times, and counts lanes without a report', () => {

@@ -146,6 +146,20 @@ describe('one lane', () => {
     expect(/\+\d+ more/.test(frame) && /^ *$/m.test(frame), frame).toBe(false);
   });
 
+  test.each([
+    'b:x9@4 b:x9@4 y9@2e3',
+    'b:x9@4 b:x9@4 ?',
+    'b:x10@4 b:y10@4 b:x9@4r',
+    'b:x9@4 b:x9@4 b:x9@4 b:x5@4 ?',
+    'b:x9@4 b:x9@4 b:x9@4 y9@2e3 x9@3r',
+  ])('the nodes show %s at 80x24 → the leader has its row, and the marks have their headings', async (words) => {
+    const screen = open();
+    screen.lane = start(words.split(' ').length);
+    const frame = await screen.probe(words, { sequencers: 5 }).probe(words, { sequencers: 5 }).press();
+    expect(frame).toMatch(/seq-b +LEADER/);
+    expect(frame).toMatch(/HEIGHT .*r1 r2 r3/);
+  });
+
   test('a resize removes the focused panel → the keys go to the nodes', async () => {
     const screen = after();
     await screen.press('\t\t');
@@ -205,14 +219,14 @@ describe('one lane', () => {
     ],
   ])('m, then %j, then m → %s', async (probes, expected) => {
     const screen = after();
-    expect(await screen.press('m')).toContain('marked 22:13:22Z');
+    expect(await screen.press('m')).toContain('marked 22:13:21Z');
     for (const words of probes) screen.probe(words);
     expect(flat(await screen.press(`m${ESC}m`))).toMatch(expected);
     expect(await screen.press('m')).toContain('EVENTS (0 since');
   });
 
   test.each([
-    [-60_000, 1, 'e', /watch started.*22:12:22 WARN r3 \[2J lost/s],
+    [-60_000, 1, 'e', /watch started.*22:12:21 WARN r3 \[2J lost/s],
     [-60_000, 1, 'm', /no events/],
     [1, 1200, 'mG', /earlier events are no longer kept/],
   ])('events recorded %i ms after a mark, %i of them, the keys %j → %s', async (offset, length, keys, expected) => {

@@ -47,7 +47,8 @@ export class HangingServers {
     // A server that refuses the connection costs no time, so it is asked every time. A late reply that the
     // connection repeats at once does cost time: the reader pauses before its second try.
     const waited = isLate(reply) || this.clock.now() - startedAt >= limitMs / 2;
-    if (reply.outcome !== 'unknown') this.silences.delete(url);
+    // A server that hung and was then killed must not be reported as hanging any longer.
+    if (reply.outcome !== 'unknown' || (!waited && reply.late === undefined)) this.silences.delete(url);
     else if (waited && before !== undefined) before.twice = true;
     else if (waited && !this.silences.has(url))
       this.silences.set(url, { reply: lateAgain(reply), twice: false, asking: false });

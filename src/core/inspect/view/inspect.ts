@@ -165,10 +165,7 @@ async function watchLeader(
 }
 
 /** Only where the setting is on, or may be lost with the nodes' data. Of many lanes, only the default one asks. */
-export async function postsBeside(
-  probes: readonly NodeProbe[],
-  options: InspectOptions,
-): Promise<RosterReading | undefined> {
+async function postsBeside(probes: readonly NodeProbe[], options: InspectOptions): Promise<RosterReading | undefined> {
   if (options.brief && options.nodes[0]?.lane) return undefined;
   const views = probes.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value : []));
   const configuration = newest(...views.map(({ config }) => config));
@@ -182,7 +179,7 @@ export async function postsBeside(
 }
 
 /** The highest block that a sequencer has announced to q of these nodes. */
-export function announcedTo(probes: readonly NodeProbe[], quorum: number): Announced {
+function announcedTo(probes: readonly NodeProbe[], quorum: number): Announced {
   return highestAnnounced(admittedViews({ replies: probes.map(({ reply }) => reply) }), quorum);
 }
 
@@ -206,7 +203,7 @@ async function secondTry(probes: NodeProbe[], options: InspectOptions): Promise<
 }
 
 /** The probe that counts of two tries, with what there is to tell of the other one. The first one was late. */
-export function bothTries(first: NodeProbe, second: NodeProbe): NodeProbe {
+function bothTries(first: NodeProbe, second: NodeProbe): NodeProbe {
   const { reply } = first;
   if (reply.outcome !== 'unknown') return second;
   // Not asked again: the connection waits after its failed attempt.
@@ -317,7 +314,7 @@ async function addChainAtHeads(
 }
 
 /** The nodes that are behind, and for each a node with the committed head that still has the block at that height. */
-export function headsBehind({ nodes }: ClusterView): { id: string; head: Height; source: string }[] {
+function headsBehind({ nodes }: ClusterView): { id: string; head: Height; source: string }[] {
   const whole = nodes.filter((row) => row.admitted && row.lag === 0);
   return nodes.flatMap(({ id, admitted, lag, head, floor }) => {
     if (!admitted || (lag ?? 0) === 0 || head === null || head <= (floor ?? 0)) return [];

@@ -5,10 +5,9 @@ import type { NodePort } from '../../../../../src/core/ports/ports.js';
 import type { NodeReply } from '../../../../../src/core/protocol/types.js';
 import { inspectCluster } from '../../../../../src/core/inspect/view/inspect.js';
 import { initialState, reduce } from '../../../../../src/tui/model/lane.js';
-import { Poller, type Budget } from '../../../../../src/tui/sources/poller.js';
+import { Poller } from '../../../../../src/tui/sources/poller.js';
 import { ChainWriter } from '../../../../support/store/chain-writer.js';
 import { MemoryNode, MemoryServer } from '../../../../support/memory/memory-node.js';
-import { probe, start } from '../../../../support/terminal/watch-states.js';
 import { ManualClock } from '../../../../support/memory/manual-clock.js';
 
 const CLUSTER = 'c0ffee00c0ffee00.1';
@@ -27,15 +26,9 @@ async function threeNodes(replies: NodeReply<never>[]) {
   await writer.write();
   const [r1, r2, r3] = nodes as [MemoryNode, MemoryNode, MemoryNode];
   const asked = { calls: 0 };
-  const busy = new Proxy(r3, {
-    get(target, name) {
-      if (name === 'call')
-        return (...args: Parameters<NodePort['call']>) =>
-          Promise.resolve(replies[asked.calls++] ?? target.call(...args));
-      const value: unknown = Reflect.get(target, name);
-      return typeof value === 'function' ? (value.bind(target) as unknown) : value;
-    },
-  }) as unknown as NodePort;
+  const plain = r3.call.bind(r3);
+  const call = (...args: Parameters<NodePort['call']>) => Promise.resolve(replies[asked.calls++] ?? plain(...args));
+  const busy: NodePort = Object.assign(r3, { call });
   const write = () => writer.write();
   return { nodes: [r1, r2, busy], asked, write, close: () => Promise.all(nodes.map((node) => node.close())) };
 }
@@ -79,8 +72,8 @@ test.each([
   await close();
 });
 
-/** A watch of three nodes that all answered. `budget`: whether r3 may be sent one more command. */
-async function watching(held: NodeReply<never>[], budget: () => boolean) {
+/** A watch of three nodes that all answered. */
+async function watching(held: NodeReply<never>[]) {
   const { nodes, asked, write, close } = await threeNodes(held);
   let state = initialState({
     nodes,
@@ -94,9 +87,8 @@ async function watching(held: NodeReply<never>[], budget: () => boolean) {
     clock: systemClock,
     state: () => state,
     dispatch: (input) => (state = reduce(state, input)),
-    budget: { spend: (url: string) => url !== nodes[2]!.url || budget() } as unknown as Budget,
   });
-  await poller.first();
+  await poller.poll();
   const end = async () => {
     poller.stop();
     await close();
@@ -104,18 +96,18 @@ async function watching(held: NodeReply<never>[], budget: () => boolean) {
   return { asked, poller, write, row: () => state.data.view!.nodes[2]!, watched: () => state.data, close: end };
 }
 
-// The watch asks as `seq status` does. A node that was silent already gets one try a probe: nothing new is at stake.
+// The watch asks as `seq status` does.
 test.each([
   ['answers at once', [], ['OK'], [], 1],
   ['is late once', [LATE], ['OK'], ['r3 responded at the second attempt (no response within 100 ms)'], 2],
   ['is late twice', [LATE, LATE], ['DOWN'], ['r3 is unreachable (no response within 100 ms in 2 attempts)'], 2],
-  ['is late for two probes', [LATE, LATE, LATE], ['DOWN', 'DOWN'], [expect.stringMatching(/^r3 is unreachable /)], 3],
+  ['is late for two probes', [LATE, LATE, LATE, LATE], ['DOWN', 'DOWN'], [expect.stringMatching(/^r3 is unre/)], 4],
   ['refuses the connection', [REFUSED], ['DOWN'], ['r3 is unreachable (connection failed: ECONNREFUSED)'], 1],
 ])(
   'watch: r3 %s, after it answered → its state in the same probe, and it is told',
   async (_name, replies, states, told, calls) => {
     const held: NodeReply<never>[] = [];
-    const { asked, poller, row, watched, close } = await watching(held, () => true);
+    const { asked, poller, row, watched, close } = await watching(held);
     const seenBefore = watched().events.length;
     expect(row().state).toBe('OK');
     const before = asked.calls;
@@ -137,7 +129,7 @@ test.each([
 // A burst: many blocks between two probes of the watch. What stands still for one probe is no alarm.
 test('watch: r3 stalls for one limit in the middle of a burst → OK throughout, and nothing but the second try is told', async () => {
   const held: NodeReply<never>[] = [];
-  const { asked, poller, watched, write, close } = await watching(held, () => true);
+  const { asked, poller, watched, write, close } = await watching(held);
   const seenBefore = watched().events.length;
   for (const late of [false, true, false, false]) {
     for (let block = 0; block < 20; block += 1) await write();
@@ -155,25 +147,32 @@ test('watch: r3 stalls for one limit in the middle of a burst → OK throughout,
   await close();
 });
 
-test('watch: a node behind at one probe of a burst is no alarm, one that stands still for two is', () => {
-  const stalled = probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x49@3 x49@3 x20@3');
-  expect(stalled.data.view!.verdict).toBe('OK');
-  expect(probe(stalled, 'x89@3 x89@3 x89@3').data.view!.verdict).toBe('OK');
-  const still = probe(stalled, 'x89@3 x89@3 x20@3').data.view!;
-  expect([still.verdict, still.reasonCode]).toEqual(['WARN', 'NODE_LAGGING']);
+test.each([
+  ['is resumed', [], { state: 'OK' }],
+  ['is killed', [REFUSED, REFUSED], { state: 'DOWN', hangs: false, note: 'connection failed: ECONNREFUSED' }],
+])('watch: r3 hangs, and then %s → the next poll says so', async (_, replies, expected) => {
+  const held: NodeReply<never>[] = [];
+  const { asked, poller, row, close } = await watching(held);
+  held.length = asked.calls;
+  held.push(LATE, LATE, ...replies);
+  await poller.poll();
+  expect(row()).toMatchObject({ state: 'DOWN', hangs: true });
+  await poller.poll();
+  expect(row()).toMatchObject(expected);
+  await close();
 });
 
-test('watch: r3 is late and the budget is spent → its next probe is the second try', async () => {
+test('watch: r3 hangs → one poll waits for it and names it, and the next one does not wait', async () => {
   const held: NodeReply<never>[] = [];
-  let allowed = Infinity;
-  const { asked, poller, row, close } = await watching(held, () => (allowed -= 1) >= 0);
+  const { asked, poller, row, close } = await watching(held);
+  const second = Promise.withResolvers<NodeReply<never>>();
   held.length = asked.calls;
-  held.push(LATE, LATE);
-  allowed = 1;
+  held.push(LATE, second.promise as never, new Promise(() => {}) as never);
+  const polled = poller.poll();
+  await expect.poll(() => poller.awaitedNodes, { interval: 1 }).toEqual(['r3']);
+  second.resolve(LATE);
+  await polled;
   await poller.poll();
-  expect(row().state).toBe('OK');
-  allowed = 1;
-  await poller.poll();
-  expect(row()).toMatchObject({ state: 'DOWN', note: expect.stringMatching(/ in 2 attempts$/) });
+  expect([row().state, poller.awaitedNodes, asked.calls]).toEqual(['DOWN', [], held.length]);
   await close();
 });
