@@ -37,7 +37,7 @@ export default class HistoryCommand extends SeqCommand<'history'> {
     ...CALLER_FLAGS,
     since: Flags.string({
       helpValue: 'AGE|TIME',
-      description: 'show the timeline from this age (8h) or time (ISO 8601 with a time zone)',
+      description: 'show the timeline from this age or time, such as 8h, yesterday or 2026-03-01 14:00',
     }),
     until: Flags.string({ helpValue: 'AGE|TIME', description: 'show the timeline up to this age or time' }),
     limit: positiveFlag({ default: 20, description: 'maximum number of terms and changes, newest first' }),

@@ -85,21 +85,6 @@ function tryParseShortTime(text: string, nowMs: number): Moment | undefined {
   return undefined;
 }
 
-/**
- * `14:00` or `14:00:30` in this host's zone, or `14:00Z` in UTC. Only for a command line, because a server does not
- * know its caller's zone. A time that the clocks skip today is invalid, and one that they repeat is the earlier one.
- */
-export function tryParseTimeOfToday(text: string, nowMs: number): Moment | undefined {
-  const match = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d)|(Z))?$/.exec(text);
-  if (match === null) return undefined;
-  const clock = [Number(match[1]), Number(match[2]), Number(match[3] ?? 0), 0] as const;
-  const isUtc = match[4] !== undefined;
-  const date = new Date(nowMs);
-  const ms = isUtc ? date.setUTCHours(...clock) : date.setHours(...clock);
-  if (!isUtc && (date.getHours() !== clock[0] || date.getMinutes() !== clock[1])) return undefined;
-  return { ms, notice: `${text} is read as ${date.toISOString()} (today in ${isUtc ? 'UTC' : 'local time'})` };
-}
-
 /** A duration, or an age as `seq` prints it, such as `5 min ago`. */
 export function tryParseAge(text: string): number | undefined {
   const compact = text.replace(/ ago$/, '').replace(/^([\d.]+) ([a-z]+)$/, '$1$2');

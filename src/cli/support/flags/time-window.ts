@@ -1,7 +1,8 @@
 // Parses the flags that take a time: --since, --until and --to-time. Pure.
 import { EXIT, type SeqError } from '../../../core/errors/errors.js';
 import { advice } from '../../../core/errors/steps.js';
-import { tryParseMoment, tryParseTime, tryParseTimeOfToday, type Moment } from '../../../core/text/time-text.js';
+import { tryParseJournalTime } from '../../../core/text/journal-time.js';
+import { tryParseMoment, tryParseTime, type Moment } from '../../../core/text/time-text.js';
 import { usageError } from '../terminal/failure.js';
 import { badValue, numberAsSeconds } from './units.js';
 
@@ -36,9 +37,14 @@ export function parseTimeWindow(
 function parseMoment(text: string, flag: string, note: Note | undefined): (nowMs: number) => number {
   const read = (nowMs: number): Moment => {
     // Like any duration, an age of 0 needs no unit.
-    const moment = text === '0' ? { ms: nowMs } : (tryParseTimeOfToday(text, nowMs) ?? tryParseMoment(text, nowMs));
+    const moment = text === '0' ? { ms: nowMs } : (tryParseMoment(text, nowMs) ?? tryParseJournalTime(text, nowMs));
     if (moment === undefined)
-      throw badTime(flag, text, `an age like 8h, a time of today like 14:00, ${TIME_FORMS}`, numberAsSeconds(text));
+      throw badTime(
+        flag,
+        text,
+        `an age like 8h, a local time like 14:00, yesterday or 2026-03-01, ${TIME_FORMS}`,
+        numberAsSeconds(text),
+      );
     return moment;
   };
   // A bad text is refused before any node is asked.

@@ -63,7 +63,6 @@ test.each([5000, 300_000, 3 * 3_600_000, 3 * 86_400_000])('a printed age of %d m
 
 test.each([
   ['90', '--since 90s'],
-  ['2026-12-31', '--since 2026-12-31T00:00:00Z'],
   ['20261231', undefined],
   ['179876100', undefined],
   ['17987610020', undefined],
@@ -97,7 +96,7 @@ test.each([0, 999_999_999, 1_000_000_000, 9_999_999_999, 10_000_000_000, AT])('%
   expect(Number(/^\d{1,15}$/.exec(formatSince(ms)))).toBe(ms);
 });
 
-describe('a time of today', () => {
+describe('a time as journalctl takes it', () => {
   afterEach(() => void vi.unstubAllEnvs());
   const since = (zone: string, now: string, text: string): string => {
     vi.stubEnv('TZ', zone);
@@ -110,6 +109,20 @@ describe('a time of today', () => {
     ['Asia/Tokyo', '2026-03-01T20:00Z', '00:00', '2026-03-01T15:00:00.000Z'],
     ['Asia/Tokyo', '2026-03-01T20:00Z', '14:00Z', '2026-03-01T14:00:00.000Z'],
     ['Europe/Berlin', '2026-10-25T12:00Z', '02:30', '2026-10-25T00:30:00.000Z'],
+    ['Asia/Tokyo', '2026-03-01T20:00Z', 'today', '2026-03-01T15:00:00.000Z'],
+    ['Asia/Tokyo', '2026-03-01T20:00Z', 'yesterday UTC', '2026-02-28T00:00:00.000Z'],
+    ['Europe/Berlin', '2026-03-30T12:00Z', 'yesterday', '2026-03-28T23:00:00.000Z'],
+    ['America/Santiago', '2026-09-07T12:00Z', '2026-09-06', '2026-09-06T04:00:00.000Z'],
+    ['Europe/Berlin', '2026-07-01T15:00Z', '2026-01-02', '2026-01-01T23:00:00.000Z'],
+    ['Europe/Berlin', '2026-07-01T15:00Z', '26-01-02 03:04', '2026-01-02T02:04:00.000Z'],
+    ['Europe/Berlin', '2026-07-01T15:00Z', 'Fri 2026-01-02T03:04:05.678', '2026-01-02T02:04:05.678Z'],
+    ['Europe/Berlin', '2026-07-01T15:00Z', '2026-01-02 03:04 Asia/Tokyo', '2026-01-01T18:04:00.000Z'],
+    ['UTC', '2026-07-01T15:00Z', 'now', '2026-07-01T15:00:00.000Z'],
+    ['UTC', '2026-07-01T15:00Z', '1 hour ago', '2026-07-01T14:00:00.000Z'],
+    ['UTC', '2026-07-01T15:00Z', '2 weeks 15 minutes ago', '2026-06-17T14:45:00.000Z'],
+    ['UTC', '2026-07-01T15:00Z', '-3h30min', '2026-07-01T11:30:00.000Z'],
+    ['UTC', '2026-07-01T15:00Z', '+5s', '2026-07-01T15:00:05.000Z'],
+    ['UTC', '2026-07-01T15:00Z', '@1395716396', '2014-03-25T02:59:56.000Z'],
   ])('in %s at %s, %s is %s', (zone, now, text, expected) => {
     expect(since(zone, now, text)).toBe(expected);
   });
@@ -118,7 +131,29 @@ describe('a time of today', () => {
     expect(() => since('Europe/Berlin', '2026-03-29T12:00Z', text)).toThrow(expect.objectContaining({ exit: 64 }));
   });
 
-  test('a sequencer does not read it in its own zone', () => {
-    expect(tryParseSince('14:00', AT)).toBeUndefined();
+  test.each([
+    '2026-02-30',
+    'Mon 2026-01-02',
+    '2026-01-02 Mars/Base',
+    '3 fortnights ago',
+    '1 hour',
+    '9'.repeat(30) + 'y ago',
+  ])('%s is refused', (text) =>
+    expect(() => since('UTC', '2026-07-01T15:00Z', text)).toThrow(expect.objectContaining({ exit: 64 })),
+  );
+
+  test('the instant that was understood is shown', () => {
+    vi.stubEnv('TZ', 'Asia/Tokyo');
+    const notes: string[] = [];
+    parseTimeWindow({ since: '2026-03-01' }, (note) => notes.push(note))!(NOW);
+    expect(notes).toEqual([expect.stringContaining('2026-02-28T15:00:00.000Z')]);
   });
+
+  test.each(['14:00', 'yesterday', '2026-03-01 14:00'])(
+    'HTTP and --to-time do not read %s in their own zone',
+    (text) => {
+      expect(tryParseSince(text, AT)).toBeUndefined();
+      expect(() => parseTime(text, '--to-time', AT)).toThrow(expect.objectContaining({ exit: 64 }));
+    },
+  );
 });
