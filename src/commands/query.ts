@@ -4,7 +4,8 @@ import { SeqCommand } from '../cli/command/base-command.js';
 import { CALLER_FLAGS, HTTP_FLAG } from '../cli/compose/caller.js';
 import { requireLane } from '../cli/compose/require-lane.js';
 import type { ResultOf } from '../cli/present/result.js';
-import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';
+import { sequencersOf } from '../cli/submit/addresses.js';
+import { sequencerUrl } from '../cli/support/flags/sequencer-url.js';
 import { throwNamingRedisPorts } from '../cli/submit/redis-port.js';
 import { csvText, printableJson } from '../core/text/printable.js';
 import { usageError } from '../cli/support/terminal/failure.js';
@@ -47,9 +48,9 @@ export default class Query extends SeqCommand<'query'> {
 
   protected async perform(): Promise<ResultOf<'query'>> {
     const { flags, args } = await this.parse(Query);
-    checkAddresses(flags.http);
     checkQuery(args.query, flags.after);
     const access = await this.callerAccess();
+    flags.http &&= flags.http.map((address) => sequencerUrl(address, access));
     const cluster = flags.http === undefined ? await this.cluster() : undefined;
     if (cluster) await requireLane(cluster, () => this.surroundings(''));
     const { options, meta } = sequencersOf(cluster, flags);

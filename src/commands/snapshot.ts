@@ -6,7 +6,8 @@ import { fleetOf } from '../core/fleet/lane-access.js';
 import { askOptions } from '../cli/compose/target.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { presentSnapshots } from '../cli/present/snapshot.js';
-import { announcedAddresses, checkAddresses } from '../cli/submit/addresses.js';
+import { announcedAddresses } from '../cli/submit/addresses.js';
+import { sequencerUrl } from '../cli/support/flags/sequencer-url.js';
 import { requireProcessViews } from '../core/change/placement/fleet-state.js';
 import { takeSnapshots } from '../core/change/take-snapshots.js';
 import { selectionPattern } from '../core/fleet/run-pattern.js';
@@ -41,9 +42,9 @@ export default class Snapshot extends SeqCommand<'snapshot'> {
 
   protected async perform(): Promise<ResultOf<'snapshot'>> {
     const { flags } = await this.parse(Snapshot);
-    checkAddresses(flags.http);
     const wanted = selectionPattern(flags.lanes ?? '*');
     const access = await this.callerAccess();
+    flags.http &&= flags.http.map((address) => sequencerUrl(address, access));
     const { urls, lane } = flags.http ? { urls: flags.http, lane: flags.lane } : await this.announced(flags.lanes);
     this.step('waiting for the snapshots');
     const { at: progress } = this.longReading('taken', 'snapshots');

@@ -7,7 +7,8 @@ import { completes } from '../cli/support/flags/completes.js';
 import { durationFlag } from '../cli/support/flags/flags.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { sequencedNow, submitResult } from '../cli/present/submit.js';
-import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';
+import { sequencersOf } from '../cli/submit/addresses.js';
+import { sequencerUrl } from '../cli/support/flags/sequencer-url.js';
 import { continueSteps } from '../cli/submit/continue-steps.js';
 import { submitJob } from '../cli/submit/plan.js';
 import { throwNamingRedisPorts } from '../cli/submit/redis-port.js';
@@ -82,7 +83,9 @@ export default class Submit extends SeqCommand<'submit'> {
 
   protected async perform(): Promise<ResultOf<'submit'> | null> {
     const { flags, args } = await this.parse(Submit);
-    checkAddresses(flags.http);
+    const files = await this.callerFiles();
+    const access = readCallerFiles(files);
+    flags.http &&= flags.http.map((address) => sequencerUrl(address, access));
     const warnings: string[] = [];
     const asDocument = ['json', 'ndjson', 'yaml'].includes(await this.format());
     const job = await submitJob({
@@ -105,8 +108,6 @@ export default class Submit extends SeqCommand<'submit'> {
         this.note(`warning: ${text}`);
       },
     });
-    const files = await this.callerFiles();
-    const access = readCallerFiles(files);
     const cluster = flags.http === undefined ? await this.cluster() : undefined;
     if (cluster) await requireLane(cluster, () => this.surroundings(''));
     if (job.source.path === '' && process.stdin.isTTY)

@@ -7,7 +7,8 @@ import { requireLane } from '../cli/compose/require-lane.js';
 import { askOptions } from '../cli/compose/target.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { traceResult } from '../cli/present/trace.js';
-import { announcedAddresses, checkAddresses } from '../cli/submit/addresses.js';
+import { announcedAddresses } from '../cli/submit/addresses.js';
+import { sequencerUrl } from '../cli/support/flags/sequencer-url.js';
 import { addCallerFlagsToTraceSteps, readChainStep } from '../cli/submit/http-steps.js';
 import { wantedItem } from '../cli/submit/wanted-item.js';
 import { laneAddresses } from '../core/sequencer-api/sequencer-client.js';
@@ -55,8 +56,8 @@ export default class Trace extends SeqCommand<'trace'> {
   protected async perform(): Promise<ResultOf<'trace'>> {
     const { flags, args } = await this.parse(Trace);
     const wanted = wantedItem(args.key, flags.height, flags.index);
-    checkAddresses(flags.http);
     const access = await this.callerAccess();
+    flags.http &&= flags.http.map((address) => sequencerUrl(address, access));
     const cluster = flags.http === undefined ? await this.cluster() : undefined;
     if (cluster) await requireLane(cluster, () => this.surroundings(''));
     this.step('looking up the addresses of the sequencers');

@@ -267,3 +267,21 @@ test('run -h shows the flags that bound and protect the store', async () => {
   const { stdout } = await runSeq(newHome(), ['run', '-h']);
   for (const flag of ['store', 'keep', 'backup', 'again']) expect(stdout).toMatch(new RegExp(`^  --${flag}[= ]`, 'm'));
 });
+
+test.each(['check all -h db1', '-h db1 check all', 'status -h 10.0.0.1 -p 6379'])(
+  'seq %s, as redis-cli would have it → 64, and --node',
+  async (line) => {
+    const { code, stderr } = await runSeq(newHome(), line.split(' '));
+    expect([code, stderr]).toEqual([64, expect.stringContaining('--node')]);
+  },
+);
+
+test.each(['-h status', 'stream -h tail', 'status -h --json', 'status --help -h db1'])(
+  'seq %s → help',
+  async (line) => {
+    expect(await runSeq(newHome(), line.split(' '))).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('USAGE'),
+    });
+  },
+);

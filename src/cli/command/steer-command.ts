@@ -8,7 +8,12 @@ import { ChangeCommand } from './change-command.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import type { Kind } from '../output/outputs.js';
 
-export const STEER_FLAGS = { 'dry-run': ACT_FLAGS['dry-run'], reason: ACT_FLAGS.reason };
+export const STEER_FLAGS = {
+  'dry-run': ACT_FLAGS['dry-run'],
+  // Scripts pass --yes to every change.
+  yes: { ...ACT_FLAGS.yes, description: 'has no effect, because this command never asks' },
+  reason: ACT_FLAGS.reason,
+};
 
 export const ACROSS_GROUPS_FLAG = {
   'across-groups': Flags.boolean({ description: 'allow lanes to change their group, which copies their history' }),

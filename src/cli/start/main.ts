@@ -3,10 +3,11 @@
 import { Config } from '@oclif/core/config';
 import { printableDocument } from '../../core/text/printable.js';
 import { EXIT } from '../../core/errors/errors.js';
+import { advice } from '../../core/errors/steps.js';
 import { askedFormat } from '../command/asked-format.js';
 import { identify } from './identify.js';
 import { noteDefaulted, noteDescriptors } from '../support/process/environment.js';
-import { toSeqError } from '../support/terminal/failure.js';
+import { toSeqError, usageError } from '../support/terminal/failure.js';
 import { anyThreadHangs } from '../support/process/hung-threads.js';
 import { listenForSignals, passCtrlCToShell } from '../support/process/interrupt.js';
 import { closeLogFiles, flushed, ReaderGone, watchStreams, writeErr, writeOut } from '../support/terminal/output.js';
@@ -61,6 +62,7 @@ async function start(argv: string[], root: string): Promise<void> {
   watchStreams();
   const { id, rest } = identify(words, config.commandIDs);
   const command = id === '' ? undefined : config.findCommand(id);
+  refuseHostAfterHelp(own, id, rest);
   if (!asksHelp && command) {
     refuseMisplaced(id, rest, config);
     if (argv.some((word) => word.includes('\ufffd')))
@@ -94,6 +96,13 @@ async function start(argv: string[], root: string): Promise<void> {
   }
   if (!asksHelp) refuseMisplaced(id, rest, config);
   throw unknownCommand(id, rest, config, topic && !asksHelp);
+}
+
+/** In redis-cli, `-h` names the host. Help and exit code 0 would make such a health check pass. */
+function refuseHostAfterHelp(own: string[], id: string, rest: string[]): void {
+  const next = own.includes('-h') && !own.includes('--help') ? own[own.indexOf('-h') + 1] : undefined;
+  if (next === undefined || next.startsWith('-') || !rest.includes(next) || (id === '' && rest.length === 1)) return;
+  throw usageError('-h shows the help, and takes no host', [advice('name each Redis server with --node HOST:PORT')]);
 }
 
 async function report(thrown: unknown, argv: string[]): Promise<void> {

@@ -3,7 +3,6 @@
 import type { NodePort } from '../../core/ports/ports.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
 import type { SequencersOptions } from '../../core/submit/sequencers.js';
-import { checkSequencerAddress } from '../support/flags/address-flags.js';
 
 interface AskedCluster {
   nodes: readonly NodePort[];
@@ -13,10 +12,6 @@ interface AskedCluster {
 }
 
 const LONGEST_NODE_LIMIT_MS = 5000;
-
-export function checkAddresses(urls: readonly string[] = []): void {
-  for (const url of urls) checkSequencerAddress(url, '--http');
-}
 
 /** `cluster` is absent where --http names the sequencers. `meta` is for the result of the command. */
 export function sequencersOf(

@@ -2,7 +2,7 @@
 // reasons, which are cut.
 import { validateHeaderValue } from 'node:http';
 import { expect, test } from 'vitest';
-import { checkAddresses } from '../../../../src/cli/submit/addresses.js';
+import { sequencerUrl } from '../../../../src/cli/support/flags/sequencer-url.js';
 import { wantedItem } from '../../../../src/cli/submit/wanted-item.js';
 import { SequencerClient } from '../../../../src/client/client.js';
 import { checkAdvertised } from '../../../../src/adapters/http-server/listener/advertised-url.js';
@@ -13,7 +13,7 @@ const x = (length: number): string => 'x'.repeat(length);
 const urlOf = (length: number, base = 'http://127.0.0.1:1/'): string => base + x(length - base.length);
 
 test.each<[string, number, (length: number) => unknown, string]>([
-  ['--http', 8000, (length) => checkAddresses([urlOf(length)]), 'USAGE'],
+  ['--http', 8000, (length) => sequencerUrl(urlOf(length), { tls: {} }), 'USAGE'],
   ['--advertise', 8000, (length) => checkAdvertised(urlOf(length)), 'HTTP_ADDRESS'],
   ["the client's URL", 8000, (length) => new SequencerClient({ urls: [urlOf(length)] }).close(), 'USAGE'],
   [
