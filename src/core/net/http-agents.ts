@@ -28,6 +28,9 @@ interface AgentHooks {
 /** The sockets whose connection, and TLS handshake if there is one, is complete. */
 export const establishedSockets = new WeakSet<Socket>();
 
+/** The sockets that an agent of this file has opened. Any other belongs to an application's HTTP mock. */
+export const ownSockets = new WeakSet<Socket>();
+
 const unpooledAgents = new Map<boolean, Agent>();
 
 /** An `import` of node:http also loads undici, whose WebAssembly fails under `ulimit -v`. */
@@ -52,6 +55,7 @@ export function createAgent(isSecure: boolean, options: AgentOptions): Agent {
     override createConnection({ host, port, servername, tlsContext }: ConnectOptions): Socket {
       const target = { host, port, lookup: resolver.lookup };
       const socket = tlsContext ? connectTls({ ...target, servername }, tlsContext) : connect(target);
+      ownSockets.add(socket);
       // A socket whose request was cancelled may finish connecting in the pool.
       socket.once(tlsContext ? 'secureConnect' : 'connect', () => establishedSockets.add(socket));
       // node:http writes a head with `Expect` in the socket's default encoding, and every other head in Latin-1. In

@@ -1,6 +1,10 @@
 // @module-tag slow
 // The client on slow lines, behind firewalls and behind balancers (docs/CLIENT.md, "Slow and broken networks").
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { once } from 'node:events';
+import http from 'node:http';
+import { connect, createServer, type Socket, type AddressInfo } from 'node:net';
+import { Duplex } from 'node:stream';
 import { afterEach, expect, test, vi } from 'vitest';
 import { sequencersOf } from '../../../src/cli/submit/addresses.js';
 import type { NodePort } from '../../../src/core/ports/ports.js';
@@ -285,4 +289,48 @@ test('context: calls that share a request → each handler runs in the AsyncLoca
   );
   await Promise.all(calls);
   expect(seen.sort()).toEqual(['a in a', 'b in b', 'bad-a in a', 'bad-b in b']);
+});
+
+test('network: an idle timeout closes the kept connection under status() → the sequencer is not called silent', async () => {
+  const port = Number(new URL(await serve(new FakeSequencer('seq-a'))).port);
+  const open = new Set<Socket>();
+  const expired = new Set<Socket>();
+  const proxy = createServer((caller) => {
+    const sequencer = connect(port, '127.0.0.1').on('error', () => undefined);
+    closers.push(() => [caller.destroy(), sequencer.destroy()]);
+    open.add(caller.on('error', () => undefined));
+    sequencer.pipe(caller);
+    caller.on('data', (bytes) => (expired.has(caller) ? caller.end() : sequencer.write(bytes)));
+  });
+  closers.push(() => proxy.close());
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const client = clientOf([`http://127.0.0.1:${(proxy.address() as AddressInfo).port}`]);
+  await client.head();
+  expect(open.size).toBeGreaterThan(0);
+  for (const caller of open) expired.add(caller);
+  expect(await client.status()).toMatchObject([{ answered: true }]);
+});
+
+test('network: a mock of node:http connects only when the request is written → the call is answered', async () => {
+  const url = await serve(new FakeSequencer('seq-a'));
+  const { request } = http;
+  const lateSocket = ({ port }: http.RequestOptions): Duplex => {
+    let real: Socket | undefined;
+    const socket = new Duplex({
+      read: () => undefined,
+      write(bytes, _encoding, done) {
+        real ??= connect(Number(port), '127.0.0.1').on('data', (reply) => socket.push(reply));
+        real.write(bytes, done);
+      },
+    });
+    closers.push(() => real?.destroy());
+    return socket;
+  };
+  const mock = vi
+    .spyOn(http, 'request')
+    .mockImplementation((options: any) => request({ ...options, agent: undefined, createConnection: lateSocket }));
+  closers.push(() => mock.mockRestore());
+  const call = { url, path: '/livez', limitMs: 60_000, connectMs: 60_000, maxReplyBytes: 1000 };
+  expect(await httpCall(call)).toMatchObject({ outcome: 'answered', status: 200 });
+  expect(mock).toHaveBeenCalledOnce();
 });
