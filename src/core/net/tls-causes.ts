@@ -26,6 +26,8 @@ export const TLS_CAUSES = {
   ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: CLIENT,
   ERR_SSL_SSLV3_ALERT_HANDSHAKE_FAILURE: CLIENT,
   ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE: CLIENT,
+  ERR_SSL_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE: CLIENT,
+  ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED: 'the client certificate has expired; renew tls.cert (SEQ_TLS_CERT)',
   ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: CLIENT,
   ERR_SSL_WRONG_VERSION_NUMBER: PLAIN,
   ERR_SSL_PACKET_LENGTH_TOO_LONG: PLAIN,
@@ -37,7 +39,9 @@ export const TLS_CAUSES = {
 export type TlsCode = keyof typeof TLS_CAUSES;
 
 /** The sentence for the code of an error, with the code. Null for a code that is about no certificate. */
-export function tlsCause(code: string): string | null {
+export function tlsCause(reported: string): string | null {
+  // OpenSSL 3 has renamed these alerts. Heartbeats and `seq explain` know them by their documented names.
+  const code = reported.replace('SSL/TLS_ALERT', 'SSLV3_ALERT');
   return code in TLS_CAUSES ? `${TLS_CAUSES[code as TlsCode]} (${code})` : null;
 }
 

@@ -7,11 +7,12 @@ import { createServer as createPlain, type AddressInfo, type Server, type Socket
 import { createServer, type TlsOptions } from 'node:tls';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { TlsSettings } from '../../../../src/adapters/redis/client-options.js';
 import { Connection } from '../../../../src/adapters/redis/connection.js';
 import { parseNodeUrl } from '../../../../src/adapters/redis/url.js';
 import { makeAuthority, makeCertificate, makeCertificates } from '../../../support/network/certificates.js';
+import { launchServer, onFreePort } from '../../../support/servers/redis-server.js';
 import { newHome, runSeq } from '../../../support/spawn-seq.js';
 
 let dir: string;
@@ -21,6 +22,7 @@ beforeAll(() => {
   dir = makeCertificates(['good']);
   makeAuthority(dir, 'other');
   makeCertificate(dir, 'elsewhere', { authority: 'ca', names: 'DNS:db.example' });
+  makeCertificate(dir, 'stranger', { authority: 'other' });
   makeCertificate(dir, 'expired', { authority: 'ca', valid: '-days -1' });
 });
 afterAll(() => rmSync(dir, { recursive: true }));
@@ -40,6 +42,11 @@ test.each<[string, Scene, RegExp]>([
     'a server that wants a client certificate',
     { server: 'good', serves: { requestCert: true, rejectUnauthorized: true } },
     /requires a client certificate.*tls\.cert and tls\.key/,
+  ],
+  [
+    'the same with TLS 1.2',
+    { server: 'good', serves: { requestCert: true, rejectUnauthorized: true, maxVersion: 'TLSv1.2' } },
+    /requires a client certificate.*SSLV3_ALERT_HANDSHAKE_FAILURE/,
   ],
   ['a port without TLS', { server: '' }, /does not speak TLS on this port/],
 ])('tls: %s → the setting that fixes it', async (_name, { server, serves, authority = 'ca' }, told) => {
@@ -67,6 +74,31 @@ test.each<[string, Scene, RegExp]>([
     connection.close();
     listening.close();
   }
+});
+
+test.each([
+  ['TLSv1.2', 'expired', 'CERTIFICATE_EXPIRED'],
+  ['TLSv1.3', 'expired', 'CERTIFICATE_EXPIRED'],
+  ['TLSv1.2', 'stranger', 'UNKNOWN_CA'],
+  ['TLSv1.3', 'stranger', 'UNKNOWN_CA'],
+])('tls: Redis with %s rejects the %s client certificate → %s, and the setting', async (protocol, client, alert) => {
+  const port = await onFreePort(async (free) => {
+    const files = { 'cert-file': 'good.crt', 'key-file': 'good.key', 'ca-cert-file': 'ca.crt' };
+    const args = Object.entries(files).flatMap(([name, file]) => [`--tls-${name}`, join(dir, file)]);
+    const server = await launchServer(
+      ['--port', '0', '--tls-port', String(free), '--tls-protocols', protocol, '--save', '', '--dir', dir, ...args],
+      /ready to accept connections/i,
+    );
+    onTestFinished(() => void server.kill('SIGKILL'));
+    return free;
+  });
+  const tls = { ca: pem('ca.crt'), cert: pem(`${client}.crt`), key: pem(`${client}.key`) };
+  const connection = new Connection({ address: parseNodeUrl(`rediss://127.0.0.1:${port}`), tls });
+  onTestFinished(() => connection.close());
+  // With TLS 1.3, the reset of the connection may overtake the alert.
+  await expect
+    .poll(() => connection.run(20_000, (wire) => wire.send('ping', [])))
+    .toMatchObject({ reply: { cause: expect.stringMatching(new RegExp(`SEQ_TLS_CERT.*${alert}`)) } });
 });
 
 // A second error without a listener is an uncaught exception.
