@@ -4,5 +4,5 @@ import { test } from 'vitest';
 import { expectToInstall } from '../support/install.js';
 
 test('install: from an archive → the demonstration runs, and the client is imported', { timeout: 900_000 }, () => {
-  expectToInstall('from an archive');
+  expectToInstall('from an archive', 12);
 });

@@ -25,13 +25,24 @@ const README_LINES = readFileSync(join(root, 'README.md'), 'utf8')
   .filter((line) => /^npm (install|pack) /.test(line))
   .map((line) => line.replace(/\s+#.*/, ''));
 
+const [FROM_GIT = '', PACK = '', FROM_ARCHIVE = '', INTO_PROJECT = ''] = README_LINES;
+const [LINK_MANUAL = ''] =
+  /mkdir -p \S+man1 && [^`]+/.exec(readFileSync(join(root, 'docs/DEPLOYING.md'), 'utf8')) ?? [];
+
 const WAYS = {
-  'from git, for the user': { lines: README_LINES.slice(0, 1), global: true },
-  'from git, in a project': { lines: README_LINES.slice(1, 2), global: false },
-  'from an archive': { lines: README_LINES.slice(2), global: true },
+  'from git, for the user': { lines: [FROM_GIT, LINK_MANUAL], global: true },
+  'from an archive': { lines: [PACK, FROM_ARCHIVE, LINK_MANUAL], global: true },
+  'from an archive, in a project': { lines: [PACK, INTO_PROJECT], global: false },
 };
 
-export function expectToInstall(way: keyof typeof WAYS): void {
+/** A PATH on which `npm` has this major version. */
+function pathWithNpm(major: number): string {
+  const folder = newHome();
+  execFileSync('npm', ['install', '--prefix', folder, '--no-audit', '--prefer-offline', `npm@${major}`]);
+  return `${join(folder, 'node_modules', '.bin')}:${process.env['PATH']}`;
+}
+
+export function expectToInstall(way: keyof typeof WAYS, npmMajor: number): void {
   const { lines, global } = WAYS[way];
   const repository = freshRepository();
   const project = newHome();
@@ -43,13 +54,14 @@ export function expectToInstall(way: keyof typeof WAYS): void {
   );
   const env = {
     ...Object.fromEntries(kept),
+    PATH: pathWithNpm(npmMajor),
     npm_config_prefix: prefix,
     npm_config_prefer_offline: 'true',
     npm_config_audit: 'false',
   };
-  expect(lines).not.toEqual([]);
+  expect(lines).not.toContain('');
   for (const line of lines) {
-    const typed = line.replace('/path/to/seq', repository).replace(/(?<=--prefix )\S+/, prefix);
+    const typed = line.replace('/path/to/seq', repository).replace(/~\/\.local|\/usr\/local/g, prefix);
     const { status, stderr } = spawnSync('sh', ['-c', typed], { cwd: project, env, encoding: 'utf8' });
     expect(status, `${typed}\n${stderr}`).toBe(0);
   }
