@@ -105,7 +105,7 @@ describe('launcher', () => {
   });
 
   test('hand-over: the other one cannot be run → 126 and its path', async () => {
-    const broken = fakeSeq('broken', '#!/nonexistent\n');
+    const broken = fakeSeq('broken', `#!${join(home, 'missing')}\n`);
     const { code, stderr } = await runSeq(home, ['3'], { env: { PATH: [broken, node].join(delimiter) } });
     expect([code, stderr]).toEqual([126, `seq: cannot run ${join(broken, 'seq')}: ENOENT\n`]);
   });
