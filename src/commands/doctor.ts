@@ -93,6 +93,7 @@ export default class Doctor extends SeqCommand<'doctor'> {
       ],
       retainBytes: (await this.setting('retain-bytes')).value,
       maxBlockBytes: (await this.setting('max-block-bytes')).value,
+      allowsOpenNodes: (await this.setting('allow-open-nodes')).value,
     });
     const aim = await this.aim();
     const findings = found.map((one) => ({ ...one, fix: one.fix === null ? '' : stepLine(one.fix, aim).text }));

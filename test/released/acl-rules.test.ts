@@ -29,6 +29,7 @@ test('under the released rule → a lane and a fleet commit, and a standby takes
       const own = ['--id', id, '--store', join(home, id), '--http', '127.0.0.1:0', '--node-timeout', '1s'];
       const flags = [
         ...own,
+        '--http-anonymous',
         '--ttl',
         '4s',
         ...node,

@@ -7,8 +7,9 @@ import type { Member } from '../../core/protocol/configuration.js';
 import { contextNotFound } from '../config/config-errors.js';
 import type { ConfigFile, ContextEntry, SecretRefs, TlsEntry } from '../config/config-types.js';
 import { configPath, readConfig } from '../config/file.js';
-import { setting, type Sources } from '../config/settings.js';
+import { setting, settingText, type Sources } from '../config/settings.js';
 import { asLane } from '../support/flags/setting-types.js';
+import type { SettingName } from '../support/flags/settings-table.js';
 import { checkFileVariables, NODE_VARIABLES } from '../config/variables.js';
 import { checkUrl, parseNodeFlag, refuseUserWithoutPassword, splitNodes } from '../support/flags/node-url.js';
 import { noCluster, nodeNotFound, refuseDuplicates } from './errors.js';
@@ -260,6 +261,19 @@ function nodeTimeout(sources: Sources): number {
     changed: 'nothing',
     next: [advice('use at least 1ms (the default is 100ms)')],
   });
+}
+
+/** Whether some node is given a password or a client certificate. */
+export function hasNodeCredentials({ nodes }: Pick<ClusterSettings, 'nodes'>): boolean {
+  return nodes.some((node) => Object.keys(secretsOf(node)).length > 0 || node.tls?.cert !== undefined);
+}
+
+/** Whether `seq run --http` needs a token file that these sources do not supply. Invalid values count as given. */
+export function lacksTokenFile(sources: Sources, cluster: ClusterSettings): boolean {
+  const isGiven = (name: SettingName): boolean => !['', 'false'].includes(settingText(sources, name).value);
+  return (
+    hasNodeCredentials(cluster) && !(['http-token-file', 'http-client-ca', 'http-anonymous'] as const).some(isGiven)
+  );
 }
 
 /** The remembered members, with the credentials of the listed nodes. */

@@ -325,6 +325,7 @@ export const CALLERS = {
     ],
     todo: [
       'use 127.0.0.1 or localhost in the request',
+      "with --http-anonymous, give the proxy's URL as --advertise",
       'or start the sequencer with --http-token-file, and send the token',
     ],
   },
@@ -374,6 +375,14 @@ export const CALLERS = {
     todo: [
       'add --http-token-file FILE or --http-client-ca FILE, or listen on a loopback address',
       'behind a gateway that authenticates callers, add --http-anonymous',
+    ],
+  },
+  HTTP_UNPROTECTED: {
+    meaning: 'The nodes need credentials, so the sequencer refuses to serve the users of its host without any.',
+    causes: ['--http has a loopback address, and there is neither a token file nor a client CA'],
+    todo: [
+      'add --http-token-file FILE or --http-client-ca FILE',
+      'if everybody on the host may read and submit items, add --http-anonymous',
     ],
   },
   HTTP_TOKEN_FILE: {

@@ -75,11 +75,18 @@ export class CommandNodes {
 
   /** The scope of the command as it was typed, which its next steps repeat. */
   async aim(): Promise<Aim> {
-    const aim = await this.clusterAim();
+    const aim = { ...(await this.clusterAim()), ...((await this.lacksTokenFile()) && { lacksTokenFile: true }) };
     // For `lab up` and `chaos`, --lanes is a number.
     const { lanes: pattern } = this.command.given();
     if (typeof pattern !== 'string') return aim;
     return { ...aim, lanes: { pattern, command: this.command.id.replaceAll(':', ' ') } };
+  }
+
+  private async lacksTokenFile(): Promise<boolean> {
+    if (this.cluster === undefined || this.around === undefined) return false;
+    const { lacksTokenFile } = await import('../cluster/settings.js');
+    const { settings } = this.cluster;
+    return this.around.then(({ sources }) => lacksTokenFile(sources, settings)).catch(() => false);
   }
 
   private async clusterAim(): Promise<Aim> {

@@ -18,7 +18,13 @@ import type { LogLevel } from '../../adapters/log/log.js';
 import { runPattern } from '../../core/fleet/run-pattern.js';
 import type { SecretFiles } from '../../core/ports/secret-files.js';
 import { HttpFiles } from '../../adapters/http-server/auth/http-files.js';
-import { checkListen, parseListen, type Admission, type Listen } from '../../adapters/http-server/listener/listen.js';
+import {
+  checkListen,
+  parseListen,
+  requireAuthentication,
+  type Admission,
+  type Listen,
+} from '../../adapters/http-server/listener/listen.js';
 import { checkAdvertised } from '../../adapters/http-server/listener/advertised-url.js';
 import { readGivenAgreedSettings } from './given-agreed-settings.js';
 import { describeStart, REMEMBERED_SETTINGS, type ChildCommand, type StartDescription } from './run-record.js';
@@ -29,7 +35,7 @@ import { asAge, asChoice, asList } from '../support/flags/setting-types.js';
 import { checkSettings } from '../config/rules.js';
 import { setting, withoutEmptyProtection, type Sources } from '../config/settings.js';
 import { LOG_LEVELS, RUN_SETTINGS, type SettingName, type SettingValue } from '../support/flags/settings-table.js';
-import type { ClusterSettings } from '../cluster/settings.js';
+import { hasNodeCredentials, type ClusterSettings } from '../cluster/settings.js';
 import { findAmbiguousRetentions } from './data-checks.js';
 import { defaultStoreDir } from './default-store.js';
 
@@ -133,7 +139,7 @@ export async function runSettings(
   const admin = get('admin') === '' ? null : parseListen(get('admin'), '--admin');
   // Checked again before binding. It is checked here so that a bad address is reported before the nodes are asked.
   const admission = admissionOf(sources);
-  if (listen) checkListen(listen, admission);
+  if (listen) checkHttpAccess(listen, admission, cluster);
   if (admin) checkListen(admin, admission, '--admin');
   const lanes = get('lanes');
   if (lanes !== '') runPattern(lanes);
@@ -182,6 +188,7 @@ export async function runSettings(
     capacity: capacityOf(get('capacity')),
     drainTimeoutMs: get('drain-timeout'),
     ...bootstrapSettings({ bootstrap: get('bootstrap'), bootstrapWith: get('bootstrap-with') }, cluster),
+    allowsOpenNodes: get('allow-open-nodes'),
     adoptProducer: get('adopt-producer'),
     seeksNodes: !get('listed-addresses'),
     readmit: !get('no-readmit'),
@@ -197,6 +204,12 @@ export async function runSettings(
     logLevel: logLevelOf(sources),
     secrets: files.tokens === undefined ? [] : files.tokens.current().map((one) => one.token),
   };
+}
+
+/** Throws SeqError 78 if `--http` would serve anonymous callers who could not reach the nodes themselves. */
+export function checkHttpAccess(listen: Listen, admission: Admission, cluster: Pick<ClusterSettings, 'nodes'>): void {
+  checkListen(listen, admission);
+  if (hasNodeCredentials(cluster)) requireAuthentication(listen, admission);
 }
 
 export function admissionOf(sources: Sources): Admission {

@@ -7,6 +7,7 @@ import { isStoreDeleted } from '../../cli/compose/deleted-store.js';
 import { marginText } from '../../core/inspect/view/nodes/restart-safety.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { readGivenAgreedSettings, firstSettings, laneSettingFlags } from '../../cli/run/given-agreed-settings.js';
+import { settingFlag } from '../../cli/support/flags/setting-flags.js';
 import { givenCommand } from '../../cli/support/terminal/confirm.js';
 import { usageError } from '../../cli/support/terminal/failure.js';
 import { bootstrap } from '../../core/change/init/bootstrap.js';
@@ -38,6 +39,7 @@ export default class ClusterInit extends SeqCommand<'cluster.init'> {
   static override flags = {
     'dry-run': Flags.boolean({ char: 'n', helpGroup: 'CHANGE', description: 'check everything, write nothing' }),
     ...laneSettingFlags({ showDefaults: true }),
+    'allow-open-nodes': settingFlag('allow-open-nodes'),
     'auto-recover': Flags.boolean({
       allowNo: true,
       description:
@@ -76,6 +78,7 @@ export default class ClusterInit extends SeqCommand<'cluster.init'> {
       lane: found.identity.lane,
       isNamed: found.settings.cluster !== '' || found.settings.pinned !== undefined,
       isStoreDeleted,
+      refusesOpenNodes: !setting(around.sources, 'allow-open-nodes').value,
       limitMs: found.nodeTimeoutMs,
       clock: systemClock,
       random: systemRandom,

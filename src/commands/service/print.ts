@@ -7,7 +7,7 @@ import { printable } from '../../core/text/printable.js';
 import { advice, seq } from '../../core/errors/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { checkServiceSettings, omittedSettings, runFlagsOf } from '../../cli/run/flags.js';
-import { admissionOf, groupOf } from '../../cli/run/settings.js';
+import { admissionOf, checkHttpAccess, groupOf } from '../../cli/run/settings.js';
 import { setting, settingText, withoutEmptyProtection } from '../../cli/config/settings.js';
 import { completes } from '../../cli/support/flags/completes.js';
 import { RUN_GROUPS, type SettingName } from '../../cli/support/flags/settings-table.js';
@@ -96,7 +96,7 @@ export default class ServicePrint extends SeqCommand<'service.print'> {
       helpValue: 'FILE',
       description: 'require client certificates that are signed by this CA',
     }),
-    'http-anonymous': Flags.boolean({ description: 'serve callers without credentials, for use behind a gateway' }),
+    'http-anonymous': Flags.boolean({ description: 'serve callers without credentials, as behind a gateway' }),
     apply: Flags.boolean({ description: 'run the command after -- as a state machine, as in seq run --apply' }),
     image: Flags.string({
       helpValue: 'IMAGE',
@@ -158,7 +158,7 @@ export default class ServicePrint extends SeqCommand<'service.print'> {
     for (const text of checkServiceSettings(sources, [...used, ...own, 'lanes'])) this.warning(text);
     // A container serves beyond its own loopback, so it needs what every such sequencer needs.
     const reached = args.kind === 'systemd' ? listen : { ...listen, host: '0.0.0.0' };
-    checkListen(reached, admissionOf(sources));
+    checkHttpAccess(reached, admissionOf(sources), around.clusterSettings());
     const admin = args.kind === 'systemd' ? get('admin') : '';
     if (admin !== '') checkListen(parseListen(admin, '--admin'), admissionOf(sources), '--admin');
     const group = groupOf(get('group'));

@@ -2,7 +2,16 @@
 // the command that shows it. Everything else is labelled `advice`. Pure.
 import { printable } from '../text/printable.js';
 import { withoutPasswords } from '../text/url-password.js';
-import { isBlank, isSeq, type NextStep, type RedisStep, type SeqStep, type StepFlags, type Word } from './steps.js';
+import {
+  blank,
+  isBlank,
+  isSeq,
+  type NextStep,
+  type RedisStep,
+  type SeqStep,
+  type StepFlags,
+  type Word,
+} from './steps.js';
 import { DEFAULT_LANE, DEFAULT_LANE_NAME } from '../text/default-lane.js';
 
 export interface StepLine {
@@ -19,6 +28,8 @@ export interface Aim {
   defaultLane?: 'selected' | 'held' | undefined;
   /** The `--lanes` that was typed, and the command that it was typed for. */
   lanes?: { pattern: string; command: string };
+  /** `seq run --http` would be refused without a token file, and the settings have none. */
+  lacksTokenFile?: boolean;
   /** Writes the command for a server with its TLS files, user and password. */
   redisCli?: (step: RedisStep) => StepLine;
   /** A person may paste the line, so an unknown value is written `<LIKE-THIS>`, which a shell refuses. */
@@ -118,7 +129,7 @@ function endsMaintenance({ command, flags, isOwnUndo }: SeqStep): boolean {
 
 /** The words after `seq`, unquoted. */
 export function seqArguments(step: SeqStep, aim: Aim): Word[] {
-  const flags = [step.flags, aimedFlags(step, aim)].flatMap(flagWords);
+  const flags = [step.flags, tokenFlag(step, aim), aimedFlags(step, aim)].flatMap(flagWords);
   const child = step.child === undefined ? [] : ['--', ...step.child];
   return [...step.command.split(' ').filter(Boolean), ...step.args, ...flags, ...child];
 }
@@ -134,6 +145,12 @@ export function asksCluster(step: SeqStep): boolean {
 /** The lanes of `seq lane …` are its arguments. */
 export function namesLanes(step: SeqStep): boolean {
   return isUnder(step, 'lane') || has(step, 'lane', 'lanes');
+}
+
+function tokenFlag(step: SeqStep, { lacksTokenFile }: Aim): StepFlags {
+  const listens = step.command === 'run' && Boolean(step.flags['http']);
+  const isProtected = has(step, 'again', 'http-token-file', 'http-client-ca', 'http-anonymous');
+  return lacksTokenFile && listens && !isProtected ? { 'http-token-file': blank('FILE') } : {};
 }
 
 /** The flags that a step lacks to reach the same cluster and lane. */

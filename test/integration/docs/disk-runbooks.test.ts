@@ -121,7 +121,7 @@ test('runbook: run a drill; its store and its own backup then meet production â†
   await runSeq(home, ['context', 'set', 'live', ...flagsOf(nodes), '--password-file', at('prod-secret')]);
   const live = ['-c', 'live', '--node-timeout', '1s'];
   expect(await runSeq(home, ['cluster', 'init', '--auto-recover', ...live])).toMatchObject({ code: 0 });
-  const a = startSequencer(home, [...live, '--ttl', '5s', '--store', at('stores/a'), '--http', '127.0.0.1:0']);
+  const a = startSequencer(home, [...live, '--ttl', '5s', '--store', at('stores/a'), '--http', '127.0.0.1:0', '--http-anonymous']);
   afterTest(() => a.child.kill('SIGKILL'));
   const submit = (to: string, key: string) =>
     until('a receipt', async () => {
@@ -134,6 +134,7 @@ test('runbook: run a drill; its store and its own backup then meet production â†
     ...Object.fromEntries(Object.values(spare).map((server, index) => [`DRILL${index + 1}:PORT`, server.url])),
     'PROD1:PORT': nodes.r1.url,
     '/etc/seq/drill-password': at('drill-secret'),
+    '--http-token-file /etc/seq/token': '--http-anonymous',
   });
   expect(await placeOf(url)).toMatchObject({ height: receipt.height });
 

@@ -11,7 +11,7 @@ import { ChainMaker, text } from '../../support/states/blocks.js';
 
 const REPLIES: Record<string, string> = { open: 'opened', committed: 'ack', snapshot: 'snapshotted' };
 
-/** The item `slow` takes 7 s in the background, and `block` hangs the process. Lane `a` opens last. */
+/** The item `slow` takes 7 s in the background, `block` hangs the process, and `print me` is printed. Lane `a` opens last. */
 function fleet(openMs = 600) {
   const clock = new SimClock();
   const ends: number[] = [];
@@ -25,6 +25,7 @@ function fleet(openMs = 600) {
       const { type, lane, items } = JSON.parse(line);
       const item = items && atob(items[0].data);
       isBlocked ||= item === 'block';
+      if (item === 'print me') clock.after(0, () => runToCompletion(events.line(item)));
       const ms = item === 'slow' ? 7000 : type === 'open' && lane === 'a' ? openMs : 1;
       freeAt.set(lane, Math.max(freeAt.get(lane) ?? 0, clock.now()) + ms);
       if (type in REPLIES) say(freeAt.get(lane)! - clock.now(), { type: REPLIES[type], lane, height: 0 });
@@ -65,6 +66,15 @@ test.each([
     expect(ends[0]).toBe(11_050);
   },
 );
+
+test('the child prints an item → only the failure of its own lane quotes it', async () => {
+  const { clock, lanes } = fleet();
+  await clock.runUntil(1000);
+  lanes.b.add('print me');
+  await clock.runUntil(1010);
+  expect(lanes.b.report().failure?.why).toContain('"print me"');
+  expect(lanes.a.report().failure?.why).toContain('a line that is not JSON: (withheld)');
+});
 
 test('a snapshot is due while the child is silent → it is taken after the next reply', async () => {
   const { clock, ends, lanes } = fleet();

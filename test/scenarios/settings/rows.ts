@@ -82,6 +82,7 @@ export const ROWS: Record<SettingName, Row[]> = {
 
   bootstrap: [[true, 'harmless', 'refused']],
   'bootstrap-with': [['a,b', 'harmless']],
+  'allow-open-nodes': [[true, 'harmless']],
   'adopt-producer': [[true, 'harmless']],
   'listed-addresses': [[true, 'harmless']],
   'no-readmit': [[true, 'harmless']],

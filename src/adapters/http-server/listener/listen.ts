@@ -1,6 +1,6 @@
-// Checks the address on which the HTTP server is to listen. Loopback is open to every program on the machine. A wider
-// address needs tokens or a client CA, because everybody who reaches the port could put items into the chain. An unsafe
-// address is refused before anything is bound (exit 78).
+// Checks the address on which the HTTP server is to listen. Everybody who reaches the port could put items into the
+// chain, so it needs tokens or a client CA beyond loopback, and also on loopback if the nodes need credentials. An
+// unsafe address is refused before anything is bound (exit 78).
 import { advice, program } from '../../../core/errors/steps.js';
 import { SeqError } from '../../../core/errors/errors.js';
 import { hostPartOf } from '../../../core/text/address.js';
@@ -52,7 +52,7 @@ export interface Admission {
 
 /** Throws SeqError 78 HTTP_NOT_LOOPBACK when a wider address would serve anonymous callers without being told to. */
 export function checkListen(listen: Listen, admission: Admission, flag = '--http'): void {
-  if (isLoopback(listen.host) || admission.hasTokens || admission.hasClientCa || admission.allowsAnonymous) return;
+  if (isLoopback(listen.host) || isAccessDecided(admission)) return;
   const exposure = flag === '--http' ? 'put items into the chain and read it' : 'read the names of lanes and callers';
   throw new SeqError({
     code: 'HTTP_NOT_LOOPBACK',
@@ -65,6 +65,26 @@ export function checkListen(listen: Listen, admission: Admission, flag = '--http
       advice('or, if only a gateway that authenticates callers can reach the port, add --http-anonymous'),
     ],
   });
+}
+
+/** Throws SeqError 78 HTTP_UNPROTECTED when the port would give every local user what the nodes' credentials guard. */
+export function requireAuthentication(listen: Listen, admission: Admission): void {
+  if (isAccessDecided(admission)) return;
+  throw new SeqError({
+    code: 'HTTP_UNPROTECTED',
+    message: `the nodes need credentials, but --http ${formatListen(listen)} would ask its callers for none`,
+    why: 'every user and program on this host could read the items and submit new ones',
+    changed: 'nothing',
+    next: [
+      advice('add --http-token-file FILE (secrets that callers send as bearer tokens), or --http-client-ca FILE'),
+      advice('or, if everybody on this host may do that, add --http-anonymous (SEQ_HTTP_ANONYMOUS=true)'),
+    ],
+  });
+}
+
+/** Whether callers are authenticated, or the operator has stated that they need not be. */
+export function isAccessDecided({ hasTokens, hasClientCa, allowsAnonymous }: Admission): boolean {
+  return hasTokens || hasClientCa || allowsAnonymous;
 }
 
 /** Throws SeqError 78. */

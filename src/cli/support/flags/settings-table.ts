@@ -157,7 +157,7 @@ export const RUN_GROUPS = {
     'http-token-file': declare(
       types.FILE_PATH,
       '',
-      'bearer tokens; beyond loopback, this or a client CA is required',
+      'bearer tokens; this or a client CA is required beyond loopback, and if the nodes need credentials',
       FILE,
     ),
     'http-cert': declare(types.FILE_PATH, '', 'TLS certificate (PEM) for HTTPS', FILE),
@@ -169,7 +169,7 @@ export const RUN_GROUPS = {
       FILE,
     ),
     'http-ca': declare(types.FILE_PATH, '', 'CA (PEM) that verifies the certificates of other sequencers', FILE),
-    'http-anonymous': declare(SWITCH, false, 'serve callers without credentials, for use behind a gateway', SERVICE),
+    'http-anonymous': declare(SWITCH, false, 'serve callers without credentials, as behind a gateway', SERVICE),
   },
   'RETENTION AND BACKUP': {
     'retain-blocks': declare(
@@ -250,6 +250,12 @@ export const RUN_GROUPS = {
       [],
       'initialise empty nodes once all of these sequencers have reported an empty store',
       ONCE,
+    ),
+    'allow-open-nodes': declare(
+      SWITCH,
+      false,
+      'create a cluster on servers beyond loopback that ask for no credentials',
+      { ...SERVICE, ...ONCE },
     ),
     'adopt-producer': declare(
       SWITCH,

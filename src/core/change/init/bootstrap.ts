@@ -47,6 +47,8 @@ export interface BootstrapOptions extends NewChain {
   mayRace?: boolean;
   /** What every sequencer of the cluster shall do alike; the defaults when it is not given. */
   settings?: AgreedSettings;
+  /** Refuse to begin on servers beyond loopback that ask for no credentials. */
+  refusesOpenNodes?: boolean;
   /** Do everything up to the first write. */
   dryRun?: boolean;
   /** Called right before the first write goes out. */
@@ -66,6 +68,8 @@ export interface BootstrapResult {
 
 /** How often a call is made again when no answer came. */
 const ATTEMPTS = 3;
+/** The test for credentials opens a connection of its own, which takes longer than a call. */
+const MIN_OPEN_TEST_MS = 2000;
 const PHASES = { 1: 'phase 1 (reserving every node)', 2: 'phase 2 (admission)' };
 
 export async function bootstrap(options: BootstrapOptions): Promise<BootstrapResult> {
@@ -76,6 +80,7 @@ export async function bootstrap(options: BootstrapOptions): Promise<BootstrapRes
   const seen = await probeAll(options);
   const found = await nonceToFinish(seen, options, quorumIn(options));
   const obsolete = await checkStartReports(seen, options);
+  if (found === null && options.refusesOpenNodes) await refuseOpenNodes(options);
   const nonce = found ?? random.hex(8) + (options.absent ?? []).map(({ id }) => absenceTag(id)).join('');
   const result: BootstrapResult = {
     cluster,
@@ -207,6 +212,26 @@ async function probeAll(options: BootstrapOptions): Promise<Seen[]> {
   const silent = replies.filter((r) => r.reply.outcome !== 'accepted');
   if (silent.length > 0) throw notAnswering(silent, options);
   return replies.map(({ port, reply }) => ({ port, view: (reply as { value: NodeView }).value }));
+}
+
+async function refuseOpenNodes(options: BootstrapOptions): Promise<void> {
+  const timeoutMs = Math.max(MIN_OPEN_TEST_MS, options.limitMs);
+  const tests = options.nodes.flatMap((port) => port.isOpen?.(timeoutMs).then((reply) => ({ port, reply })) ?? []);
+  const replies = await Promise.all(tests);
+  const open = replies.filter(({ reply }) => reply.outcome === 'accepted' && reply.value);
+  if (open.length > 0)
+    throw new SeqError({
+      code: 'NODE_OPEN',
+      message: `no credentials are needed to use ${open.map(({ port }) => `${port.id} (${port.url})`).join(', ')}`,
+      why: 'anyone who reaches a server without a password could read the items and change the chain',
+      changed: 'nothing',
+      next: [
+        advice('require a password on every server, also for its user default, and give it in SEQ_PASSWORD_FILE'),
+        advice('or, if only trusted hosts can reach the servers, add --allow-open-nodes (SEQ_ALLOW_OPEN_NODES=true)'),
+      ],
+    });
+  const silent = replies.filter(({ reply }) => reply.outcome !== 'accepted');
+  if (silent.length > 0) throw notAnswering(silent, options);
 }
 
 async function inspectAll({

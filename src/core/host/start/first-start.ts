@@ -62,6 +62,7 @@ export async function firstBootstrap(
       cluster: name,
       lane: cluster.identity.lane,
       isNamed: cluster.settings.cluster !== '',
+      refusesOpenNodes: !settings.allowsOpenNodes,
       limitMs: settings.timing.nodeTimeoutMs,
       clock,
       random,

@@ -30,6 +30,8 @@ export interface StartSettings extends HostSettings {
   /** The node list comes from the record of the last start, so the members may have changed since. */
   repeatsNodes?: boolean;
   bootstrap: boolean;
+  /** A cluster may be created on servers beyond loopback that ask for no credentials. */
+  allowsOpenNodes?: boolean;
   /** The sequencers that create the cluster together if all their stores are empty. */
   bootstrapWith: readonly string[];
   /** Settings that the cluster fixes when it is made. */

@@ -36,6 +36,8 @@ export interface DoctorOptions {
   ttlMs: number;
   retainBytes: number;
   maxBlockBytes: number;
+  /** The operator has accepted servers that ask for no credentials. */
+  allowsOpenNodes?: boolean;
   /** '' or absent: the default lane. */
   lane?: string;
   /** The findings of `seq status` about the cluster. */

@@ -2,6 +2,7 @@
 // `seq status` does not load them.
 import { FINDINGS } from '../view/findings/registry.js';
 import { isFault, type Declaration, type Declarations } from '../view/findings/topic.js';
+import { OPEN_SERVERS } from './doctor-access.js';
 import { BACKUPS } from './doctor-backup.js';
 import { EXPIRING_CERTIFICATES } from './doctor-certificates.js';
 import { STORE_DISKS } from './doctor-disk.js';
@@ -14,6 +15,7 @@ import { SEQUENCERS } from './doctor-sequencers.js';
 
 export const DOCTOR_TOPICS = [
   SERVERS,
+  OPEN_SERVERS,
   OUTLIERS,
   SEQUENCERS,
   EXPIRING_CERTIFICATES,

@@ -24,7 +24,7 @@ export class Credentials {
 
   get env(): Record<string, string> {
     const trust = this.tls && { SEQ_TLS_CA: this.path('trusted.pem') };
-    return { SEQ_USERNAME: USER, SEQ_PASSWORD_FILE: this.path('password'), ...trust };
+    return { SEQ_USERNAME: USER, SEQ_PASSWORD_FILE: this.path('password'), SEQ_HTTP_ANONYMOUS: 'true', ...trust };
   }
 
   get redisLines(): string[] {

@@ -117,7 +117,7 @@ describe('acl: exactly the rule that doctor prints', () => {
     async () => {
       for (const id of ['a', 'b']) {
         const own = ['--id', id, '--store', join(home, id), '--http', '127.0.0.1:0', '--node-timeout', '500ms'];
-        children.push(startSequencer(home, [...flags, ...own], { env }).child);
+        children.push(startSequencer(home, [...flags, ...own, '--http-anonymous'], { env }).child);
       }
       writeFileSync(join(home, 'items.txt'), 'one\ntwo\n');
       expect((await seq('wait', '--for', 'healthy', '--timeout', '40s')).code).toBe(0);

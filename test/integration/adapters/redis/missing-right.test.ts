@@ -91,7 +91,7 @@ describe('rights: what is missing is named', () => {
       const [status, doctor, run] = await Promise.all([
         seq('status'),
         seq('doctor'),
-        seq('run', '--id', 'a', '--store', join(home, 'a'), '--http', '127.0.0.1:0'),
+        seq('run', '--id', 'a', '--store', join(home, 'a'), '--http', '127.0.0.1:0', '--http-anonymous'),
       ]);
       for (const [ran, code] of [
         [status, 77],

@@ -180,7 +180,7 @@ describe('secrets', () => {
       };
       change('sesame-first');
       try {
-        const one = start(['--http', '127.0.0.1:0'], {
+        const one = start(['--http', '127.0.0.1:0', '--http-anonymous'], {
           env: { [variable]: variable.endsWith('FILE') ? file : `cat ${file}` },
         });
         const url = await one.url();
@@ -235,12 +235,38 @@ describe.skipIf(!mayNetwork)('two hosts', () => {
       servers.push(await startRedis({ args: ['--bind', '127.0.0.1', hosts.here, '--protected-mode', 'no'] }));
     nodes = servers.flatMap(({ port }, at) => ['--node', `r${at + 1}=redis://${hosts.here}:${port}`]);
     // Each test has new stores, which could not join the roster of the killed ones.
-    expect((await runSeq(home, ['cluster', 'init', '--no-auto-recover', ...nodes])).code).toBe(0);
+    expect((await runSeq(home, ['cluster', 'init', '--no-auto-recover', '--allow-open-nodes', ...nodes])).code).toBe(0);
     writeFileSync(token, 'one-token-for-all\n');
   });
   afterAll(async () => {
     await Promise.all(servers.map((server) => server.stop()));
     hosts.close();
+  });
+
+  const PASSWORD = { SEQ_PASSWORD: 'right' };
+  const OWN_USER = ['--user', 'seq', 'on', '>right', '~*', '&*', '+@all'];
+
+  test.each([
+    ['no password', [], {}, 'NODE_OPEN'],
+    ['no password, although one is sent', [], PASSWORD, 'NODE_OPEN'],
+    ['an open user beside that of seq', OWN_USER, { ...PASSWORD, SEQ_USERNAME: 'seq' }, 'NODE_OPEN'],
+    ['no password, and the opt-out', [], { SEQ_ALLOW_OPEN_NODES: 'true' }, undefined],
+    ['a password', ['--requirepass', 'right'], PASSWORD, undefined],
+  ])('cluster init on a server with %s', async (_, args, env, code) => {
+    const server = await startRedis({ args: ['--bind', '127.0.0.1', hosts.here, '--protected-mode', 'no', ...args] });
+    servers.push(server);
+    const node = ['--node', `redis://${hosts.here}:${server.port}`, '--node-timeout', '2s', '--json'];
+    const { stdout } = await runSeq(newHome(), ['cluster', 'init', ...node], { env });
+    expect(JSON.parse(stdout).error?.code).toBe(code);
+  });
+
+  test('open servers → run --bootstrap creates no cluster, and doctor names those of an existing one', async () => {
+    const own = ['--lane', 'new', '--store', newHome(), '--node-timeout', '1s'];
+    const refused = await runSeq(newHome(), ['run', '--bootstrap', ...nodes, ...own]);
+    expect([refused.code, refused.stdout]).toEqual([78, expect.stringContaining('NODE_OPEN')]);
+    const { data } = JSON.parse((await runSeq(home, ['doctor', ...nodes, '--node-timeout', '1s', '--json'])).stdout);
+    const open = data.findings.filter(({ code }: { code: string }) => code === 'NODE_OPEN');
+    expect(open).toMatchObject(['r1', 'r2', 'r3'].map((node) => ({ node, severity: 'WARN' })));
   });
 
   test('a server in protected mode → 77, with the setting that lets other hosts in', async () => {

@@ -71,6 +71,24 @@ test.each([
   expect([settings.keep?.amount, settings.backup?.keepMs]).toEqual(expected);
 });
 
+const LOCAL = { http: '127.0.0.1:7070' };
+const PASSWORD = { SEQ_PASSWORD: 'of-the-nodes' };
+
+test.each([
+  ['no credentials', {}, LOCAL, 'accepted'],
+  ['a password', PASSWORD, LOCAL, 'HTTP_UNPROTECTED'],
+  ['a password command', { SEQ_PASSWORD_COMMAND: 'true' }, LOCAL, 'HTTP_UNPROTECTED'],
+  ['a client certificate', { SEQ_TLS_CERT: TLS.httpCert, SEQ_TLS_KEY: TLS.httpKey }, LOCAL, 'HTTP_UNPROTECTED'],
+  ['only a CA', { SEQ_TLS_CA: PROTECTION.httpCa }, LOCAL, 'accepted'],
+  ['a password, and HTTPS alone', PASSWORD, { ...LOCAL, ...TLS }, 'HTTP_UNPROTECTED'],
+  ['a password, and no --http', PASSWORD, {}, 'accepted'],
+  ['a password, and tokens', PASSWORD, { ...LOCAL, httpTokenFile: PROTECTION.httpTokenFile }, 'accepted'],
+  ['a password, and anonymous callers', PASSWORD, { ...LOCAL, httpAnonymous: true }, 'accepted'],
+])('on loopback, for nodes with %s', async (_, env, settings, outcome) => {
+  const started = settingsWith({}, env, settings).then(() => 'accepted');
+  expect(await started.catch((error: { code: string }) => error.code)).toBe(outcome);
+});
+
 test.each([
   [{ 'http-token-file': '' }, []],
   [{ keep: '1d' }, []],
