@@ -17,6 +17,7 @@ import { heldRange, readChunks, type Chunk } from '../../core/inspect/stream/chu
 import type { MatrixOptions } from '../../core/inspect/stream/matrix.js';
 import { withoutChildSecrets, withoutLaneData } from './child-secrets.js';
 import type { BundleFacts, BundleLine } from './format.js';
+import { KeptCopies } from './kept-copies.js';
 import { ServerCheckups } from './server-checkups.js';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 
@@ -51,6 +52,7 @@ export async function exportBundle(options: ExportOptions): Promise<Exported> {
   const counts = nodes.map(({ id }) => ({ id, answered: false, copies: 0, damaged: 0 }));
   const wanted = windowsOf(held, options.from, options.to);
   const total = wanted.reduce((sum, { from, to }) => sum + to - from + 1, 0);
+  const kept = await KeptCopies.open(options, before);
   let done = 0;
   for (const { from, to } of wanted) {
     for await (const chunk of readChunks({
@@ -61,13 +63,14 @@ export async function exportBundle(options: ExportOptions): Promise<Exported> {
       newestFirst: false,
       keepData: true,
     })) {
-      for (const line of linesOf(
+      const lines = linesOf(
         chunk,
         options,
         counts,
         nodes.map(() => ({ from: 0, countFrom: 0 })),
-      ))
-        await options.write(line);
+      );
+      await kept.addTo(lines);
+      for (const line of lines) await options.write(line);
       options.progress(done + chunk.to - from + 1, total);
     }
     done += to - from + 1;

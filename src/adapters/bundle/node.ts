@@ -2,8 +2,8 @@
 // answers that the node gave then. Whatever was not read when the bundle was made is unknown, never "empty". Nothing
 // can be written.
 import { createHash } from 'node:crypto';
-import { blockHashOf } from '../../core/format/chain/block.js';
-import type { NodeCheckup, NodePort, OrphansRead } from '../../core/ports/ports.js';
+import { blockHash, blockHashOf } from '../../core/format/chain/block.js';
+import type { CopyPlace, KeptCopy, NodeCheckup, NodePort, OrphansRead } from '../../core/ports/ports.js';
 import type {
   DamagedEntry,
   EntriesRead,
@@ -133,6 +133,27 @@ export class BundleNode implements NodePort {
     );
   }
 
+  async readCopies(place: CopyPlace, { from, to }: { from: Height; to: Height }): Promise<NodeReply<KeptCopy[]>> {
+    const listing = await this.readOrphans(Infinity);
+    const lines = [...(await this.file.lines(from, to)).values()].flat();
+    const value = lines.flatMap((line) =>
+      (line.kept ?? []).filter((one) => one.node === this.at && one.place === place).map((one) => copyOf(line, one)),
+    );
+    if (place === 'stream')
+      return value.length > 0 ? { outcome: 'accepted', incarnation: '', value } : unknown('not included in the bundle');
+    if (listing.outcome !== 'accepted') return listing;
+    const { superseded, setAside } = listing.value;
+    if (place === 'set-aside') {
+      const isCovered = setAside !== null && (setAside.from ?? Infinity) <= to && from <= (setAside.to ?? 0);
+      return isCovered && value.length === 0 ? unknown('not included in the bundle') : { ...listing, value };
+    }
+    // The facts list every orphan, also at heights that were not exported.
+    const others = superseded.filter(
+      ({ id, height }) => height !== null && from <= height && height <= to && !value.some((one) => one.id === id),
+    );
+    return { ...listing, value: [...value, ...others] };
+  }
+
   checkup(): Promise<NodeReply<NodeCheckup>> {
     return Promise.resolve(this.own.checkup ?? unknown('the bundle does not include this data'));
   }
@@ -175,6 +196,16 @@ export class BundleNode implements NodePort {
       found.lastId = 'why' in one ? one.id : `${one.height}-${one.epoch}`;
     }
   }
+}
+
+/** The hash is checked again, as in `entryOf`. */
+function copyOf({ blocks }: BundleLine, kept: NonNullable<BundleLine['kept']>[number]): KeptCopy {
+  const { height, hash, parent, timestamp, damage } = kept;
+  const base64 = kept.data ?? (damage === '' ? blocks.find((block) => block.hash === hash)?.data : undefined);
+  if (base64 === undefined) return { ...kept, data: undefined };
+  const data = Buffer.from(base64, 'base64');
+  const isIntact = height !== null && timestamp !== null && blockHash({ height, parent, timestamp, data }) === hash;
+  return { ...kept, data, damage: damage || (isIntact ? '' : 'its hash does not match its content') };
 }
 
 /**

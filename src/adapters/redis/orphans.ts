@@ -2,8 +2,8 @@
 // was set aside. Entries are read a few at a time, and a payload is dropped as soon as its hash is checked. A node
 // keeps up to 32 MiB, and this process never holds all of it in memory.
 import { blockHash } from '../../core/format/chain/block.js';
-import type { OrphanEntry, OrphansRead } from '../../core/ports/ports.js';
-import type { Block } from '../../core/protocol/types.js';
+import type { CopyPlace, KeptCopy, OrphanEntry, OrphansRead } from '../../core/ports/ports.js';
+import type { Block, Height } from '../../core/protocol/types.js';
 import { send } from './connection.js';
 import type { NodeKeys } from './keys.js';
 import { entryFields, list, pttl, text, UnreadableReply, whole } from './replies.js';
@@ -31,6 +31,35 @@ export async function readOrphans(client: Wire, keys: NodeKeys, limit: number): 
   }
   const setAside = aside === null ? null : await asideOf(client, `${keys.orphans}:${text(aside)}`, text(aside));
   return () => ({ superseded, total: whole(total), setAside });
+}
+
+/** Resolves to a reader of the raw answers, as `readOrphans` does. */
+export async function readCopies(
+  client: Wire,
+  keys: NodeKeys,
+  place: CopyPlace,
+  { from, to }: { from: Height; to: Height },
+): Promise<() => KeptCopy[]> {
+  const toCopy = (raw: unknown): KeptCopy => ({ ...orphanOf(raw), data: fieldsOf(raw).data });
+  if (place !== 'superseded') {
+    const nonce = place === 'stream' ? undefined : await send(client, 'hget', [keys.admission, 'aside']);
+    if (nonce === null) return () => [];
+    const key = nonce === undefined ? keys.stream : `${keys.orphans}:${text(nonce)}`;
+    // A stream that was edited may have several entries at a height.
+    const entries = await send(client, 'xrange', [key, from, to, 'COUNT', 2 * (to - from + 1) + 2]);
+    return () => list(entries).map(toCopy);
+  }
+  // The id of an orphan is the time at which it was superseded, so all of them are read.
+  const found: unknown[] = [];
+  for (let start = '-'; ;) {
+    const piece = list(await send(client, 'xrange', [keys.orphans, start, '+', 'COUNT', PIECE]));
+    for (const raw of piece) {
+      const height = Number(fieldsOf(raw).fields.get('height')?.toString('latin1'));
+      if (height >= from && height <= to) found.push(raw);
+    }
+    if (piece.length < PIECE) return () => found.map(toCopy);
+    start = `(${text(list(piece.at(-1))[0])}`;
+  }
 }
 
 async function asideOf(client: Wire, key: string, nonce: string): Promise<OrphansRead['setAside']> {

@@ -5,9 +5,10 @@ import { hostname } from 'node:os';
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { withFlags } from '../../core/errors/given-step.js';
 import { masked } from '../../core/text/redact.js';
+import { SeqError } from '../../core/errors/errors.js';
 import { advice, type GivenStep } from '../../core/errors/steps.js';
 import type { EvidenceOptions } from '../../core/change/repair/evidence.js';
-import type { RepairWish } from '../../core/change/repair/plan.js';
+import type { RepairPlan, RepairWish } from '../../core/change/repair/plan.js';
 import { applyRepair, type Repaired, type RepairOptions } from '../../core/change/repair/repair.js';
 import type { Fleet } from '../../core/inspect/survey/fleet.js';
 import { vouchForLocks } from '../../core/nodes/records/keep-locks.js';
@@ -20,12 +21,14 @@ import type { Cluster } from '../compose/open-cluster.js';
 import { expectationOf } from '../support/flags/expectation.js';
 import { lanesFlagExcluding } from '../support/flags/flags.js';
 import { operatorOf } from '../support/process/operator.js';
+import type { HeightComparison } from '../../core/compare/types.js';
 import { planLines, repairedResult } from '../present/stream/repair.js';
 import type { Kind } from '../output/outputs.js';
 import type { ResultOf } from '../present/result.js';
 import { askOptions } from '../compose/target.js';
 import { CALLER_FLAGS } from '../compose/caller.js';
 import { ChangeCommand, type ChangeFlags } from './change-command.js';
+import { outputWidth } from './terminal.js';
 import { parsePeerFlag } from '../support/flags/address-flags.js';
 
 const HASH = /^[0-9a-fA-F]{8,64}$/;
@@ -87,6 +90,7 @@ export interface RepairFlags {
   'dry-run'?: boolean | undefined;
   'from-bundle'?: string | undefined;
   quiet?: boolean | undefined;
+  fields?: string[] | undefined;
   lanes?: string | undefined;
 }
 
@@ -98,6 +102,10 @@ export const FLAGS_OF_ONE_LANE = ['choose-block', 'expect-leader', 'expect-epoch
 export function inManyLanes<Given extends RepairFlags>(flags: Given): Given {
   return { ...flags, lanes: flags.lanes ?? '*' };
 }
+
+/** Each comparison reads the nodes again, and searches the chain. */
+const MAX_COMPARED_HEIGHTS = 3;
+const SEARCH_TIMEOUT_MS = 1500;
 
 type Against = NonNullable<Change['against']>;
 
@@ -154,6 +162,43 @@ export abstract class RepairCommand<K extends Kind> extends ChangeCommand<K> {
     };
   }
 
+  /** The blocks that a plan discards or asks about, and the fates of their items. A failure here stops no repair. */
+  protected async compareDisputed(cluster: Cluster, flags: RepairFlags, plan: RepairPlan): Promise<HeightComparison[]> {
+    const comparisons: HeightComparison[] = [];
+    for (const height of plan.disputedHeights?.slice(0, MAX_COMPARED_HEIGHTS) ?? []) {
+      const { compareHeight } = await import('../../core/compare/compare-height.js');
+      const options = { ...this.evidenceOptions(cluster, flags), withData: false, searchTimeoutMs: SEARCH_TIMEOUT_MS };
+      try {
+        const { row: _, ...comparison } = await compareHeight(options, height);
+        comparisons.push(comparison);
+      } catch (error) {
+        if (!(error instanceof SeqError) || this.signal.aborted) throw error;
+        this.warning(`the blocks at height ${height} could not be compared (${error.message})`);
+      }
+    }
+    return comparisons;
+  }
+
+  protected async withComparisons<Shown extends ResultOf<'repair' | 'repair.plan'>>(
+    result: Shown,
+    comparisons: HeightComparison[],
+    flags: RepairFlags,
+  ): Promise<Shown> {
+    if (comparisons.length === 0) return result;
+    const { withSummaries } = await import('../present/stream/comparison.js');
+    return withSummaries(result, comparisons, {
+      format: await this.format(),
+      width: outputWidth(),
+      hasOnlyRows: Boolean(flags.quiet) || flags.fields !== undefined,
+    });
+  }
+
+  protected async noteComparisons(comparisons: readonly HeightComparison[], heading = ''): Promise<void> {
+    if (comparisons.length === 0) return;
+    const { summaryText } = await import('../present/stream/comparison.js');
+    this.note(heading + summaryText(comparisons, process.stderr.columns));
+  }
+
   /** What a repair needs in order to write, in whichever lane. */
   protected async writeOptions(flags: ApplyFlags) {
     return {
@@ -189,7 +234,10 @@ export abstract class RepairCommand<K extends Kind> extends ChangeCommand<K> {
       },
       confirm: async (plan) => {
         endProgress();
-        if (flags.confirm === undefined) for (const line of planLines(plan)) this.note(line);
+        if (flags.confirm === undefined) {
+          await this.noteComparisons(await this.compareDisputed(cluster, flags, plan));
+          for (const line of planLines(plan)) this.note(line);
+        }
         const chosen =
           plan.chosen.length === 0
             ? null
@@ -229,8 +277,9 @@ export abstract class RepairCommand<K extends Kind> extends ChangeCommand<K> {
     const repaired: Repaired = await applyRepair(options);
     endProgress();
     await this.shareLocks(cluster, flags);
+    const comparisons = repaired.done === null ? await this.compareDisputed(cluster, flags, repaired.plan) : [];
     return {
-      ...repairedResult(repaired, options.dryRun, command),
+      ...(await this.withComparisons(repairedResult(repaired, options.dryRun, command), comparisons, flags)),
       meta: { nodesAnswered: cluster.nodes.length },
     };
   }

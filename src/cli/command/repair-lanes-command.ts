@@ -15,13 +15,20 @@ import { lanesFlagExcluding, type OutputFormat } from '../support/flags/flags.js
 import { applyConfirmedPlans, type ChangeRequest, type LaneHooks, type PlannedChange } from './confirmed-plans.js';
 import { forOneLane } from './each-lane.js';
 import { FLAGS_OF_ONE_LANE, inManyLanes, RepairCommand, WHY_DIGEST, type ApplyFlags } from './repair-command.js';
+import { allKeys } from '../present/all-keys.js';
+import { DEFAULT_LANE_NAME } from '../../core/text/default-lane.js';
 
 export const REPAIR_EACH_LANE_FLAG = lanesFlagExcluding(...FLAGS_OF_ONE_LANE);
+
+/** A fault of a node may affect a thousand lanes alike. */
+const MAX_COMPARED_LANES = 5;
 
 /** It has the fields of a plan too. */
 type RepairedLane = ResultOf<'repair'> & LaneDetails;
 
 export abstract class RepairLanesCommand<K extends 'repair' | 'repair.apply' | 'repair.plan'> extends RepairCommand<K> {
+  private comparedLanes = 0;
+
   /** Repairs the lanes of `--lanes`, the selected lane, or all lanes. */
   protected async repairLanes(flags: ApplyFlags): Promise<ResultOf<'repair'> | KindedResult> {
     const request = this.eachLaneRequest(flags);
@@ -70,9 +77,13 @@ export abstract class RepairLanesCommand<K extends 'repair' | 'repair.apply' | '
     const { plan, evidence } = await plannedRepair(this.evidenceOptions(lane, flags));
     const planned = { plan, done: null, after: null, warnings: [] };
     const result = repairedResult(planned, true, forOneLane(command, lane.identity.lane));
+    const isDisputed = Boolean(plan.disputedHeights?.length) && (flags['dry-run'] || flags.confirm === undefined);
+    const isCompared = isDisputed && this.comparedLanes++ < MAX_COMPARED_LANES;
+    const comparisons = isCompared ? await this.compareDisputed(lane, flags, plan) : undefined;
+    await this.noteComparisons(comparisons ?? [], `In lane ${lane.identity.lane || DEFAULT_LANE_NAME}:\n`);
     return {
       ...result,
-      data: { ...result.data, dryRun: flags['dry-run'] === true },
+      data: { ...result.data, comparisons: allKeys(comparisons), dryRun: flags['dry-run'] === true },
       plan: summarizeRepair(plan, evidence),
       isRoutine: plan.steps.length === 0 && !isDamageLeft(plan),
     };

@@ -11,6 +11,10 @@ export function mayColour(sources: Sources): boolean {
   return takesColour(sources.env, process.stdout) && !setting(sources, 'no-color').value;
 }
 
+export function outputWidth(): number {
+  return process.stdout.columns ?? (Number(process.env['COLUMNS']) || 80);
+}
+
 /** For errors: never throws. */
 export function takesColour(env: NodeJS.ProcessEnv, stream: { isTTY?: boolean }): boolean {
   return Boolean(stream.isTTY) && !env['NO_COLOR'] && env['TERM'] !== 'dumb';

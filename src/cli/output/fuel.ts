@@ -16,6 +16,7 @@ import {
   uint64,
   type Outputs,
 } from './declare.js';
+import { heightComparison } from './comparison.js';
 import { heightRange, verifiedNode } from './parts.js';
 import { codedResultVerdict, problemVerdict } from './verdicts.js';
 
@@ -158,27 +159,30 @@ export const FUEL_OUTPUTS = {
   'fuel.inspect': {
     draft: 7,
     title: 'data of `seq stream inspect --dialect fuel`; a line of -o ndjson is one of its heights',
-    data: fields({
-      ...codedResultVerdict,
-      dialect: z.literal('fuel'),
-      leaseKey: text,
-      range: heightRange.nullable(),
-      classes: dictionary(integer),
-      heights: list(fuelRow),
-      next: steps,
-      nodes: list(
-        fields({
-          id: text,
-          state: text,
-          read: boolean,
-          entries: integer.nullable(),
-          indexed: integer.nullable(),
-          epoch: uint64.nullable(),
-          note: text,
-        }),
-      ),
-    }),
-    line: fuelRow,
+    data: fields(
+      {
+        ...codedResultVerdict,
+        dialect: z.literal('fuel'),
+        leaseKey: text,
+        range: heightRange.nullable(),
+        classes: dictionary(integer),
+        heights: list(fuelRow),
+        next: steps,
+        nodes: list(
+          fields({
+            id: text,
+            state: text,
+            read: boolean,
+            entries: integer.nullable(),
+            indexed: integer.nullable(),
+            epoch: uint64.nullable(),
+            note: text,
+          }),
+        ),
+      },
+      { comparison: heightComparison },
+    ),
+    line: fuelRow.extend({ comparison: heightComparison.optional() }),
   },
   'fuel.verify': {
     draft: 7,

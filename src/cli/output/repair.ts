@@ -16,6 +16,7 @@ import {
   words,
   type Outputs,
 } from './declare.js';
+import { heightComparison } from './comparison.js';
 import { otherLanesField } from './lanes.js';
 import { leaderTerm } from './parts.js';
 import { verdictFields } from './verdicts.js';
@@ -84,6 +85,7 @@ const plan = {
 const planDetails = {
   obstacles: list(obstacle),
   copiesOnly: boolean.describe('The plan only copies committed blocks.'),
+  comparisons: list(heightComparison).describe('Of the first disputed heights, without their payloads.'),
   next: derived(steps),
   ...otherLanesField,
 };

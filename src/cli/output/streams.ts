@@ -21,6 +21,7 @@ import {
   words,
   type Outputs,
 } from './declare.js';
+import { heightComparison } from './comparison.js';
 import { otherLanesField } from './lanes.js';
 import { committedHead, heightRange, verifiedNode } from './parts.js';
 import { codedResultVerdict, verdict } from './verdicts.js';
@@ -83,7 +84,7 @@ const streamDifference = fields({
   ),
   node: text.describe('The node that differs.'),
   has: sha256.nullable(),
-  wanted: sha256.nullable().describe("The committed block, or the other node's block."),
+  wanted: sha256.nullable().describe('The committed block. Null if none is proven.'),
 }).describe('A height at which two streams differ.');
 
 const streamViolation = fields({
@@ -190,10 +191,11 @@ export const STREAMS_OUTPUTS = {
               'below it.',
           ),
         }).nullable(),
+        comparison: heightComparison,
         ...otherLanesField,
       },
     ),
-    line: matrixRow,
+    line: matrixRow.extend({ comparison: heightComparison.optional() }),
   },
   'stream.diff': {
     draft: 7,

@@ -37,7 +37,8 @@ export default class RepairPlan extends RepairLanesCommand<'repair.plan'> {
     const options = this.evidenceOptions(cluster, flags);
     const { plan, evidence } = await plannedRepair(options);
     options.endProgress();
-    const result = planResult(plan, command);
+    const comparisons = await this.compareDisputed(cluster, flags, plan);
+    const result = await this.withComparisons(planResult(plan, command), comparisons, flags);
     return { ...result, meta: { nodesAnswered: evidence.view.answered } };
   }
 }

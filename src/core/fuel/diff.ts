@@ -77,6 +77,7 @@ async function diffOnce(
 type Found = FuelDifference | null | 'not compared';
 const cellOf = (row: FuelRow, node: string): FuelCell => row.cells.find((cell) => cell.node === node) as FuelCell;
 const digestsOf = (cell: FuelCell): string[] => cell.entries.map((entry) => entry.digest);
+const committedOf = ({ committed, digest }: FuelRow): string[] => (committed && digest !== null ? [digest] : []);
 
 function againstCommitted(row: FuelRow, node: string): Found {
   const cell = cellOf(row, node);
@@ -84,7 +85,7 @@ function againstCommitted(row: FuelRow, node: string): Found {
   // When nothing is known to be committed and the node holds nothing, there is nothing to compare.
   if (row.committed !== true && cell.entries.length === 0 && !cell.mark.startsWith('?')) return 'not compared';
   const has = digestsOf(cell);
-  const wanted = row.committed === true && row.digest !== null ? [row.digest] : [];
+  const wanted = committedOf(row);
   const of = (kind: FuelDifference['kind']): FuelDifference => ({ height: row.height, kind, node, has, wanted });
   if (cell.mark.startsWith('?') || wanted.length === 0) return of('unknown');
   if (has.length === 0) return of('lacks');
@@ -103,27 +104,19 @@ function againstEachOther(row: FuelRow, left: string, right: string): Found {
     return 'not compared';
   const ours = digestsOf(a);
   const theirs = digestsOf(b);
+  const wanted = committedOf(row);
+  const on = (cell: FuelCell, kind: FuelDifference['kind']): FuelDifference => ({
+    height: row.height,
+    kind,
+    node: cell.node,
+    has: digestsOf(cell),
+    wanted,
+  });
   const silent = [a, b].find((cell) => cell.mark.startsWith('?'));
-  if (silent !== undefined)
-    return {
-      height: row.height,
-      kind: 'unknown',
-      node: silent.node,
-      has: digestsOf(silent),
-      wanted: silent === a ? theirs : ours,
-    };
-  if (ours.length === 0) return { height: row.height, kind: 'lacks', node: left, has: [], wanted: theirs };
-  if (theirs.length === 0) return { height: row.height, kind: 'lacks', node: right, has: [], wanted: ours };
-  const set = new Set(theirs);
-  if (new Set(ours).size !== set.size || ours.some((digest) => !set.has(digest)))
-    return { height: row.height, kind: 'other', node: right, has: theirs, wanted: ours };
-  return ours.length === theirs.length
-    ? null
-    : {
-        height: row.height,
-        kind: 'duplicate',
-        node: ours.length > theirs.length ? left : right,
-        has: ours.length > theirs.length ? ours : theirs,
-        wanted: ours.length > theirs.length ? theirs : ours,
-      };
+  if (silent !== undefined) return on(silent, 'unknown');
+  const empty = [a, b].find((cell) => cell.entries.length === 0);
+  if (empty !== undefined) return on(empty, 'lacks');
+  if (new Set(ours).symmetricDifference(new Set(theirs)).size > 0)
+    return on(theirs.every((digest) => wanted.includes(digest)) ? a : b, 'other');
+  return ours.length === theirs.length ? null : on(ours.length > theirs.length ? a : b, 'duplicate');
 }

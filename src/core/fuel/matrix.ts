@@ -7,7 +7,7 @@ import { concernsOf, type Concern } from './concern.js';
 import { describeFuel } from './describe.js';
 import { gather, type GatherOptions, type HeightPicture, type ScannedNode } from './gather.js';
 import { firstProbe, refuseFuelSilence, summarizeFuel, type FuelProbe, type FuelOptions } from './probe.js';
-import type { FuelHeight } from './types.js';
+import type { FuelEntry, FuelHeight } from './types.js';
 import type { FuelNodeRow } from './view.js';
 
 export interface FuelCell {
@@ -15,7 +15,7 @@ export interface FuelCell {
   /** A, B, … for each entry; `.` missing, `-` trimmed, `?` no answer. `*` behind a mark: stream and index disagree. */
   mark: string;
   /** In the order of the stream. */
-  entries: { digest: string; epoch: bigint }[];
+  entries: Pick<FuelEntry, 'id' | 'digest' | 'epoch' | 'size'>[];
 }
 
 export interface FuelRow {
@@ -95,7 +95,7 @@ function rowOf({ verdict, cells }: HeightPicture): FuelRow {
     bytes: copies[0]?.size ?? null,
     cells: cells.map((cell) => ({
       node: cell.node,
-      entries: cell.entries.map(({ digest, epoch }) => ({ digest, epoch })),
+      entries: cell.entries.map(({ id, digest, epoch, size }) => ({ id, digest, epoch, size })),
       mark: markOf(cell, letters) + (disagree.has(cell.node) ? '*' : ''),
     })),
     duplicates: verdict.duplicates,

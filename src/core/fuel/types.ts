@@ -79,6 +79,8 @@ export interface FuelPort {
     range: { after: string; count: number; newestFirst?: boolean },
     limitMs: number,
   ): Promise<NodeReply<FuelPiece>>;
+  /** The field `data` of one entry. */
+  payload(id: string, limitMs: number): Promise<NodeReply<Uint8Array>>;
   /** The index above a score (exclusive), ascending. '' starts at the beginning. `newest`: only the highest heights. */
   index(range: { after: string; count: number; newest?: boolean }, limitMs: number): Promise<NodeReply<IndexPiece>>;
   close(): Promise<void>;

@@ -85,6 +85,8 @@ export interface NodePort {
   readOrphans?(limit: number, limitMs: number): Promise<NodeReply<OrphansRead>>;
   /** One orphan with its payload, by its id in that stream. Its hash is checked. */
   readOrphan?(id: string, limitMs: number): Promise<NodeReply<Block>>;
+  /** The entries of these heights in one place, with their payloads. Unlike `read`, it returns damaged ones too. */
+  readCopies?(place: CopyPlace, range: { from: Height; to: Height }, limitMs: number): Promise<NodeReply<KeptCopy[]>>;
   /**
    * Opens the connection for calls, or also those for blocks, ahead of requests whose timeout is `limitMs`. False: a
    * connection has failed. Without this, the first request connects within its own timeout.
@@ -493,6 +495,14 @@ export interface OrphanEntry {
   at: number | null;
   /** '' when its hash matches its content. Otherwise what is wrong with it. */
   damage: string;
+}
+
+/** Where a node keeps entries: in its stream, among its orphans, or in the stream that it had before a rebuild. */
+export type CopyPlace = 'stream' | 'superseded' | 'set-aside';
+
+/** An entry as far as it can be read. `data` is absent if the entry, or a bundle, has no payload. */
+export interface KeptCopy extends OrphanEntry {
+  data?: Uint8Array | undefined;
 }
 
 export interface OrphansRead {

@@ -78,6 +78,16 @@ export class FuelNode implements FuelPort {
     return readAnswer(answer, (raw) => pieceOf(raw instanceof WrongType ? [] : raw));
   }
 
+  async payload(id: string, limitMs: number): Promise<NodeReply<Uint8Array>> {
+    const answer = await this.connection.run(limitMs, (client) => read(client, 'xrange', [this.keys.stream, id, id]));
+    return readAnswer(answer, (raw) => {
+      const [entry] = list(raw);
+      const data = entry === undefined ? undefined : entryFields(list(entry)[1]).get('data');
+      if (data === undefined) throw new UnreadableReply(`entry ${id} has left the stream`);
+      return data;
+    });
+  }
+
   async index(
     range: { after: string; count: number; newest?: boolean },
     limitMs: number,

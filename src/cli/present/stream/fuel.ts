@@ -145,7 +145,7 @@ export function fuelCells(row: FuelRow, now: number): Record<string, Cell> {
 }
 
 export function fuelRowData(row: FuelRow, now: number): Line<'fuel.inspect'> {
-  return { ...row, ageMs: row.timestamp === null ? null : Math.max(0, now - row.timestamp) };
+  return { ...row, comparison: undefined, ageMs: row.timestamp === null ? null : Math.max(0, now - row.timestamp) };
 }
 
 /** `now`: ages are relative to it. `ids`: the columns of nodes. */
@@ -164,6 +164,7 @@ export function fuelMatrixResult(
       range: rangeData(matrix.range),
       classes: summary.classes,
       heights: data,
+      comparison: undefined,
       next,
       nodes: matrix.rowsOfNodes.map((row) => ({
         id: row.id,

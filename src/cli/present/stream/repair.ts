@@ -119,6 +119,7 @@ function planData(plan: RepairPlan) {
     undecidable,
     obstacles: plan.obstacles,
     copiesOnly: plan.copiesOnly,
+    comparisons: undefined,
   };
 }
 

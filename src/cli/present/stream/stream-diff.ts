@@ -43,8 +43,9 @@ function judgeDiff(
     );
   const findings = streamFindings(view, on);
   const isDamage = differences.some(({ kind }) => kind === 'damaged' || kind === 'hole');
+  const hasRival = first.kind === 'other' || first.kind === 'damaged';
   const remedies = [...findings.flatMap(({ next }) => next), ...(isDamage ? [seq('repair')] : [])];
-  const next = distinct([...remedies, seq('stream inspect', { height: first.height })]);
+  const next = distinct([...remedies, seq('stream inspect', { height: first.height, data: hasRival })]);
   const cause = findings.slice(0, 1).map(({ reason }) => reason);
   const notCompared = `could not be compared at ${untold} of ${formatCount(compared, 'height')}`;
   if (total === untold) {

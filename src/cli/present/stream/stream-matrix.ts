@@ -56,6 +56,7 @@ export function rowData(row: MatrixRow, now: number): Line<'stream.inspect'> {
     timestamp,
     ageMs: timestamp === null ? null : Math.max(0, now - timestamp),
     items: data && itemsData(row.height, data),
+    comparison: undefined,
   };
 }
 
@@ -173,13 +174,16 @@ export function matrixResult(
 ): ResultOf<'stream.inspect'> {
   const { view, range, strays, firstDivergence, divergentRows } = matrix;
   const own = withTrimmed(summary.verdict(view, strays.found, only), matrix);
-  const { next, ...verdict } = withStandstill(own, saidByAll(view));
+  const { next: remedies, ...verdict } = withStandstill(own, saidByAll(view));
+  const contested = [...rows, ...divergentRows].findLast(hasOtherVersion);
+  const next = [...remedies, ...(contested ? [seq('stream inspect', { height: contested.height, data: true })] : [])];
   const shown = view.nodes.filter((n) => only.has(n.id));
   const ids = shown.map((n) => n.id);
   const data = rows.map((row) => rowData(row, now));
   const listed = !asText ? [] : listsDivergence ? [...rows, ...divergentRows] : rows;
   const together = runs && !withData ? matrixRuns(listed) : listed.map((row) => [row]);
   const notes = together.filter(([row]) => needsNote(row!)).map(runNote);
+  const itemsNote = withData && listed.some(hasOtherVersion) ? ['ITEMS are those of block A only'] : [];
   // On a terminal, a node that the headline describes gets no line of its own.
   const described = runs ? (view.findings.find(({ reason }) => reason === own.reason)?.nodes ?? []) : [];
   return {
@@ -189,6 +193,7 @@ export function matrixResult(
       range: rangeData(range),
       classes: summary.classes,
       heights: data,
+      comparison: undefined,
       firstDivergence: firstDivergence && { ...firstDivergence, rows: divergentRows.map((row) => rowData(row, now)) },
       strays: strays.found,
       next,
@@ -224,7 +229,9 @@ export function matrixResult(
           ...strayTables(strays.found),
         ]
       : [],
-    ...(listed.length === 0 ? {} : { text: [...notes.slice(0, MAX_NOTES), ...legendOf(listed)].join('\n') }),
+    ...(listed.length === 0
+      ? {}
+      : { text: [...notes.slice(0, MAX_NOTES), ...legendOf(listed), ...itemsNote].join('\n') }),
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
 }
@@ -252,6 +259,10 @@ function withTrimmed(own: Assessment, { trimmed }: Matrix): Assessment {
 }
 
 const MAX_NOTES = 20;
+
+function hasOtherVersion({ cells }: MatrixRow): boolean {
+  return cells.some(({ mark }) => /[b-z!]/i.test(mark));
+}
 
 /** A committed block that some nodes merely lack, or did not show, is clear from the table alone. */
 function needsNote({ same, class: kind, cells }: MatrixRow): boolean {

@@ -88,6 +88,8 @@ export interface RepairPlan {
   findings: Finding[];
   /** Why nothing can be committed, whatever the streams hold. null when somebody leads, or may lead at any moment. */
   standstill: Finding | null;
+  /** The heights at which a node holds a rival or a damaged block, conflicts first. The digest does not cover them. */
+  disputedHeights?: Height[];
 }
 
 export type { RepairWish };
@@ -150,7 +152,15 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
   };
   // Released digests cover the first height of a withheld rebuild, and not the height of the damage.
   const hashed = undecidable.map((one) => (one.class === 'outnumbered' ? { ...one, height: floor.height + 1 } : one));
-  return { digest: digestOf(evidence, { ...plan, undecidable: hashed }), ...plan };
+  const digest = digestOf(evidence, { ...plan, undecidable: hashed });
+  return { digest, ...plan, disputedHeights: findDisputedHeights(evidence) };
+}
+
+function findDisputedHeights({ contests, nodes }: RepairEvidence): Height[] {
+  const rivalries = contests.filter(({ copies }) => copies.some(({ hash }) => hash !== copies[0]!.hash));
+  const orphans = nodes.flatMap(({ orphan }) => orphan ?? []);
+  const corrupt = nodes.flatMap(({ damage }) => damage.find(({ isHole }) => !isHole) ?? []);
+  return [...new Set([...rivalries, ...orphans, ...corrupt].flatMap(({ height }) => height ?? []))];
 }
 
 /** Divides the steps into those that are safe now and those that are not. `open`: what is already undecidable. */

@@ -6,7 +6,7 @@ import type { ClusterView } from '../view/cluster-view.js';
 import { inspectWithProbes } from '../view/inspect.js';
 import { readChunks, settledRange } from './chunks.js';
 import { readStrays, type Strays } from './strays.js';
-import { rowsOf, type MatrixCell, type MatrixOptions, type MatrixRow } from './matrix.js';
+import { committedHashOf, rowsOf, type MatrixCell, type MatrixOptions, type MatrixRow } from './matrix.js';
 
 interface Difference {
   height: Height;
@@ -18,7 +18,7 @@ interface Difference {
   /** The node that differs. */
   node: string;
   has: Hash | null;
-  /** The committed block, or the other node's block. */
+  /** The committed block. Null if none is proven. */
   wanted: Hash | null;
 }
 
@@ -88,7 +88,7 @@ export async function diffStreams(options: DiffOptions): Promise<Diff> {
 function againstCommitted(row: MatrixRow, node: string): Difference | null {
   const cell = cellOf(row, node);
   if (cell.mark === '-') return null;
-  const wanted = row.class === 'committed' || row.class === 'orphan' || row.class === 'damaged' ? row.hash : null;
+  const wanted = committedHashOf(row);
   if (cell.hash !== null && cell.mark !== '!' && cell.hash === wanted) return null;
   const kind =
     cell.mark === '!'
@@ -106,15 +106,18 @@ function againstCommitted(row: MatrixRow, node: string): Difference | null {
 function againstEachOther(row: MatrixRow, one: string, other: string): Difference | null {
   const a = cellOf(row, one);
   const b = cellOf(row, other);
+  const wanted = committedHashOf(row);
   if (a.mark === '-' || b.mark === '-') {
     // A block that was trimmed during the read cannot be compared, but it was committed.
     const behind = [a, b].find(({ mark }) => mark === '.');
-    if (behind) return { height: row.height, kind: 'lacks', node: behind.node, has: null, wanted: row.hash };
+    if (behind) return { height: row.height, kind: 'lacks', node: behind.node, has: null, wanted };
     if (a.mark !== '?' && b.mark !== '?') return null;
   }
   if (a.mark !== '!' && b.mark !== '!' && a.hash === b.hash && a.mark !== '?' && b.mark !== '?') return null;
-  const odd = a.mark === '!' || a.mark === '?' || (a.hash === null && b.hash !== null) ? a : b;
-  const rest = odd === a ? b : a;
+  const odd =
+    [a, b].find(({ mark }) => mark === '!' || mark === '?') ??
+    (wanted !== null && b.hash === wanted ? a : [a, b].find(({ hash }) => hash === null)) ??
+    b;
   const kind =
     odd.mark === '!'
       ? 'damaged'
@@ -125,7 +128,7 @@ function againstEachOther(row: MatrixRow, one: string, other: string): Differenc
           : odd.hash === null
             ? 'lacks'
             : 'other';
-  return { height: row.height, kind, node: odd.node, has: odd.hash, wanted: rest.hash };
+  return { height: row.height, kind, node: odd.node, has: odd.hash, wanted };
 }
 
 function cellOf(row: MatrixRow, node: string): MatrixCell {

@@ -34,6 +34,8 @@ export interface MatrixRow {
   copies: number;
   n: number;
   hash: Hash | null;
+  /** Set if `hash` is only the candidate with the most copies, although the class does not say so. */
+  isUnproven?: true;
   epoch: Epoch;
   /** The sequencer that wrote the copy. '' when no copy was read. */
   writer: string;
@@ -142,6 +144,11 @@ export function narrowed(row: MatrixRow, only: ReadonlySet<string>): MatrixRow {
   };
 }
 
+/** Null unless a block is proven to be committed at the height of the row. */
+export function committedHashOf({ class: kind, hash, isUnproven }: MatrixRow): Hash | null {
+  return isUnproven || kind === 'pending' || kind === 'undetermined' || kind === 'conflict' ? null : hash;
+}
+
 /** Rows of one piece, in ascending order. `configured`: how many nodes the cluster has. Pure. */
 export function rowsOf(
   chunk: Chunk,
@@ -217,6 +224,7 @@ function rowOf(
     copies: verdict.copies,
     n: verdict.n,
     hash: verdict.hash,
+    ...(verdict.verdict === 'damaged' && verdict.evidence === null && { isUnproven: true }),
     epoch: verdict.epoch === 0 ? (copy?.epoch ?? 0) : verdict.epoch,
     writer: copy === undefined ? '' : sequencerOf(copy.owner),
     timestamp: copy?.timestamp ?? null,

@@ -30,6 +30,7 @@ const DISCONNECTED: Required<Omit<NodePort, Offline | 'moveTo' | 'elsewhere' | '
   scanLanes: notListed,
   readOrphans: notListed,
   readOrphan: notListed,
+  readCopies: notListed,
   checkup: notListed,
   checkRights: notListed,
   isOpen: notListed,

@@ -195,6 +195,15 @@ describe('foreign streams', { timeout: 120_000 }, () => {
         kind: 'fuel.diff',
         data: { total: 5 },
       });
+      expect(
+        (await seq('stream', 'diff', ...dialect, '--on', 'n3,n1', '--from', '12', '--to', '12')).data,
+      ).toMatchObject({
+        differences: [{ node: 'n3', kind: 'other' }],
+      });
+      const difference = { payload: { data: { changes: [{ offset: 1, base: '41', other: '42' }] } } };
+      expect((await seq('stream', 'inspect', ...dialect, '--height', '12', '--data')).data).toMatchObject({
+        comparison: { committed: 'A', versions: [{ name: 'A' }, { holders: [{ name: 'n3' }], difference }] },
+      });
       for (const said of [verified.stdout]) expect(said).not.toMatch(/fork/i);
       const after = await Promise.all(
         redis.map((one) =>
