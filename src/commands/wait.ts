@@ -143,8 +143,10 @@ export default class Wait extends SeqCommand<'wait'> {
     pattern: string | undefined,
   ): Promise<{ scope: Scope<Cluster>; home: Scope | null; unused: Scope<Cluster> | null }> {
     if (condition.is !== 'restart-safe') {
-      const scope = await this.scope(pattern);
-      if (condition.is === 'height' || condition.is === 'epoch') await this.requireLaneSelection(scope.cluster);
+      // These wait for progress and check nothing. For them, `*` means the lanes that `seq run` leads with it.
+      const isProgress = condition.is === 'height' || condition.is === 'epoch';
+      const scope = await this.scope(pattern, {}, isProgress ? 'never' : 'if served');
+      if (isProgress) await this.requireLaneSelection(scope.cluster);
       const isOfEachLane = condition.is === 'leader' || condition.is === 'standby';
       const fleet = isOfEachLane ? await this.lanesWithItems(scope.cluster) : null;
       if (fleet === null) return { scope, home: null, unused: null };

@@ -21,17 +21,27 @@ export const REPAIR = {
   },
   CHAIN_GAP: {
     meaning:
-      'A store or a backup ends below the first block of every newer copy, so the blocks between them are missing.',
+      'A backup has a hole, or a store or a backup ends below the first block of every newer copy, so the blocks ' +
+      'between them are missing.',
     causes: ['the stores were trimmed or lost before the blocks were backed up', 'the store of --store is very old'],
-    todo: ['run `seq verify --store DIR` with the store of each stopped sequencer, which may have the blocks'],
+    todo: [
+      'run `seq verify --store DIR` with the store of each stopped sequencer, which may have the blocks',
+      'fill a hole with `seq backup create` from a store that has the blocks',
+    ],
   },
   NOT_COMPARED: {
-    meaning: 'The comparison is incomplete, so it is not known whether the streams match.',
+    meaning:
+      'The comparison is incomplete, so it is not known whether the copies match, or whether a build agrees with the recorded history.',
     causes: [
       'a node did not respond, or stopped responding while it was being read',
-      'no block is known to be committed at the compared heights',
+      'no block is known to be committed at the compared heights, or the backup has no block',
+      'in `seq replay`, no replayed item has a recorded state digest or result',
     ],
-    todo: ['run `seq status` to check the nodes', 'run the command again with a longer --node-timeout'],
+    todo: [
+      'run `seq status` to check the nodes',
+      'run the command again with a longer --node-timeout',
+      "for an application's first deployment, pass --allow-uncompared to `seq replay`",
+    ],
   },
   DIFFERENT: {
     meaning: "The node's stream differs from the committed chain, or from the other node in the comparison.",

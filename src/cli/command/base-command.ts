@@ -31,7 +31,7 @@ import { defaultLaneUse } from '../../core/fleet/unused-default-lane.js';
 import { sleep } from '../../core/base/pause.js';
 import { systemClock } from '../../core/base/system-clock.js';
 import type { Surroundings } from '../cluster/settings.js';
-import type { Fleet, Listing } from '../../core/inspect/survey/fleet.js';
+import type { DefaultLaneCover, Fleet, Listing } from '../../core/inspect/survey/fleet.js';
 import type { FuelCluster } from '../compose/fuel-nodes.js';
 import type { Machine } from '../compose/machine.js';
 import type { Cluster } from '../compose/open-cluster.js';
@@ -67,6 +67,12 @@ type ShownResult = Pick<KindedResult, 'kind' | 'result'>;
 
 /** A result of the command's own kind, or of one that it has switched to. */
 type CommandResult<K extends Kind> = ResultOf<K> | KindedResult;
+
+interface LaneCover {
+  withUnlisted: boolean;
+  /** The default is `if served`. */
+  defaultLane?: DefaultLaneCover | undefined;
+}
 
 export abstract class SeqCommand<K extends Kind> extends Command {
   static override baseFlags = GLOBAL_FLAGS;
@@ -192,7 +198,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   }
 
   /** The lanes of `--lanes`. `withUnlisted`: a command that judges also covers those of `cluster init --lane`. */
-  protected async fleet(pattern: string, covers?: { withUnlisted: boolean }): Promise<Fleet<Cluster>> {
+  protected async fleet(pattern: string, covers?: LaneCover): Promise<Fleet<Cluster>> {
     (await import('../../core/fleet/run-pattern.js')).runPattern(pattern);
     const [{ Fleet }, cluster] = await Promise.all([
       import('../../core/inspect/survey/fleet.js'),
@@ -204,23 +210,24 @@ export abstract class SeqCommand<K extends Kind> extends Command {
       signal: this.signal,
       starts: await this.hooksOf(cluster),
       onPartialScan,
-      ...covers,
+      ...(covers && { ...covers, defaultLane: covers.defaultLane ?? 'if served' }),
     });
   }
 
   /** The same, or null where the default lane is meant: without `--lanes`, and for `*` when there is no other. */
-  protected async namedLanes(
-    pattern: string | undefined,
-    covers?: { withUnlisted: boolean },
-  ): Promise<Fleet<Cluster> | null> {
+  protected async namedLanes(pattern: string | undefined, covers?: LaneCover): Promise<Fleet<Cluster> | null> {
     if (pattern === undefined) return null;
     const fleet = await this.fleet(pattern, covers);
     return (await fleet.isDefaultAlone()) ? null : fleet;
   }
 
   /** What a survey covers: the lanes of `--lanes`, or else the lane of the settings. */
-  protected async scope(pattern: string | undefined, request?: OpenRequest): Promise<Scope<Cluster>> {
-    const listed = await this.namedLanes(pattern, { withUnlisted: true });
+  protected async scope(
+    pattern: string | undefined,
+    request?: OpenRequest,
+    defaultLane?: DefaultLaneCover,
+  ): Promise<Scope<Cluster>> {
+    const listed = await this.namedLanes(pattern, { withUnlisted: true, defaultLane });
     return this.scopeOver(listed?.cluster ?? (await this.cluster(request)), listed);
   }
 
@@ -289,7 +296,7 @@ export abstract class SeqCommand<K extends Kind> extends Command {
 
   /** `mergingFormats`: those in which routine lanes share a row. By default, `plain` has a row for each lane. */
   protected async openLanes(pattern: string, mergingFormats: readonly OutputFormat[] = ['table']): Promise<EachLane> {
-    return this.eachLaneOf(await this.fleet(pattern, { withUnlisted: true }), mergingFormats);
+    return this.eachLaneOf(await this.fleet(pattern, { withUnlisted: true, defaultLane: 'always' }), mergingFormats);
   }
 
   protected async eachLaneOf(fleet: Fleet<Cluster>, mergingFormats: readonly OutputFormat[]): Promise<EachLane> {

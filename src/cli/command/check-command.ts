@@ -82,7 +82,7 @@ export abstract class CheckCommand extends SeqCommand<'check'> {
       const { view, answers } = await checkFuel({ ...fuel, signal: this.signal }, checks, asked.limits, asked.depth);
       return checkResult(this.what, { ...view, cluster: fuel.leaseKey }, answers, shown);
     }
-    const scope = await this.scope(given.lanes);
+    const scope = await this.scope(given.lanes, {}, 'if used');
     this.step(`checking ${this.what}`);
     try {
       const others = (await this.otherLanes(scope.cluster))?.lanes('with doubt');

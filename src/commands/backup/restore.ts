@@ -17,6 +17,7 @@ export default class BackupRestore extends BackupCommand<'backup.restore'> {
     'For a point-in-time restore, use --to-time or --to-height.',
     'The directory must not contain a store. The new store appears only after all of it has been verified and ' +
       'written. If the command is interrupted, run it again to continue.',
+    'Exits with 1 if a hole in the backup makes a lane begin later than was asked. The store is usable all the same.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> backup restore s3://backups/seq --store /var/lib/seq/a',

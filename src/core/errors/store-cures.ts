@@ -12,6 +12,7 @@ export function replaceStore(id: string): NextStep[] {
       'if no other sequencer has the older blocks, restore a backup into the new store before that start',
       seq('backup restore', blank('TARGET'), { store: blank('DIR') }),
     ),
+    advice('with automatic recovery, then forget the old store as seq status says'),
     advice('keep the renamed directory until this passes', seq('verify')),
   ];
 }

@@ -1,7 +1,7 @@
 // `--lanes PATTERN` of the commands that only read: which lanes are meant.
 import { seq } from '../../errors/steps.js';
 import { amended, SeqError } from '../../errors/errors.js';
-import { runPattern } from '../../fleet/run-pattern.js';
+import { namesDefaultLane, runPattern, selectionPattern } from '../../fleet/run-pattern.js';
 import { LaneReader, type LaneList, type ListedLane } from './reader.js';
 import type { LaneSet } from './survey.js';
 import { fleetOf, laneAccess } from '../../fleet/lane-access.js';
@@ -10,6 +10,9 @@ import type { StartCommands } from '../view/cluster-view.js';
 import { observeReports } from '../view/findings/start-reports.js';
 import { readStartFacts } from '../view/sequencers/start-facts.js';
 import { reasonText } from '../view/text/statements.js';
+import { defaultLaneUse } from '../../fleet/unused-default-lane.js';
+import { DEFAULT_LANE } from '../../text/default-lane.js';
+import type { LaneEntry } from '../../fleet/entries.js';
 
 /**
  * Which lanes a survey covers. `open` and `closed too` throw when there is none, or when the list cannot be read.
@@ -18,11 +21,25 @@ import { reasonText } from '../view/text/statements.js';
  */
 export type Listing = 'open' | 'closed too' | 'as shown' | 'with doubt';
 
+/** When `*` includes the default lane, by the use that the cluster makes of that lane. */
+const COVERED_USES = {
+  /** For commands that read its data. */
+  always: ['served', 'held', 'unused', 'unknown'],
+  /** For checks. A default lane that nobody has ever served, and that no fleet holds, needs no leader. */
+  'if used': ['served', 'held', 'unknown'],
+  /** For reports on the lanes that take items. */
+  'if served': ['served'],
+  never: [],
+} satisfies Record<string, ReturnType<typeof defaultLaneUse>[]>;
+
+export type DefaultLaneCover = keyof typeof COVERED_USES;
+
 interface FleetOptions {
   signal: AbortSignal;
   starts: StartCommands;
   /** Also the lanes of `cluster init --lane`. */
   withUnlisted?: boolean | undefined;
+  defaultLane?: DefaultLaneCover | undefined;
   onPartialScan?: ((warning: string) => void) | undefined;
 }
 
@@ -39,10 +56,11 @@ export class Fleet<Cluster extends OpenCluster = OpenCluster> {
   static async open<Cluster extends OpenCluster>(
     cluster: Cluster,
     pattern: string,
-    { signal, starts, withUnlisted = false, onPartialScan }: FleetOptions,
+    { signal, starts, withUnlisted = false, defaultLane = 'never', onPartialScan }: FleetOptions,
   ): Promise<Fleet<Cluster>> {
     const { identity } = cluster;
     const lanes = await cluster.lanes();
+    const coversDefault = COVERED_USES[defaultLane].some((use) => use === defaultLaneUse(cluster));
     const reader = new LaneReader({
       ...(await laneAccess(cluster)),
       signal,
@@ -53,7 +71,7 @@ export class Fleet<Cluster extends OpenCluster = OpenCluster> {
       pattern,
       withUnlisted,
       onPartialScan,
-      wanted: runPattern(pattern),
+      wanted: coversDefault ? selectionPattern(pattern) : runPattern(pattern),
       openLane: lanes.open,
     });
     return new Fleet(cluster, reader, pattern);
@@ -77,7 +95,10 @@ export class Fleet<Cluster extends OpenCluster = OpenCluster> {
   async list(which: 'open' | 'closed too' = 'open'): Promise<LaneList> {
     const list = await this.reader.list();
     const entries = list.entries.filter(({ state }) => state !== 'closed' || which === 'closed too');
-    if (entries.length > 0) return { ...list, entries };
+    // The default lane alone must not pass for all lanes while their list cannot be read.
+    const isEnough = ({ name }: LaneEntry): boolean =>
+      name !== DEFAULT_LANE || list.doubt === null || namesDefaultLane(this.pattern);
+    if (entries.some(isEnough)) return { ...list, entries };
     await this.requireCertain(list);
     const error = new SeqError({
       code: 'LANE_NOT_FOUND',
@@ -93,7 +114,7 @@ export class Fleet<Cluster extends OpenCluster = OpenCluster> {
   async isDefaultAlone(): Promise<boolean> {
     if (this.pattern !== '*') return false;
     const { entries, doubt } = await this.reader.list();
-    return entries.length === 0 && doubt === null;
+    return entries.every(({ name }) => name === DEFAULT_LANE) && doubt === null;
   }
 
   /** For a command that waits for silent nodes. Throws what waiting cannot change, such as a wrong pattern. */

@@ -161,7 +161,10 @@ test('a lane of `cluster init --lane` → a repair covers it, with and without -
     await seq('cluster init');
     await seq('cluster init --lane orders');
     expect(JSON.parse((await seq('repair --json')).stdout).data.lanes).toMatchObject([{ name: 'orders' }]);
-    expect(JSON.parse((await seq('repair --lanes * --json')).stdout).data.lanes).toMatchObject([{ name: 'orders' }]);
+    expect(JSON.parse((await seq('repair --lanes * --json')).stdout).data.lanes).toMatchObject([
+      { name: '_default' },
+      { name: 'orders' },
+    ]);
   } finally {
     await server.stop();
   }
