@@ -1,13 +1,14 @@
-// Finds the stores that `seq store forget` can mark on this host, and marks them.
+// Finds the stores that `seq store forget` can mark on this host, marks them, and shows the mark to a recovery.
 import { accessSync, constants } from 'node:fs';
-import { markForgotten } from '../../adapters/store/files/forgotten-mark.js';
+import { isMarkedForgotten, markForgotten } from '../../adapters/store/files/forgotten-mark.js';
 import { closing } from '../../core/base/disposable.js';
 import { isSystemError } from '../../core/base/missing-file.js';
+import type { LocalStoreFolder } from '../../core/change/recovery/read-store.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { advice } from '../../core/errors/steps.js';
-import { parseMembership } from '../../core/format/node-records/roster-text.js';
+import { parseMembership, postText } from '../../core/format/node-records/roster-text.js';
 import { describeRosterStore } from '../../core/nodes/records/roster-heartbeats.js';
-import type { Seat } from '../../core/protocol/roster.js';
+import { leaving, type Seat } from '../../core/protocol/roster.js';
 import { thisMachine } from './machine.js';
 
 type RosterStore = Seat & { id: string };
@@ -42,6 +43,13 @@ export function markStores(stores: readonly RosterStore[]): RosterStore[] {
       return true;
     }
   });
+}
+
+/** A marked store no longer vouches that its roster is complete, so a plan that reads only it has an unknown risk. */
+export function withForgottenMark(folder: LocalStoreFolder, dir: string): LocalStoreFolder {
+  const record = parseMembership(folder.roster);
+  if (record === undefined || !isMarkedForgotten(dir, record.post.id)) return folder;
+  return { ...folder, roster: postText(record.cluster, leaving(record.post, new Map())) };
 }
 
 export function markFailed(store: RosterStore, hasMarkedOthers: boolean): SeqError {

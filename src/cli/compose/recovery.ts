@@ -12,6 +12,7 @@ import type { LocalStoreFolder } from '../../core/change/recovery/read-store.js'
 import { recoveryLines } from '../present/cluster/recover.js';
 import { confirmChange, type Asking } from '../support/terminal/confirm.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
+import { withForgottenMark } from './forgotten-stores.js';
 import { checkNode, type Cluster } from './open-cluster.js';
 
 /** A checkup makes some dozens of round trips. */
@@ -42,7 +43,7 @@ export async function recoveryOf(
     onClose(() => folder.close());
     if (lane !== DEFAULT_LANE && !folder.lanes.includes(lane))
       throw (await import('../../adapters/store/store-errors.js')).foreign(dir, 'lane', folder.lanes[0] ?? '', lane);
-    stores.push(atHand(folder, { id, dir }));
+    stores.push(withForgottenMark(atHand(folder, { id, dir }), dir));
   }
   const access = await laneAccess(cluster);
   // A lane of `cluster init --lane` is a cluster of its own, so the roster on its servers is another cluster's.
@@ -76,7 +77,7 @@ function storesOf(
     try {
       const folder = open(dir);
       onClose(() => folder.close());
-      return atHand(folder, { id: dir, dir });
+      return withForgottenMark(atHand(folder, { id: dir, dir }), dir);
     } catch (error) {
       if (!(error instanceof SeqError)) throw error;
       if (error.code !== 'STORE_NOT_FOUND') warn(`${error.message}: ${error.why}`);

@@ -4,6 +4,7 @@ import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { shellWord } from '../../core/errors/step-lines.js';
+import { findVolatileDisk } from '../../core/base/volatile-disk.js';
 import { isLoopback } from '../../core/net/loopback.js';
 import { backupDirectory, isScriptPath, type Service } from './service.js';
 import { isOwnDirectory } from './systemd-files.js';
@@ -99,6 +100,16 @@ export function hostWarnings(service: Service, program: readonly string[]): stri
       .map(({ path }) => `root copies ${path}, which the service could replace with a link; move it to /etc/seq`),
     ...addressWarnings(service.http),
     ...backupDirectoryWarnings(service),
+    ...volatileStoreWarnings(service),
+  ];
+}
+
+function volatileStoreWarnings({ name, env }: Service): string[] {
+  const store = `/var/lib/${name}/store`;
+  if ((env['SEQ_VOLATILE_STORE'] ?? 'refuse') !== 'refuse' || findVolatileDisk(store) === undefined) return [];
+  return [
+    `${store} is in memory or in a container's own layer, where the service may refuse to create its store. Mount ` +
+      'a disk there, or print the unit with SEQ_VOLATILE_STORE=warn',
   ];
 }
 

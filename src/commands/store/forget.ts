@@ -90,7 +90,7 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
     const markable = gone.length > 0 ? await findMarkableStores(gone) : [];
     const isolated = storesThatMayRecoverAlone(gone, seen);
     const unguarded = isolated.filter((one) => !markable.includes(one));
-    const forkRisk = unguarded.length > 0 ? forkRiskOf(unguarded.map(describeRosterStore)) : undefined;
+    const forkRisk = unguarded.length > 0 ? forkRiskOf(unguarded.map(({ id }) => `store ${id}`)) : undefined;
     const isVouchedFor = Boolean(flags['never-runs-again']);
     const warnings = [
       ...onlyCopyWarnings({ name: namesText(described) }, existing),
@@ -138,7 +138,7 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
     const isForked = openForks(seen.roster).size > 0;
     const apply = isForked
       ? [seq('status'), advice('only after you have resolved the fork of the chain', forget)]
-      : [forget];
+      : [forkRisk === undefined || isVouchedFor ? forget : advice("on the store's host", forget)];
     return {
       data: { dryRun, forgets: ids, stores },
       facts: [

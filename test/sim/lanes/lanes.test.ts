@@ -83,7 +83,7 @@ test('lanes: the power is cut before any store has joined → an operator is ask
   const at = Math.min(...plan.processes.map(({ startAt }) => startAt)) - 2 * cut.forMs;
   const { lanes } = await runFleet({ ...plan, faults: [{ ...cut, at }] });
   expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
-  expect(JSON.stringify(lanes[0]!.history.entries)).toContain('no store was registered for automatic recovery yet');
+  expect(JSON.stringify(lanes[0]!.history.entries)).toContain('no running store is registered for automatic recovery');
 });
 
 test('lanes: one seed twice → one history', async () => {

@@ -64,7 +64,7 @@ export function helpWithoutMember(fleet: SimFleet): void {
   const hasNote = (text: string): boolean => entries.some((entry) => entry.is === 'fault' && entry.text.includes(text));
   const help = (): void => {
     if (hasNote('is registered for automatic recovery as')) return;
-    if (hasNote('no store was registered')) void recoverFleet(fleet);
+    if (hasNote('no running store is registered')) void recoverFleet(fleet);
     else fleet.clock.after(500, help);
   };
   help();

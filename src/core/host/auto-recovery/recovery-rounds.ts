@@ -47,7 +47,9 @@ const MAX_POSTED_TOMBSTONES = 2000;
 
 export const NO_ROSTER =
   'this store does not have the list of stores for automatic recovery yet; start a sequencer that has run before';
-export const NO_MEMBER = 'no store was registered for automatic recovery yet, so run seq cluster recover';
+export const NO_MEMBER =
+  'no running store is registered for automatic recovery; start the sequencer of one that is, or if none is left, ' +
+  'run seq cluster recover';
 
 /** This store's part in the last call that it has answered. */
 interface Share {
