@@ -12,11 +12,15 @@ const TIMEOUT_MS = 10_000;
 /** Resolves when the roster no longer lists the store that this sequencer has just run. Throws PARTIAL. */
 export async function awaitDeparture(sequencer: string, at: RosterAt & Waiter): Promise<void> {
   // An older store of the same sequencer may be absent, and is not meant.
-  const seenRunning = new Set<string>();
+  const candidates = new Set<string>();
+  let wasUnreadable = false;
   for (const endAt = at.clock.now() + TIMEOUT_MS; ; await sleep(at, POLL_MS)) {
     const { roster, posts, trouble } = await readRoster(at);
-    for (const { id, isLive } of posts) if (isLive && roster.stores.get(id)?.name === sequencer) seenRunning.add(id);
-    const listed = [...seenRunning].filter((id) => roster.stores.has(id));
+    // Its heartbeat may have expired while the roster could not be read.
+    wasUnreadable ||= trouble !== '';
+    for (const { id, isLive } of posts)
+      if ((isLive || wasUnreadable) && roster.stores.get(id)?.name === sequencer) candidates.add(id);
+    const listed = [...candidates].filter((id) => roster.stores.has(id));
     if (trouble === '' && (listed.length === 0 || !isOn(roster))) return;
     if (at.clock.now() < endAt) continue;
     throw new SeqError({
