@@ -308,6 +308,15 @@ describe('pipes, signals, limits', () => {
     expect([stdout.trim().split(/\s+/), stderr]).toEqual([['1', '0'], '']);
   });
 
+  test.each(['check all --node redis://127.0.0.1:1', 'context use none -o json'])(
+    'pipe: the reader of %s has left → the exit code is still that of the failure',
+    (words) => {
+      const { status } = sh(`$SEQ ${words}`);
+      expect(status).not.toBe(0);
+      expect(sh(`exec 3> >(:); wait $!; $SEQ ${words} >&3`).status).toBe(status);
+    },
+  );
+
   test.each([
     ['closed stdin', '$SEQ context ls -q <&-', 0],
     ['closed stderr', '$SEQ context ls -q 2>&-', 0],

@@ -154,7 +154,7 @@ export const BACKUPS_OUTPUTS = {
     title: 'What was merged and given up: `data` of kind backup.prune (null on failure)',
     data: fields(
       {
-        verdict: derived(oneOf('OK')),
+        verdict: derived(oneOf('OK', 'WARN')),
         reason: derived(text),
         reasonCode: derived(text),
         target: text,

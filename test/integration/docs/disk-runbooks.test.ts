@@ -268,6 +268,8 @@ test('the only store is moved, and the original starts first after a power cut â
 
   await kill(moved);
   await cutPower();
+  const plan = ['cluster', 'recover', '--store', join(home, 'stores/old'), '--old-server-is-gone', 'r1,r2,r3'];
+  expect(JSON.parse((await seq(...plan, '--dry-run', '--json')).stdout).data.dataLoss.risk).toBe('unknown');
   const original = await run('old');
   await until('the wait', async () => original.log.some((line) => /the recovery of .* waits/.test(line)) || undefined);
   await run('new');

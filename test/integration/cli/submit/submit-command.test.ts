@@ -48,6 +48,12 @@ const data = (stdout: string) => {
 };
 
 describe('seq submit', () => {
+  test('submit: the reader of --results leaves before all items are sent → 74', async () => {
+    const path = file('in.txt', Array.from({ length: 200_000 }, (_, at) => at).join('\n'));
+    const { code, stderr } = await submit([path, '--results'], { during: (child) => void child.stdout!.destroy() });
+    expect([code, stderr]).toEqual([74, expect.stringContaining('OUTPUT_FAILED')]);
+  });
+
   test(
     'submit: a file → first and last place, count, rate; the same file again → known, nothing new; ' +
       'another prefix → again',

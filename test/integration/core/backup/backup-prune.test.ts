@@ -476,6 +476,15 @@ test('--backup-keep: the wall clock leaps a year ahead → the age grows by as m
   expect(due.at(-1)).toEqual(['--keep=30000060000ms']);
 });
 
+test('the command: a damaged file is skipped → WARN and 1', async () => {
+  const lanes = new Lanes(['t-1']);
+  const target = await saved(folderTarget(join(base, 'damaged')), lanes);
+  const rounds = await Array.fromAsync(target.list('seq-backup-2/'));
+  await target.write(rounds[rounds.length >> 1]!.name, Buffer.from('damaged'));
+  const { code, stdout } = await runSeq(newHome(), ['backup', 'prune', target.name, '-o', 'json']);
+  expect([code, JSON.parse(stdout).data.verdict]).toEqual([1, 'WARN']);
+});
+
 test('the command: a dry run changes nothing, an age needs --yes, and the answers fit their schemas', async () => {
   const lanes = new Lanes(['t-1']);
   const target = await saved(folderTarget(join(base, 'backup')), lanes);
