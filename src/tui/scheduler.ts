@@ -3,7 +3,7 @@ import type { Clock } from '../core/ports/ports.js';
 import { pause } from '../core/base/pause.js';
 import { staleAgeMs, type Reading } from './model/reading.js';
 import { currentPage, type Scope } from './model/state.js';
-import { DEFAULT_INTERVAL_MS, type ReadRequest, type Source } from './sources/source.js';
+import { DEFAULT_INTERVAL_MS, type ChainReader, type ReadRequest, type Source } from './sources/source.js';
 import type { Store } from './store.js';
 
 export interface SchedulerOptions {
@@ -17,6 +17,7 @@ export interface SchedulerOptions {
 
 interface Subscription {
   source?: Source;
+  opened: PromiseWithResolvers<Source>;
   /** Ends the pause before the next reading. */
   wake: AbortController;
 }
@@ -46,7 +47,12 @@ export class Scheduler {
     };
   }
 
-  get shownSource(): Source | undefined {
+  /** For the page of a lane, which may still be opening. */
+  async shownChain(): Promise<ChainReader> {
+    return (await this.subscriptions.get(currentPage(this.store.state).scope)!.opened.promise).chain!;
+  }
+
+  private get shownSource(): Source | undefined {
     return this.subscriptions.get(currentPage(this.store.state).scope)?.source;
   }
 
@@ -56,8 +62,8 @@ export class Scheduler {
 
   private reconcile(): void {
     const { state } = this.store;
-    const { scope: shown, height } = currentPage(state);
-    const request = JSON.stringify([shown, height, state.intervalMs]);
+    const { scope: shown } = currentPage(state);
+    const request = JSON.stringify([shown, state.intervalMs]);
     if (request === this.lastRequest) return;
     this.lastRequest = request;
     this.refresh();
@@ -77,12 +83,13 @@ export class Scheduler {
 
   private async follow(scope: Scope): Promise<void> {
     const { clock, sources } = this.options;
-    const own: Subscription = { wake: new AbortController() };
+    const own: Subscription = { wake: new AbortController(), opened: Promise.withResolvers() };
     const isWanted = (): boolean => this.subscriptions.get(scope) === own;
     this.subscriptions.set(scope, own);
     const tab = sources.findIndex((source) => source.scope === scope);
     if (tab > 0) await pause(clock, tab * BACKGROUND_MS, own.wake.signal);
     own.source = sources[tab] ?? (await this.openSource(scope));
+    if (own.source) own.opened.resolve(own.source);
     try {
       while (own.source && isWanted()) {
         own.wake = new AbortController();
@@ -112,10 +119,9 @@ export class Scheduler {
   private requestFor(scope: Scope): ReadRequest {
     const { intervalMs, roots } = this.store.state;
     const page = currentPage(this.store.state);
-    if (scope === null) return { intervalMs };
-    if (scope === page.scope) return { intervalMs, demand: { newestEntries: true, height: page.height } };
+    if (scope === null || scope === page.scope) return { intervalMs };
     const backgroundMs = Math.max(intervalMs ?? DEFAULT_INTERVAL_MS, BACKGROUND_MS * (roots.length - 1));
-    return { intervalMs: backgroundMs, demand: { newestEntries: false } };
+    return { intervalMs: backgroundMs, withEntries: false };
   }
 
   private publish(scope: Scope, reading: Reading): void {

@@ -2,6 +2,7 @@
 import { isWorse } from '../core/errors/verdicts.js';
 import { App } from './app.js';
 import type { Effects } from './hooks/use-watch.js';
+import type { JumpTargets } from './jump.js';
 import type { RunAction } from './model/action.js';
 import { listEvents } from './model/event-log.js';
 import type { Reading } from './model/reading.js';
@@ -16,6 +17,7 @@ import { clean, laneName } from './text.js';
 interface SessionOptions
   extends
     TerminalOptions,
+    Omit<JumpTargets, 'findKey'>,
     Pick<SchedulerOptions, 'clock' | 'sources' | 'openSource'>,
     Pick<WatchSetup, 'title' | 'isBundle' | 'intervalMs'> {
   bell: boolean;
@@ -32,8 +34,9 @@ export async function runSession(options: SessionOptions): Promise<SessionEnd> {
   const roots = options.sources.map(({ scope }) => scope);
   const size = sizeOf(options.stdout);
   const store = new Store({ title, roots, isBundle, intervalMs, size, allowsActions: runAction !== undefined }, clock);
+  let isReplaced = false;
   const terminal = new LiveTerminal(options, {
-    summary: () => exitSummary(store.state, clock.now()).map(clean),
+    summary: () => (isReplaced ? [] : exitSummary(store.state, clock.now()).map(clean)),
     onResize: (size) => store.dispatch({ type: 'resize', size }),
     onResume: () => scheduler.refresh(),
     onPaste: (text) => store.dispatch({ type: 'paste', text: clean(text).trim() }),
@@ -54,7 +57,15 @@ export async function runSession(options: SessionOptions): Promise<SessionEnd> {
     copy: (text) => terminal.copy(text),
     run: (action) => terminal.lend(async () => runAction?.(action)),
     save: (reading) => options.saveSnapshot(snapshotOf(reading), reading.aim),
-    readBlock: async (address) => (await scheduler.shownSource?.readBlock?.(address)) ?? null,
+    compare: async (height, signal) => (await scheduler.shownChain()).compare(height, signal),
+    findKey: async (key, signal) => (await scheduler.shownChain()).findKey(key, signal),
+    hasLane: options.hasLane,
+    contexts: options.contexts,
+    async openContext(name, signal) {
+      await options.openContext(name, signal);
+      isReplaced = true;
+      terminal.finish('quit');
+    },
   };
   const ended = terminal.show(<App store={store} effects={effects} />);
   // The first frame is slow, and no node may appear slow because of that. So the sources start after it.

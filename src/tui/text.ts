@@ -3,6 +3,7 @@
 // move the cursor.
 import stringWidth from 'string-width';
 import wrapAnsi from 'wrap-ansi';
+import { SeqError } from '../core/errors/errors.js';
 import { duration as durationText } from '../core/text/duration.js';
 import { blanked } from '../core/text/printable.js';
 
@@ -98,6 +99,11 @@ export function countText(value: number): string {
 
 export function plural(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** For a request of the operator that has failed, after which the screen goes on. */
+export function errorText(error: unknown): string {
+  return error instanceof SeqError ? `${error.message} (${error.why})` : String(error);
 }
 
 export function laneName(lane: string): string {

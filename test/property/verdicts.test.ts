@@ -138,10 +138,9 @@ async function watched(nodes: readonly NodePort[], newestEntries: boolean): Prom
     still: true,
     clock: stillClock,
     state: () => state,
-    demand: () => ({ newestEntries }),
     dispatch: (input) => (state = reduce(state, input)),
   });
-  for (let polls = 0; polls < 4; polls += 1) await poller.poll();
+  for (let polls = 0; polls < 4; polls += 1) await poller.poll({ withEntries: newestEntries });
   return state.data.view!;
 }
 

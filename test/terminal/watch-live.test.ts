@@ -237,7 +237,7 @@ test('watch: each state of a live cluster → verdict, reason, margin and next o
     if (code === 'NODE_ORPHAN') {
       terminal.keys('d');
       await terminal.until('both payloads', (screen) =>
-        /BLOCK A.*BLOCK B.*items +0 .*items +unreadable/s.test(screen.join('\n')),
+        /has 2 versions\. A is committed.*B +not committed/s.test(screen.join('\n')),
       );
       terminal.keys('0');
     }

@@ -68,5 +68,5 @@ export function eventFact({ wall, text, count }: EventRow): Fact {
 
 export function divergenceFact(height: number | undefined): Fact | undefined {
   if (height === undefined) return undefined;
-  return ['blocks', `compare the competing blocks at height ${height}`, { route: { view: 'height', height } }];
+  return ['blocks', `show what differs at height ${height}`, { route: { view: 'height', height } }];
 }

@@ -2,6 +2,7 @@
 import { useFocus, useFocusManager, useInput } from 'ink';
 import { createContext, useContext, useEffect, useLayoutEffect, useRef, type ReactNode } from 'react';
 import { useWatch } from '../hooks/use-watch.js';
+import { isTyping } from '../model/state.js';
 
 const Group = createContext<{ focusedId: string; mounted: Set<string> } | null>(null);
 /** A panel that is alone in its view always has the focus. */
@@ -26,7 +27,7 @@ export function FocusGroup({ initial, children }: { initial: string; children: R
   return (
     <Group value={{ focusedId, mounted }}>
       <HasFocus value={false}>{children}</HasFocus>
-      <InkFocus id={focusedId} isLocked={state.typing !== null} />
+      <InkFocus id={focusedId} isLocked={isTyping(state)} />
     </Group>
   );
 }

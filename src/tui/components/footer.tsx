@@ -11,12 +11,16 @@ import { useWatch, type Selection } from '../hooks/use-watch.js';
 import { suggestedAction } from '../model/action.js';
 import { COMMAND_HINTS, type RowCommand } from '../model/commands.js';
 import { divergentHeight } from '../model/findings.js';
+import type { Prompt } from '../model/state.js';
 import { wrap } from '../text.js';
 import { Label, Line, type Tone } from './label.js';
 
+const PROMPT_HELP = 'go to a height, key, lane or context; to say which, type key 141 or lane eu';
+const MAX_REFUSAL_LINES = 4;
+
 export function Footer({ selection }: { selection: Selection }): ReactNode {
   const { state, page, reading, dispatch, effects } = useWatch();
-  const { allowsActions, typing, message } = state;
+  const { allowsActions, typing, prompt, message } = state;
   const { commands = [] } = selection;
   const cordon = reading?.report.notices.find(({ code }) => code === 'CORDONED');
   const steps = [selection.steps, reading?.next, cordon?.next].find((list) => list?.length) ?? [];
@@ -56,22 +60,42 @@ export function Footer({ selection }: { selection: Selection }): ReactNode {
     selection.canOpen && ['Enter', 'open'],
     state.stack.length > 1 && ['Esc', 'back'],
     ...commands.map(({ hotkey, name }): Hint => [hotkey, name]),
+    ...(selection.hints ?? []),
+    [':', 'go to'],
     selection.hasSiblings && ['Tab', 'panel'],
     selection.canFilter && ['/', 'filter'],
     selection.canSort && ['s', 'sort'],
     copyable !== undefined && ['y', 'copy'],
     ['Space', state.frozen ? 'resume' : 'freeze'],
   ];
+  if (prompt) return <PromptLines prompt={prompt} />;
   return (
     <>
       {reading && <NextLine steps={steps} canRun={'step' in suggestedAction({ ...context, steps })} />}
       {typing !== null ? (
-        <Line right={<Label tone="dim">Enter apply, Esc clear</Label>}>filter: {page.tables[typing]?.filter}_</Line>
+        <Line right={<Label tone="dim">Enter apply, Esc clear</Label>}>
+          {page.height ? 'find' : 'filter'}: {page.tables[typing]?.filter}_
+        </Line>
       ) : message ? (
         <Wrapped tone="WARN" text={message.text} />
       ) : (
         effects && <KeyHints hints={hints} />
       )}
+    </>
+  );
+}
+
+function PromptLines({ prompt: { text, isBusy, refusal } }: { prompt: Prompt }): ReactNode {
+  const { columns } = useWatch().state.size;
+  const keys = isBusy ? 'searching, Esc cancel' : 'Enter go, Esc cancel';
+  return (
+    <>
+      {(refusal ? wrap(refusal, columns - 2).slice(0, MAX_REFUSAL_LINES) : [PROMPT_HELP]).map((line, index) => (
+        <Line key={index}>
+          <Label tone={refusal ? 'WARN' : 'dim'}>{line}</Label>
+        </Line>
+      ))}
+      <Line right={<Label tone="dim">{keys}</Label>}>:{[...text].slice(keys.length + 6 - columns).join('')}_</Line>
     </>
   );
 }
@@ -96,7 +120,7 @@ function Wrapped({ tone, text }: { tone: Tone; text: string }): ReactNode {
   ));
 }
 
-type Hint = [hotkey: string, meaning: string] | false | undefined;
+type Hint = readonly [hotkey: string, meaning: string] | false | undefined;
 
 /** As many as fit, in their order. */
 function KeyHints({ hints }: { hints: readonly Hint[] }): ReactNode {

@@ -14,6 +14,7 @@ const TONES = {
   bold: { bold: true },
   accent: { color: 'cyan' },
   selected: { color: 'black', backgroundColor: 'cyan' },
+  removed: { color: 'red' },
   OK: { color: 'green' },
   WARN: { color: 'yellow' },
   CRIT: { color: 'red', bold: true },

@@ -4,6 +4,7 @@ import { formatDuration } from '../../core/text/units.js';
 import { MAX_FILTER_LENGTH } from '../model/state.js';
 import { clockOf } from '../text.js';
 import { keyName, useKeys } from './use-keys.js';
+import { usePrompt } from './use-prompt.js';
 import { useWatch } from './use-watch.js';
 
 const INTERVALS_MS = [250, 500, 1000, 2000, 5000, 10_000, 30_000, 60_000];
@@ -53,6 +54,7 @@ export function useGlobalKeys(): void {
     o: save,
   });
   useFilterInput();
+  usePrompt();
 }
 
 /** This is not part of the table, which a resize may remove while its filter is being typed. */

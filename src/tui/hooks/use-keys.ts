@@ -1,4 +1,5 @@
 import { useInput, type Key } from 'ink';
+import { isTyping } from '../model/state.js';
 import { useWatch } from './use-watch.js';
 
 const NAMED_KEYS = [
@@ -24,11 +25,11 @@ export function keyName(input: string, key: Key): string {
   return NAMED_KEYS.find((name) => key[name]) ?? (key.ctrl ? '' : input);
 }
 
-/** Binds keys, as in `{ 'j|downArrow': next }`. The bindings rest while a filter is being typed. */
+/** Binds keys, as in `{ 'j|downArrow': next }`. The bindings rest while a filter or the prompt is being typed. */
 export function useKeys(bindings: Record<string, () => unknown>, isActive = true): void {
-  const { typing } = useWatch().state;
+  const { state } = useWatch();
   useInput((input, key) => {
-    if (!isActive || typing !== null) return;
+    if (!isActive || isTyping(state)) return;
     const name = keyName(input, key);
     for (const [names, handle] of Object.entries(bindings)) if (names.split('|').includes(name)) handle();
   });

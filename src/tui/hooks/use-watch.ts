@@ -1,14 +1,14 @@
 // How components reach the state, and the few things that they can do outside the screen.
 import { createContext, useContext } from 'react';
-import type { BlockContent } from '../../core/format/chain/items.js';
+import type { JumpTargets } from '../jump.js';
 import type { Action } from '../model/action.js';
 import type { RowCommand } from '../model/commands.js';
 import type { Reading } from '../model/reading.js';
 import type { Page, WatchAction, WatchState } from '../model/state.js';
-import type { BlockAddress } from '../sources/source.js';
+import type { ChainReader } from '../sources/source.js';
 import type { NextStep } from '../../core/errors/steps.js';
 
-export interface Effects {
+export interface Effects extends JumpTargets {
   quit(): void;
   refresh(): void;
   copy(text: string): void;
@@ -16,7 +16,8 @@ export interface Effects {
   run(action: Action): void;
   /** Returns the path of the new file. */
   save(reading: Reading): Promise<string>;
-  readBlock(address: BlockAddress): Promise<BlockContent | null>;
+  /** In the lane of the current page. */
+  compare: ChainReader['compare'];
 }
 
 /** What the focused panel offers for its selected row. The footer shows it and handles its keys. */
@@ -24,6 +25,8 @@ export interface Selection {
   /** The default is the next steps of the verdict. */
   steps?: readonly NextStep[];
   commands?: readonly RowCommand[];
+  /** Keys that the panel handles itself. */
+  hints?: readonly (readonly [hotkey: string, meaning: string])[];
   canOpen?: boolean;
   canFilter?: boolean;
   canSort?: boolean;

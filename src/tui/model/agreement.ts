@@ -41,11 +41,11 @@ export function foldAgreement(rows: readonly AgreementRow[]): AgreementRow[] {
   );
 }
 
-export function agreementOf(data: LaneData, range: { from: Height; to: Height }): AgreementRow[] {
+function agreementOf(data: LaneData, range: { from: Height; to: Height }): AgreementRow[] {
   const { configuration } = membershipOf(data.nodes.flatMap(({ probe }) => probe ?? []));
   const nodes = memberTracks(data);
   const ledgers = nodes.map((node) => ({
-    ...ledgerOf(node, data, range),
+    ...ledgerOf(node, data),
     ...(configuration !== null && node.probe?.reply.outcome === 'accepted'
       ? { shown: shownBy(node.probe.reply.value) }
       : {}),
@@ -58,13 +58,11 @@ export function agreementOf(data: LaneData, range: { from: Height; to: Height })
   }));
 }
 
-function ledgerOf(node: NodeTrack, data: LaneData, range: { from: Height; to: Height }): NodeLedger {
+function ledgerOf(node: NodeTrack, data: LaneData): NodeLedger {
   const reply = node.probe?.reply;
   const row = data.view?.nodes.find((one) => one.id === node.id);
   if (reply?.outcome !== 'accepted' || row?.state === 'FOREIGN') return { id: node.id, answered: false };
-  const newest = checked(node.entries, reply.value);
-  const pinned = checked(node.pinned, reply.value);
-  const known = range.from < newest.from && pinned.from <= range.from && pinned.to >= range.from ? pinned : newest;
+  const known = checked(node.entries, reply.value);
   return {
     id: node.id,
     answered: true,
@@ -78,11 +76,8 @@ function ledgerOf(node: NodeTrack, data: LaneData, range: { from: Height; to: He
 }
 
 /** The entry that the node was seen to hold at that height, whether or not it counts. */
-export function entryAt(node: NodeTrack, height: Height) {
-  return (
-    node.entries.entries.find((entry) => entry.height === height) ??
-    node.pinned.entries.find((entry) => entry.height === height)
-  );
+function entryAt(node: NodeTrack, height: Height) {
+  return node.entries.entries.find((entry) => entry.height === height);
 }
 
 function mark(node: NodeTrack, verdict: HeightVerdict): string {

@@ -1,5 +1,7 @@
 // The commands that a key runs on a node or a sequencer. Pure.
+import type { HeightComparison } from '../../core/compare/types.js';
 import { seq, type SeqStep } from '../../core/errors/steps.js';
+import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { findingsAbout } from './findings.js';
 import type { Reading } from './reading.js';
 import type { SequencerLine } from './sequencers.js';
@@ -16,7 +18,23 @@ export const COMMAND_HINTS = {
 };
 
 /** A repair compares all nodes of one lane, and its plan names those that it changes. */
-export const REPAIR = { hotkey: 'R', name: 'repair', step: seq('repair') } satisfies RowCommand;
+const REPAIR = { hotkey: 'R', name: 'repair', step: seq('repair') } satisfies RowCommand;
+
+/** Only an operator may choose between conflicting blocks. The letter of a version is the key that keeps it. */
+export function heightCommands(comparison: HeightComparison | undefined, { conflicts }: ClusterView): RowCommand[] {
+  if (!comparison || !conflicts.some(({ height }) => height === comparison.height)) return [REPAIR];
+  const choices = comparison.versions.filter(
+    ({ state, holders }) => state !== 'damaged' && holders.some(({ place }) => place === 'stream'),
+  );
+  return [
+    ...choices.map(({ name, hash }) => ({
+      hotkey: name,
+      name: `keep ${name}`,
+      step: seq('repair', { 'choose-block': hash.slice(0, 16) }),
+    })),
+    REPAIR,
+  ];
+}
 
 /** In a fleet, the repair is for the lane of the node's worst finding. */
 export function nodeCommands(reading: Reading, id: string): RowCommand[] {

@@ -14,9 +14,11 @@ export interface Route {
   view: string;
   /** The default is the scope of the current page. */
   scope?: Scope;
-  /** The node, sequencer, finding, event or block hash that the view shows. */
+  /** The node, sequencer, finding or event that the view shows. */
   id?: string;
   height?: number;
+  /** A page of text opens at the first line that contains this. */
+  find?: string;
 }
 
 export interface TableState {
@@ -32,6 +34,14 @@ export interface Page extends Route {
   focus?: string;
   /** By title. */
   tables: Readonly<Record<string, TableState>>;
+}
+
+export interface Prompt {
+  text: string;
+  /** Enter was pressed, and the target is being looked up. */
+  isBusy?: boolean;
+  /** Why the text led nowhere. */
+  refusal?: string;
 }
 
 export interface WatchState {
@@ -54,6 +64,7 @@ export interface WatchState {
   stack: readonly Page[];
   /** The title of the table whose filter is being typed. */
   typing: string | null;
+  prompt: Prompt | null;
   message: { text: string; at: number } | null;
 }
 
@@ -65,11 +76,14 @@ export type WatchAction =
   | { type: 'open'; route: Route }
   /** Shows a view of the menu, directly above the nearest overview or above that of the fleet. */
   | { type: 'jump'; view: string; prefersFleet?: boolean }
+  /** Shows the overview of a lane, and closes the lane that was open before. */
+  | { type: 'lane'; scope: string }
+  | { type: 'prompt'; prompt: Prompt | null }
   | { type: 'back' }
   | { type: 'tab'; by: number }
   | { type: 'focus'; id: string }
   | { type: 'table'; title: string; change: TableState; isTyping?: boolean }
-  /** It continues the filter that is being typed, and is ignored anywhere else. */
+  /** It continues the filter or the prompt that is being typed, and is ignored anywhere else. */
   | { type: 'paste'; text: string }
   | { type: 'freeze' }
   | { type: 'mark' }
@@ -80,10 +94,21 @@ export type WatchSetup = Pick<WatchState, 'title' | 'roots' | 'isBundle' | 'allo
 
 const MESSAGE_MS = 4000;
 export const MAX_FILTER_LENGTH = 60;
+const MAX_PROMPT_LENGTH = 300;
 
 export function initialState(setup: WatchSetup): WatchState {
   const stack = [{ view: 'overview', scope: setup.roots[0]!, tables: {} }];
-  return { ...setup, now: 0, readings: new Map(), frozen: null, marks: new Map(), stack, typing: null, message: null };
+  return {
+    ...setup,
+    now: 0,
+    readings: new Map(),
+    frozen: null,
+    marks: new Map(),
+    stack,
+    typing: null,
+    prompt: null,
+    message: null,
+  };
 }
 
 export function currentPage({ stack }: WatchState): Page {
@@ -95,7 +120,15 @@ export function isInFleet({ stack }: WatchState): boolean {
 }
 
 export function hasTabs(state: WatchState): boolean {
-  return state.roots.length > 1 && !isInFleet(state);
+  return state.roots.length > 1 && !isInFleet(state) && state.roots.includes(currentPage(state).scope);
+}
+
+export function isTyping({ typing, prompt }: WatchState): boolean {
+  return typing !== null || prompt !== null;
+}
+
+export function appendToPrompt({ text }: Prompt, added: string): Prompt {
+  return { text: [...(text + added)].slice(0, MAX_PROMPT_LENGTH).join('') };
 }
 
 export function shownReading(state: WatchState): Reading | undefined {
@@ -122,7 +155,16 @@ function changeOf(state: WatchState, action: WatchAction, now: number): Partial<
     case 'resize':
       return { size: action.size };
     case 'open':
-      return { stack: pushPage(stack, action.route) };
+      // One height replaces another, so that Esc leaves the blocks however many were visited.
+      return { stack: pushPage(page.height && action.route.height ? stack.slice(0, -1) : stack, action.route) };
+    case 'lane': {
+      const overview = { view: 'overview', scope: action.scope };
+      if (roots.includes(action.scope)) return { stack: [{ ...overview, tables: {} }] };
+      const fleet = stack.findIndex(({ scope }) => scope === null);
+      return { stack: pushPage(stack.slice(0, Math.max(0, fleet) + 1), overview) };
+    }
+    case 'prompt':
+      return { prompt: action.prompt };
     case 'jump': {
       const fleet = action.prefersFleet ? stack.findIndex(({ scope }) => scope === null) : -1;
       const base = fleet >= 0 ? fleet : stack.findLastIndex(({ view }) => view === 'overview');
@@ -142,9 +184,9 @@ function changeOf(state: WatchState, action: WatchAction, now: number): Partial<
       return { stack: stack.with(-1, { ...page, tables }), typing: action.isTyping ? action.title : null };
     }
     case 'paste': {
+      if (state.prompt) return { prompt: appendToPrompt(state.prompt, action.text) };
       const title = state.typing;
-      if (title === null)
-        return { message: { text: 'pasted text is ignored; press / first to filter by it', at: now } };
+      if (title === null) return { message: { text: 'pasted text is ignored; press / or : first', at: now } };
       const filter = [...((page.tables[title]?.filter ?? '') + action.text)].slice(0, MAX_FILTER_LENGTH).join('');
       return changeOf(state, { type: 'table', title, change: { filter, selected: undefined }, isTyping: true }, now);
     }
@@ -166,6 +208,6 @@ function pushPage(stack: readonly Page[], route: Route): Page[] {
   return index < 0 ? [...stack, page] : stack.slice(0, index + 1);
 }
 
-export function pageKey({ view, scope, id, height }: Page): string {
-  return JSON.stringify([view, scope, id, height]);
+export function pageKey({ view, scope, id, height, find }: Page): string {
+  return JSON.stringify([view, scope, id, height, find]);
 }

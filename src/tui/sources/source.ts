@@ -1,23 +1,24 @@
 // A source reads one lane or a fleet again and again. Nothing here changes the cluster.
 import type { Clock } from '../../core/ports/ports.js';
-import type { BlockContent } from '../../core/format/chain/items.js';
+import type { HeightComparison } from '../../core/compare/types.js';
 import { pause } from '../../core/base/pause.js';
 import type { Reading } from '../model/reading.js';
 import type { Scope } from '../model/state.js';
-import type { Demand } from './poller.js';
 
 export interface ReadRequest {
   /** Undefined selects the default of the source. */
   intervalMs: number | undefined;
-  demand?: Demand;
+  /** False while nobody looks at the newest blocks of a lane. */
+  withEntries?: boolean;
   /** No reading follows, so this one must measure the rates by itself. */
   isOnly?: boolean;
 }
 
-export interface BlockAddress {
-  node: string;
-  height: number;
-  hash: string;
+/** Reads payloads, which happens only on request. Both methods throw a SeqError if the blocks cannot be read. */
+export interface ChainReader {
+  compare(height: number, signal: AbortSignal): Promise<HeightComparison>;
+  /** A committed item with that key, or else a sentence on how far it was searched for. */
+  findKey(key: string, signal: AbortSignal): Promise<{ height: number; index: number } | { notFound: string }>;
 }
 
 export interface Source {
@@ -26,8 +27,8 @@ export interface Source {
   read(request: ReadRequest): Promise<Reading | undefined>;
   /** The nodes that the current reading is waiting for. */
   readonly awaitedNodes?: readonly string[];
-  /** Null when the node does not return that block. */
-  readBlock?(address: BlockAddress): Promise<BlockContent | null>;
+  /** A fleet has none. */
+  readonly chain?: ChainReader | undefined;
   close?(): Promise<void>;
 }
 
@@ -47,7 +48,7 @@ export async function eachReading(source: Source, pace: Pace, use: (reading: Rea
   const { clock, signal, intervalMs, count = Infinity } = pace;
   try {
     for (let taken = 1; !signal.aborted; taken += 1) {
-      const reading = await source.read({ intervalMs, demand: { newestEntries: false } });
+      const reading = await source.read({ intervalMs, withEntries: false });
       if (reading && !signal.aborted) await use(reading);
       if (taken >= count) return;
       await pause(clock, reading?.intervalMs ?? DEFAULT_INTERVAL_MS, signal);

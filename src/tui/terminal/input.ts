@@ -6,7 +6,7 @@ export type Input = { type: 'key'; key: string } | { type: 'paste'; text: string
 const ESC = '\u001b';
 const PASTE_START = `${ESC}[200~`;
 const PASTE_END = `${ESC}[201~`;
-/** A paste only ever goes into a filter. */
+/** A paste only ever goes into a filter or the prompt. */
 const MAX_PASTE_LENGTH = 1000;
 const MAX_SEQUENCE_LENGTH = 64;
 

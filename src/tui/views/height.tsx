@@ -1,70 +1,48 @@
-// One height. If the nodes hold different blocks there, these are shown side by side.
-import { Box } from 'ink';
-import type { ReactNode } from 'react';
-import { describeVerdict } from '../../core/protocol/describe.js';
-import { Focusable, FocusGroup, useHasFocus } from '../components/focus.js';
-import { Label, Line } from '../components/label.js';
-import { Panel } from '../components/panel.js';
-import { useBlockContent } from '../hooks/use-block-content.js';
+// One height: every version of its block, how they differ, and what became of their items. The lines are those of
+// `seq stream inspect --height H --data`.
+import { useMemo, type ReactNode } from 'react';
+import { comparisonLines, type ComparisonLine } from '../../core/compare/comparison-lines.js';
+import type { Tone } from '../components/label.js';
+import { Pager, usePagerWidth } from '../components/pager.js';
+import { useComparison } from '../hooks/use-comparison.js';
 import { useKeys } from '../hooks/use-keys.js';
-import { useSelection } from '../hooks/use-selection.js';
-import { useSize } from '../hooks/use-size.js';
 import { useReading, useWatch } from '../hooks/use-watch.js';
-import { compareBlocks, type Candidate } from '../model/blocks.js';
-import { REPAIR } from '../model/commands.js';
+import { heightCommands } from '../model/commands.js';
+import { findingsAbout } from '../model/findings.js';
 import { wrap } from '../text.js';
-import { headerFacts } from './block.js';
+
+const TONES: Record<ComparisonLine['tone'], Tone> = {
+  plain: 'plain',
+  heading: 'bold',
+  dim: 'dim',
+  removed: 'removed',
+  added: 'OK',
+  warning: 'WARN',
+};
 
 export function Height(): ReactNode {
-  const { state, page, dispatch } = useWatch();
-  const { verdict, candidates, absences } = compareBlocks(useReading().lane!, page.height!);
-  const hashes = candidates.map(({ entry }) => entry.hash);
-  const moveBy = (offset: number) => (): void => {
-    const id = hashes[Math.max(0, hashes.indexOf(page.focus!)) + offset];
-    if (id) dispatch({ type: 'focus', id });
-  };
-  // With tabs, the arrows change the lane.
-  useKeys({ leftArrow: moveBy(-1), rightArrow: moveBy(1) }, state.roots.length === 1);
-  const summary = [describeVerdict(verdict), ...absences].join('; ');
+  const { page, dispatch } = useWatch();
+  const reading = useReading();
+  const height = page.height!;
+  const width = usePagerWidth();
+  const { comparison, failure, isReading } = useComparison(height);
+  const lines = useMemo(() => {
+    if (failure)
+      return wrap(`${failure}; press r to try again`, width).map((text) => ({ text, tone: 'WARN' as const }));
+    const all = comparison ? comparisonLines(comparison, { width, maxItems: Infinity }) : [];
+    return all.map(({ text, tone }) => ({ text, tone: TONES[tone] }));
+  }, [comparison, failure, width]);
+  const diverged = reading.cluster.nodes.find((node) => (node.firstDivergentHeight ?? Infinity) <= height);
+  const steps = diverged && findingsAbout(reading, 'node', diverged.id)[0]?.next;
+  const moveBy = (offset: number) => (): void =>
+    dispatch({ type: 'open', route: { view: 'height', height: Math.max(1, height + offset) } });
+  useKeys({ '<': moveBy(-1), '>': moveBy(1) });
   return (
-    <FocusGroup initial={hashes[0] ?? ''}>
-      {wrap(summary, state.size.columns - 2).map((line, index) => (
-        <Line key={index}>{line}</Line>
-      ))}
-      <Box flexGrow={1} flexBasis={0}>
-        {candidates.map((candidate) => (
-          <Focusable key={candidate.entry.hash} id={candidate.entry.hash}>
-            <BlockCard candidate={candidate} rivals={candidates.filter((other) => other !== candidate)} />
-          </Focusable>
-        ))}
-      </Box>
-    </FocusGroup>
-  );
-}
-
-function BlockCard({ candidate, rivals }: { candidate: Candidate; rivals: Candidate[] }): ReactNode {
-  const { letter, status, entry } = candidate;
-  const { dispatch } = useWatch();
-  const hasFocus = useHasFocus();
-  const { ref, height } = useSize();
-  const facts = [...headerFacts(candidate), ...useBlockContent(candidate)].filter(([, text]) => text !== '');
-  const others = rivals.flatMap(headerFacts);
-  useKeys(
-    { return: () => dispatch({ type: 'open', route: { view: 'block', height: entry.height, id: entry.hash } }) },
-    hasFocus,
-  );
-  useSelection({ canOpen: true, commands: [REPAIR] });
-  return (
-    <Panel title={`${hasFocus ? '› ' : ''}BLOCK ${letter}`} notes={[rivals.length > 0 && '* differs']} contentRef={ref}>
-      {facts.slice(0, height).map(([name, text]) => {
-        const differs = others.some((other) => other[0] === name && other[1] !== text);
-        return (
-          <Line key={name}>
-            <Label tone="dim">{`${differs ? '*' : ' '} ${name}`.padEnd(9)}</Label>
-            <Label tone={!differs ? 'plain' : status === 'committed' ? 'OK' : 'WARN'}>{text}</Label>
-          </Line>
-        );
-      })}
-    </Panel>
+    <Pager
+      title={`HEIGHT ${height}`}
+      note={isReading && 'reading…'}
+      lines={lines}
+      selection={{ steps, commands: heightCommands(comparison, reading.cluster), hints: [['< >', 'height']] }}
+    />
   );
 }

@@ -1,7 +1,6 @@
 // Every view of the screen. A narrow menu keeps those that come first here, and lists them in the order of their keys.
 import type { ViewEntry } from '../components/menu.js';
 import { Agreement } from './agreement.js';
-import { Block } from './block.js';
 import { Callers } from './callers.js';
 import { EventDetails, Events, Since } from './events.js';
 import { FindingDetails, Findings } from './findings.js';
@@ -32,7 +31,6 @@ export const VIEWS: Record<string, ViewEntry> = {
   node: { View: NodeDetails },
   sequencer: { View: SequencerDetails },
   height: { View: Height },
-  block: { View: Block },
   event: { View: EventDetails },
   since: { View: Since },
   help: { View: Help },

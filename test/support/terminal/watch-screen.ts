@@ -1,6 +1,7 @@
 // The real components of `seq watch`, without a terminal or nodes. Readings and keys go in, and frames come out.
 import { EventEmitter } from 'node:events';
 import { createElement } from 'react';
+import type { HeightComparison } from '../../../src/core/compare/types.js';
 import { stepLine } from '../../../src/core/errors/step-lines.js';
 import type { Overview } from '../../../src/core/inspect/survey/overview.js';
 import { App } from '../../../src/tui/app.js';
@@ -18,6 +19,7 @@ export class WatchScreen {
   lane = start(3);
   others: Reading['others'] = null;
   now = 0;
+  compare = (height: number): HeightComparison => ({ height, committed: null, versions: [], unread: [] });
   /** With colours and Unicode. */
   frame = '';
   frames = 0;
@@ -35,7 +37,11 @@ export class WatchScreen {
       copy: (text) => this.calls.push(`copy ${text}`),
       run: ({ step, aim }) => this.calls.push(stepLine(step, aim).text),
       save: async () => `seq-watch-${'2'.repeat(40)}.json`,
-      readBlock: async ({ node }) => ({ format: 'items', items: [{ data: Buffer.from(`from\u001b${node}`) }] }),
+      compare: async (height) => (this.calls.push(`compare ${height}`), this.compare(height)),
+      findKey: async (key) => (key === 'pay-30' ? { height: 7, index: 30 } : { notFound: `${key} is absent` }),
+      hasLane: async (lane) => lane === 'eu',
+      contexts: ['lab', 'prod'],
+      openContext: async (name) => void this.calls.push(`context ${name}`),
     };
     // In Ink's debug mode, each write is a whole frame.
     const write = (frame: string, done?: () => void): void => {

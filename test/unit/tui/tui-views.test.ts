@@ -104,7 +104,7 @@ describe('one lane', () => {
   ])('the keys %j → %s, and no effect', async (keys, expected) => {
     const screen = after(LAGGING);
     expect(await screen.press(keys)).toMatch(expected);
-    expect(screen.calls).toEqual([]);
+    expect(screen.calls.filter((call) => !call.startsWith('compare'))).toEqual([]);
   });
 
   test.each([
@@ -173,13 +173,10 @@ describe('one lane', () => {
     expect(await screen.press(' ')).toMatch(/^.*CRIT/);
   });
 
-  test.each(['d', 'jj\r\r', '5\r', 'f\rj\r'])('a divergence, the keys %j → its blocks side by side', async (keys) => {
+  test.each(['d', 'jj\r\r', '5\r', 'f\rj\r'])('a divergence, the keys %j → its height is compared', async (keys) => {
     const screen = diverge(open());
-    await screen.press(keys);
-    expect(flat(await screen.press())).toMatch(
-      /\* state committed \* state not committed \* nodes r1, r2 \* nodes r3 .*~ parent x8.* #0 from r1 #0 from r3/,
-    );
-    expect(await screen.press(`${ESC}[C\r`)).toMatch(/BLOCK 9.*hash +y90/s);
+    expect(await screen.press(keys)).toContain('HEIGHT 9');
+    expect(screen.calls).toEqual(['compare 9']);
   });
 
   test('the leader cannot reach r3 → the finding and a whole event say so, with the cause', async () => {
@@ -331,11 +328,11 @@ describe('a fleet', () => {
     expect(await screen.press('\r')).toContain('[lab:tile-0002]');
   });
 
-  test('Enter goes down to a lane, a node, a height and a block, and Esc comes back', async () => {
+  test('Enter goes down to a lane, a node and a height, and Esc comes back', async () => {
     const screen = diverge(open(FLEET)).survey(fleet(9));
     screen.show(screen.reading, 'tile-0002');
-    expect(await screen.press('j\r\r\r\r')).toContain('overview > lane tile-0002 > node r1 > height 9 > block');
-    expect(await screen.press(ESC.repeat(4))).toMatch(/MAP.*> tile-0002/s);
+    expect(await screen.press('j\r\r\r')).toContain('overview > lane tile-0002 > node r1 > height 9');
+    expect(await screen.press(ESC.repeat(3))).toMatch(/MAP.*> tile-0002/s);
   });
 
   test('one lane of a fleet is watched → it says so, and 7 opens the fleet', async () => {
@@ -434,7 +431,7 @@ describe('any size, any text', () => {
   ])('%ix%i → every view fits, keeps the verdict, and has no control character', async (columns, rows) => {
     const lanes = open(FLEET).survey(fleet(300, [{ ...as('CRIT'), leader: HOSTILE, reason: HOSTILE }]));
     for (const [screen, keys] of [
-      [crowd(), '0\r\rf\r14\r568lh? /'],
+      [crowd(), '0\r\rf\r14\r568lh:9\r>? /'],
       [lanes, '0f\r3\r4\r\r'],
       [open(FLEET).survey(fleet(0)), '0l'],
     ] as const) {
