@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'react';
 import type { HeightComparison } from '../../core/compare/types.js';
-import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
+import type { Reading } from '../model/reading.js';
 import { errorText } from '../text.js';
 import { useKeys } from './use-keys.js';
 import { useReading, useWatch } from './use-watch.js';
@@ -17,7 +17,7 @@ export function useComparison(height: number): ComparisonState {
   const { effects } = useWatch();
   const [state, setState] = useState<ComparisonState>({ isReading: true });
   const [requests, setRequests] = useState(0);
-  const signature = signatureAt(height, useReading().cluster);
+  const signature = signatureAt(height, useReading());
   useKeys({ r: () => state.isReading || setRequests(requests + 1) });
   useEffect(() => {
     const cancel = new AbortController();
@@ -34,7 +34,10 @@ export function useComparison(height: number): ComparisonState {
   return state;
 }
 
-function signatureAt(height: number, { cluster, leader, committed, conflicts, nodes }: ClusterView): string {
+function signatureAt(height: number, reading: Reading): string {
+  const { cluster, leader, committed, conflicts, nodes } = reading.cluster;
+  // A node that is rebuilt between two readings shows only a new incarnation.
+  const incarnations = reading.lane!.nodes.map(({ good }) => good?.view.incarnation);
   const copies = nodes.map(({ id, admitted, head, firstDivergentHeight }) => [
     id,
     admitted,
@@ -42,5 +45,12 @@ function signatureAt(height: number, { cluster, leader, committed, conflicts, no
     firstDivergentHeight,
   ]);
   // A new leader may commit the items of a losing block at another position.
-  return JSON.stringify([cluster, leader?.epoch, (committed?.height ?? 0) >= height, conflicts.length, copies]);
+  return JSON.stringify([
+    cluster,
+    leader?.epoch,
+    (committed?.height ?? 0) >= height,
+    conflicts.length,
+    copies,
+    incarnations,
+  ]);
 }
