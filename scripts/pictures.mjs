@@ -282,7 +282,7 @@ async function takeLab() {
     shows: /d diff blocks/,
     async proceed() {
       keys('d');
-      await until('both blocks', (text) => /items +\d.*items +\d/.test(text));
+      await until('both blocks', (text) => /has 2 versions/.test(text));
     },
   });
   for (const child of children.splice(0)) child.kill('SIGTERM');
@@ -318,7 +318,7 @@ try {
     inspect: 'seq stream inspect: which block each node holds at each height',
     watch: 'seq watch: all is well',
     'watch-diverged': 'seq watch: one node of three has diverged',
-    'watch-blocks': 'seq watch: the competing blocks at one height',
+    'watch-blocks': 'seq watch: what differs at one height',
     'watch-fleet': 'seq watch --lanes: eighty lanes, two of them in trouble',
   };
   for (const [name, title] of Object.entries(titles))

@@ -72,7 +72,8 @@ test('an orphan: what differs, the fate of each item, the repair, and the prompt
   await stop(writer);
   const next = rival('seq-b');
   await next.lead(nodes.slice(1));
-  for (const amounts of [{ changed: 130 }, { again: 2 }]) await next.write(payments(amounts), nodes.slice(1));
+  await next.write(payments({ changed: 130 }), nodes.slice(1));
+  await next.write(payments({ again: 2 }), nodes.slice(1));
   await stop(next);
   await watch();
   await press(['d'], /Block 2 has 2 versions\. A is committed/);
@@ -88,7 +89,7 @@ test('an orphan: what differs, the fate of each item, the repair, and the prompt
   expect(terminal.screen().filter((row) => row.startsWith('leader: '))).toHaveLength(1);
 });
 
-test('a conflict: the letter of a version keeps it', async () => {
+test('a conflict: the letter of a version chooses it, and the repair still waits for a silent store', async () => {
   const chosen = await writer.write(payments({ pay: 134 }), [nodes[0]!]);
   const other = rival('seq-a').chain.block(payments({ pay: 130 }), { epoch: 1 });
   await writer.put(other, [nodes[1]!]);
@@ -98,6 +99,8 @@ test('a conflict: the letter of a version keeps it', async () => {
     ['d'],
     new RegExp(`([AB]) undecided, hash ${chosen.hash.slice(0, 8)}.*A keep A B keep B`),
   );
-  await confirmRepair(letter!);
-  await press(['Enter'], new RegExp(`A committed, hash ${chosen.hash.slice(0, 8)}.*set aside`));
+  await press(
+    [letter!],
+    new RegExp(`seq repair --choose-block ${chosen.hash.slice(0, 16)}.*STORE_SILENT.*Press Enter`),
+  );
 });
