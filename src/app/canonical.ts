@@ -19,8 +19,6 @@ export interface CanonicalHash {
   digest: string;
   /** The length of the text, in UTF-16 code units. */
   length: number;
-  /** How many of its objects have no prototype. */
-  tables: number;
 }
 
 /** Throws for a value with a cycle. */
@@ -37,15 +35,13 @@ class CanonicalWriter {
   private readonly shapes = new Map<string, { keys: string[]; sorted: string[] }>();
   private used = 0;
   private length = 0;
-  private tables = 0;
 
   hash(state: object): CanonicalHash {
     const value = this.convert(state, '');
     if (value === undefined) throw new TypeError('the state cannot be serialised as JSON');
     this.value(value);
     this.flush();
-    const { length, tables } = this;
-    return { digest: this.hasher.digest('hex').slice(0, 32), length, tables };
+    return { digest: this.hasher.digest('hex').slice(0, 32), length: this.length };
   }
 
   /** Calls `toJSON`, as JSON.stringify does. Undefined for a value that JSON leaves out. */
@@ -78,8 +74,7 @@ class CanonicalWriter {
 
   private object(object: Record<string, unknown>): void {
     const prototype: unknown = Object.getPrototypeOf(object);
-    if (prototype === null) this.tables++;
-    else if (prototype !== Object.prototype && (object instanceof Map || object instanceof Set))
+    if (prototype !== Object.prototype && (object instanceof Map || object instanceof Set))
       return this.list([...object]);
     let isFirst = true;
     this.byte(0x7b);
@@ -161,8 +156,8 @@ function isArrayIndex(key: string): boolean {
   return key.charCodeAt(0) <= 0x39 && /^(?:0|[1-9]\d*)$/.test(key) && Number(key) <= MAX_ARRAY_INDEX;
 }
 
-function isSameList(one: readonly string[], other: readonly string[]): boolean {
+export function isSameList(one: readonly string[], other: readonly string[]): boolean {
   if (one.length !== other.length) return false;
-  for (let at = 1; at < one.length; at++) if (one[at] !== other[at]) return false;
+  for (let at = 0; at < one.length; at++) if (one[at] !== other[at]) return false;
   return true;
 }

@@ -1,19 +1,34 @@
-// `seqctl/app`: runs a state machine as the child of `seq run --apply` (docs/APPLICATIONS.md). This file checks the
-// application and owns the pipes. It loads only modules of Node.
-import { findJsonGaps } from './json-gaps.js';
-import { Lanes, type Message } from './lanes.js';
+// `seqctl/app`: runs an application as the child of `seq run --apply` or `--producer exec` (docs/APPLICATIONS.md).
+// This file checks the application and owns the pipes. It loads only modules of Node.
+import { Availability } from './availability.js';
+import { surveyJson } from './json-gaps.js';
+import { initialState, Lanes, type App, type Message } from './lanes.js';
 import { tell } from './stderr.js';
-import type { Application } from './types.js';
+import type { Application, Producer } from './types.js';
 import { refuseDebuggerSignal } from '../core/base/no-debugger.js';
 import { parseExact } from '../core/format/json/exact-json.js';
 import { watchRejections } from './unawaited.js';
 
-export type { Application, Block, Item } from './types.js';
+export type { Application, Block, BlockRequest, CommittedBlock, Item, Producer, Proposal } from './types.js';
+export { Unavailable } from './unavailable.js';
 
-const FUNCTIONS = ['initial', 'apply', 'query', 'save', 'load', 'digest', 'tick', 'wakeAt'] as const;
+const FUNCTIONS = [
+  'initial',
+  'apply',
+  'produce',
+  'applyBlock',
+  'query',
+  'save',
+  'load',
+  'digest',
+  'tick',
+  'wakeAt',
+  'health',
+] as const;
 const MOST_VERSION_BYTES = 64;
 
 const writeToSeq = process.stdout.write.bind(process.stdout);
+const availability = new Availability(writeToSeq);
 if (process.env['SEQUENCER_PROTOCOL'] !== undefined) {
   refuseDebuggerSignal();
   // A line that the program prints before it calls `serve` would already end it.
@@ -21,7 +36,9 @@ if (process.env['SEQUENCER_PROTOCOL'] !== undefined) {
 }
 
 /** Serves every lane that `seq` opens, and ends the process when stdin ends. Throws a TypeError for a wrong `app`. */
-export function serve<State extends object, Saved = State>(app: Application<State, Saved>): void {
+export function serve<State extends object, Saved = State>(
+  app: Application<State, Saved> | Producer<State, Saved>,
+): void {
   printToStderr();
   check(app);
   const features = ['snapshot'];
@@ -30,7 +47,7 @@ export function serve<State extends object, Saved = State>(app: Application<Stat
   if (!app.digest) features.push('digest');
   writeToSeq(`${JSON.stringify({ type: 'hello', protocol: 2, features, version: app.version })}\n`);
   watchRejections();
-  void converse(new Lanes(app));
+  void converse(new Lanes(app, availability));
 }
 
 /**
@@ -38,17 +55,12 @@ export function serve<State extends object, Saved = State>(app: Application<Stat
  * and queries keep coming.
  */
 export function setUnavailable(reason: string, lane?: string): void {
-  reportAvailability({ type: 'unavailable', lane, reason: String(reason) });
+  availability.declare(lane, String(reason));
 }
 
 /** Lets this sequencer lead the lane, or all lanes, again. */
 export function setAvailable(lane?: string): void {
-  reportAvailability({ type: 'available', lane });
-}
-
-function reportAvailability(message: object): void {
-  if (process.env['SEQUENCER_FEATURES']?.split(',').includes('availability'))
-    writeToSeq(`${JSON.stringify(message)}\n`);
+  availability.declare(lane, undefined);
 }
 
 async function converse(lanes: Lanes): Promise<void> {
@@ -77,21 +89,18 @@ function printToStderr(): void {
   process.stdout.write = process.stderr.write.bind(process.stderr);
 }
 
-function check(app: Application<object, unknown>): void {
+function check(app: App): void {
   const known: string[] = ['version', ...FUNCTIONS];
   for (const name of Object.keys(app))
     if (!known.includes(name)) tell(`warning: serve() ignores "${name}"; it knows ${known.join(', ')}`);
-  for (const name of FUNCTIONS) {
-    const isNeeded = name === 'initial' || name === 'apply' || (name === 'load' && app.save !== undefined);
-    if (typeof app[name] !== 'function' && (isNeeded || app[name] !== undefined))
+  const produces = app.produce !== undefined || app.applyBlock !== undefined;
+  const needed = ['initial', ...(produces ? ['produce', 'applyBlock'] : ['apply']), ...(app.save ? ['load'] : [])];
+  for (const name of FUNCTIONS)
+    if (typeof app[name] !== 'function' && (needed.includes(name) || app[name] !== undefined))
       throw new TypeError(`serve() needs a function as "${name}"`);
-  }
   const { version = '' } = app;
   if (typeof version !== 'string' || Buffer.byteLength(version) > MOST_VERSION_BYTES)
     throw new TypeError(`serve() needs a string of up to ${MOST_VERSION_BYTES} bytes as "version"`);
-  const state: unknown = app.initial('');
-  if (typeof state !== 'object' || state === null)
-    throw new TypeError('"initial" must return an object, because "apply" changes the state in place');
   // Otherwise the first snapshot would tell, an hour after the deploy.
-  if (!app.save) findJsonGaps(state, 'state');
+  if (!app.save) surveyJson(initialState(app, ''), 'state');
 }

@@ -23,21 +23,39 @@ export interface JsonGaps {
   locked?: [path: Path, lock: Lock][];
 }
 
-/** A linked path, so that each object of a large state costs one small record. */
-interface Place {
-  parent: Place | undefined;
-  key: Key;
+export interface JsonSurvey {
+  /** Undefined if there are none. */
+  gaps: JsonGaps | undefined;
+  /** The objects without a prototype, by their numbers among all objects and lists of the JSON text. */
+  tables: number[];
 }
 
 export function describePath(name: string, path: readonly Key[]): string {
   return `${name}${path.map((key) => `[${JSON.stringify(key)}]`).join('')}`;
 }
 
-/** Undefined if there are no gaps. Throws a TypeError that names the first part that a snapshot cannot keep. */
-export function findJsonGaps(value: unknown, name: string): JsonGaps | undefined {
-  const finder = new GapFinder(name);
-  finder.visit(value, undefined, '');
-  return Object.keys(finder.gaps).length > 0 ? finder.gaps : undefined;
+/** Throws a TypeError that names the first part that a snapshot cannot keep. */
+export function surveyJson(value: unknown, name: string): JsonSurvey {
+  return new GapFinder(name).survey(value);
+}
+
+/** Numbers objects and lists in the order of their JSON text, until `visit` returns false. `path` is reused. */
+export function visitObjects(root: unknown, visit: (object: object, place: number, path: Path) => boolean): void {
+  const path: Path = [];
+  let place = 0;
+  const walkPart = (value: unknown, key: Key): boolean => {
+    path.push(key);
+    const goesOn = walk(value);
+    path.pop();
+    return goesOn;
+  };
+  const walk = (value: unknown): boolean => {
+    if (typeof value !== 'object' || value === null) return true;
+    if (!visit(value, place++, path)) return false;
+    if (Array.isArray(value)) return value.every(walkPart);
+    return Object.keys(value).every((key) => walkPart((value as Container)[key], key));
+  };
+  walk(root);
 }
 
 /** `parsed` is the JSON of the value in which the gaps were found. Returns that value. */
@@ -55,21 +73,32 @@ export function fillJsonGaps(parsed: unknown, gaps: JsonGaps): unknown {
 }
 
 /** Describes the first own property that is more than an enumerable value, which neither JSON nor the digest sees. */
-export function findHiddenProperty(object: object): string | undefined {
-  const [symbol] = Object.getOwnPropertySymbols(object);
-  if (symbol !== undefined) return `the key ${String(symbol)}`;
+export function findHiddenProperty(object: object, names?: string[]): string | undefined {
+  const symbol = describeSymbolKey(object);
+  if (symbol !== undefined) return symbol;
   if (Array.isArray(object)) {
+    // The keys of a list are costly, because each index becomes a string.
+    if (Object.values(object).length === object.length) return undefined;
     // Named keys follow the indexes.
     const last = Object.keys(object).at(-1);
     return last === undefined || /^\d+$/.test(last) ? undefined : `the named property ${JSON.stringify(last)}`;
   }
-  for (const key of Object.getOwnPropertyNames(object)) {
-    const { enumerable, writable } = Object.getOwnPropertyDescriptor(object, key)!;
-    if (writable === undefined) return `the getter or setter ${JSON.stringify(key)}`;
-    if (!enumerable) return `the non-enumerable property ${JSON.stringify(key)}`;
-    if (!writable && !Object.isFrozen(object)) return `the read-only property ${JSON.stringify(key)}`;
+  for (const key of names ?? Object.getOwnPropertyNames(object)) {
+    const hidden = describeHidden(object, key, Object.getOwnPropertyDescriptor(object, key)!);
+    if (hidden !== undefined) return hidden;
   }
   return undefined;
+}
+
+function describeSymbolKey(object: object): string | undefined {
+  const symbols = Object.getOwnPropertySymbols(object);
+  return symbols.length > 0 ? `the key ${String(symbols[0])}` : undefined;
+}
+
+function describeHidden(object: object, key: string, { enumerable, writable }: PropertyDescriptor): string | undefined {
+  if (writable === undefined) return `the getter or setter ${JSON.stringify(key)}`;
+  if (!enumerable) return `the non-enumerable property ${JSON.stringify(key)}`;
+  return writable || Object.isFrozen(object) ? undefined : `the read-only property ${JSON.stringify(key)}`;
 }
 
 /** An assignment would take the key "__proto__" for the prototype. */
@@ -77,64 +106,101 @@ export function defineValue(object: object, key: Key, value: unknown): void {
   Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
 }
 
+/** All lanes wait for this walk, so it reads each property once and allocates nothing that outlives an object's visit. */
 class GapFinder {
-  readonly gaps: JsonGaps = {};
-  private readonly places = new Map<object, Place>();
+  private readonly gaps: JsonGaps = {};
+  private readonly seen = new Set<object>();
+  private readonly repeated: [path: Path, object: object][] = [];
+  private readonly tables: number[] = [];
+  /** The keys that lead to the present value, and the objects that have them. */
+  private readonly path: Path = [];
+  private readonly ancestors: object[] = [];
 
   constructor(private readonly name: string) {}
 
-  visit(value: unknown, parent: Place | undefined, key: Key): void {
+  survey(root: unknown): JsonSurvey {
+    this.visit(root);
+    if (this.repeated.length > 0) this.resolveShared(root);
+    return { gaps: Object.keys(this.gaps).length > 0 ? this.gaps : undefined, tables: this.tables };
+  }
+
+  private visit(value: unknown): void {
     if (value === null || typeof value === 'string' || typeof value === 'boolean') return;
-    if (typeof value === 'object') return this.visitObject(value, { parent, key });
-    if (typeof value !== 'number') throw this.error({ parent, key }, `is of type ${typeof value}`);
-    if (!Number.isFinite(value)) throw this.error({ parent, key }, `is ${value}`);
-    if (Object.is(value, -0)) (this.gaps.negativeZeros ??= []).push(pathOf({ parent, key }));
+    if (typeof value === 'object') return this.visitObject(value);
+    if (typeof value !== 'number') throw this.error(`is of type ${typeof value}`);
+    if (!Number.isFinite(value)) throw this.error(`is ${value}`);
+    if (Object.is(value, -0)) (this.gaps.negativeZeros ??= []).push([...this.path]);
   }
 
-  private visitObject(object: object, place: Place): void {
-    const first = this.places.get(object);
-    if (first !== undefined) return this.noteShared(place, first);
-    this.places.set(object, place);
-    if (!isPlain(object)) throw this.error(place, `is of class ${object.constructor?.name}`);
-    const hidden = findHiddenProperty(object);
-    if (hidden !== undefined) throw this.error(place, `has ${hidden}`);
-    if (!Object.isExtensible(object)) (this.gaps.locked ??= []).push([pathOf(place), lockOf(object)]);
-    if (!Array.isArray(object)) return this.visitFields(object as Container, place);
-    for (let at = 0; at < object.length; at++) this.visit(object[at], place, at);
+  private visitPart(value: unknown, key: Key): void {
+    if (typeof value === 'string' || (Number.isFinite(value) && !Object.is(value, -0))) return;
+    this.path.push(key);
+    this.visit(value);
+    this.path.pop();
   }
 
-  private visitFields(object: Container, place: Place): void {
-    const keys = Object.keys(object);
+  private visitObject(object: object): void {
+    const place = this.seen.size;
+    if (this.seen.add(object).size === place) return this.noteShared(object);
+    const prototype: unknown = Object.getPrototypeOf(object);
+    if (!isPlain(object, prototype)) throw this.error(`is of class ${object.constructor?.name}`);
+    if (prototype === null) this.tables.push(place);
+    if (!Object.isExtensible(object)) (this.gaps.locked ??= []).push([[...this.path], lockOf(object)]);
+    this.ancestors.push(object);
+    if (Array.isArray(object)) this.visitList(object);
+    else this.visitFields(object);
+    this.ancestors.pop();
+  }
+
+  private visitList(list: unknown[]): void {
+    const hidden = findHiddenProperty(list);
+    if (hidden !== undefined) throw this.error(`has ${hidden}`);
+    for (let at = 0; at < list.length; at++) this.visitPart(list[at], at);
+  }
+
+  private visitFields(object: object): void {
+    const symbol = describeSymbolKey(object);
+    if (symbol !== undefined) throw this.error(`has ${symbol}`);
+    const keys = Object.getOwnPropertyNames(object);
     let hasUndefined = false;
     for (const key of keys) {
-      if (object[key] === undefined) hasUndefined = true;
-      else this.visit(object[key], place, key);
+      const property = Object.getOwnPropertyDescriptor(object, key)!;
+      const hidden = describeHidden(object, key, property);
+      if (hidden !== undefined) throw this.error(`has ${hidden}`);
+      if (property.value === undefined) hasUndefined = true;
+      else this.visitPart(property.value, key);
     }
-    if (hasUndefined) (this.gaps.undefinedKeys ??= []).push([pathOf(place), keys]);
+    if (hasUndefined) (this.gaps.undefinedKeys ??= []).push([[...this.path], keys]);
   }
 
-  private noteShared(place: Place, first: Place): void {
-    for (let outer = place.parent; outer !== undefined; outer = outer.parent)
-      if (outer === first) throw this.error(place, `is a cycle back to ${describePath(this.name, pathOf(first))}`);
-    (this.gaps.shared ??= []).push([pathOf(place), pathOf(first)]);
+  private noteShared(object: object): void {
+    const depth = this.ancestors.indexOf(object);
+    if (depth >= 0) throw this.error(`is a cycle back to ${describePath(this.name, this.path.slice(0, depth))}`);
+    this.gaps.shared ??= [];
+    this.repeated.push([[...this.path], object]);
   }
 
-  private error(place: Place, what: string): TypeError {
+  /** Finds the first path of each shared object. The JSON text repeats such an object, so the tables are renumbered. */
+  private resolveShared(root: unknown): void {
+    const firstPaths = new Map<object, Path | undefined>(this.repeated.map(([, object]) => [object, undefined]));
+    this.tables.length = 0;
+    visitObjects(root, (object, place, path) => {
+      if (Object.getPrototypeOf(object) === null) this.tables.push(place);
+      if (firstPaths.has(object) && firstPaths.get(object) === undefined) firstPaths.set(object, [...path]);
+      return true;
+    });
+    this.gaps.shared = this.repeated.map(([path, object]) => [path, firstPaths.get(object)!]);
+  }
+
+  private error(what: string): TypeError {
     return new TypeError(
-      `${describePath(this.name, pathOf(place))} ${what}, which JSON cannot represent; convert the value in the ` +
+      `${describePath(this.name, this.path)} ${what}, which JSON cannot represent; convert the value in the ` +
         'functions "save" and "load"',
     );
   }
 }
 
-function pathOf(place: Place): Path {
-  const path: Path = [];
-  for (let step = place; step.parent !== undefined; step = step.parent) path.push(step.key);
-  return path.reverse();
-}
-
-function isPlain(object: object): boolean {
-  const prototype: unknown = Object.getPrototypeOf(object);
+function isPlain(object: object, prototype: unknown): boolean {
   return Array.isArray(object) ? prototype === Array.prototype : prototype === null || prototype === Object.prototype;
 }
 

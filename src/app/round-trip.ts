@@ -1,7 +1,10 @@
 // What `save` and `load` can change without changing the digest: the type of a part, such as a bigint that comes back
 // as a string, which places hold one object, and an object's keys. Each lets a restarted replica give other results.
 // The first two are errors. Another order of keys, or a key without a value, is usual, so it is noted and restored.
+import { isSameList } from './canonical.js';
 import { defineValue, describePath, findHiddenProperty } from './json-gaps.js';
+
+type Parts = Record<string, unknown>;
 
 export const LOSSY = 'the function "load" does not return the same state that the function "save" was given';
 
@@ -13,58 +16,123 @@ export interface Order {
   parts: [key: string, order: Order][];
 }
 
-/** Compares two states of one digest. Undefined: no order was lost. Throws for a loss that cannot be restored. */
-export function lostOrder(given: unknown, loaded: unknown): Order | undefined {
-  return new Comparison().compare(given, loaded);
+/**
+ * Undefined: no order was lost. Throws for a loss that cannot be restored. `given` has a digest, and so no cycle.
+ * `hasSameDigest` costs a pass over the state, so it is called only if the comparison leaves that open.
+ */
+export function lostOrder(given: unknown, loaded: unknown, hasSameDigest: () => boolean): Order | undefined {
+  const comparison = new Comparison();
+  const order = comparison.compare(given, loaded);
+  if (comparison.needsDigest && !hasSameDigest()) throw new Error(LOSSY);
+  return order;
 }
 
 class Comparison {
-  private readonly path: string[] = [];
+  /** A value or a key differs, or a part can only be read as the digest reads it. */
+  needsDigest = false;
+  private readonly path: (string | number)[] = [];
   private readonly loadedFor = new Map<object, object>();
   private readonly loadedObjects = new Set<object>();
 
   compare(given: unknown, loaded: unknown): Order | undefined {
     const isObject = typeof given === 'object' && given !== null;
     if (!isObject && Object.is(given, loaded)) return undefined;
-    if (kindOf(given) !== kindOf(loaded)) throw this.error(`was ${kindOf(given)}, and comes back as ${kindOf(loaded)}`);
-    if (!isObject || this.loadedFor.get(given) === loaded) return undefined;
-    this.pair(given, loaded as object);
-    if (given === loaded) return undefined;
+    if (!isObject || !hasSameClass(given, loaded)) {
+      if (kindOf(given) !== kindOf(loaded))
+        throw this.error(`was ${kindOf(given)}, and comes back as ${kindOf(loaded)}`);
+      this.needsDigest = true;
+    }
+    return isObject && this.pair(given, loaded as object) ? this.compareObjects(given, loaded as object) : undefined;
+  }
+
+  /** False if the two were paired before. */
+  private pair(given: object, loaded: object): boolean {
+    const { size } = this.loadedFor;
+    if (this.loadedFor.getOrInsert(given, loaded) !== loaded)
+      throw this.error('was the same object as an earlier part of the state, and comes back as a copy');
+    if (this.loadedFor.size === size) return false;
+    if (this.loadedObjects.add(loaded).size === size)
+      throw this.error('was an object of its own, and comes back as the same object as an earlier part of the state');
+    return true;
+  }
+
+  private compareObjects(given: object, loaded: object): Order | undefined {
+    // `save` may have changed an object that it has passed on.
+    if (given === loaded || isOpaque(given) || isOpaque(loaded)) return void (this.needsDigest = true);
+    if (given instanceof Map && loaded instanceof Map) return this.compareMaps(given, loaded);
     const before = partsOf(given);
     const after = partsOf(loaded);
-    const hidden = findHiddenProperty(before);
-    if (hidden !== undefined && findHiddenProperty(after) === undefined) throw this.error(`has lost ${hidden}`);
-    return this.compareParts(before, after);
+    if (!Array.isArray(before)) return this.compareFields(before, after);
+    this.checkHidden(before, after);
+    this.needsDigest ||= before.length !== after['length'];
+    return this.compareValues(undefined, before, after);
   }
 
-  private pair(given: object, loaded: object): void {
-    if (this.loadedFor.has(given))
-      throw this.error('was the same object as an earlier part of the state, and comes back as a copy');
-    if (this.loadedObjects.has(loaded))
-      throw this.error('was an object of its own, and comes back as the same object as an earlier part of the state');
-    this.loadedFor.set(given, loaded);
-    this.loadedObjects.add(loaded);
-  }
-
-  private compareParts(before: Record<string, unknown>, after: Record<string, unknown>): Order | undefined {
-    const keys = Object.keys(before).filter((key) => Object.hasOwn(after, key));
+  /** The places are those of `[...map]`. The entries are not compared as objects, because they are made anew. */
+  private compareMaps(given: Map<unknown, unknown>, loaded: Map<unknown, unknown>): Order | undefined {
+    if (given.size !== loaded.size) return void (this.needsDigest = true);
+    const loadedEntries = loaded.entries();
     const parts: Order['parts'] = [];
-    for (const key of keys) {
-      this.path.push(key);
-      const order = this.compare(before[key], after[key]);
+    let at = 0;
+    for (const entry of given) {
+      this.path.push(at);
+      const order = this.compareValues(undefined, partsOf(entry), partsOf(loadedEntries.next().value));
       this.path.pop();
-      if (order) parts.push([key, order]);
+      if (order) parts.push([String(at), order]);
+      at++;
     }
+    return parts.length > 0 ? { parts } : undefined;
+  }
+
+  private compareFields(before: Parts, after: Parts): Order | undefined {
+    // The keys of a large table are costly, so they are listed only once unless a property is hidden.
+    const names = Object.getOwnPropertyNames(before);
+    const keys = this.checkHidden(before, after, names) ? Object.keys(before) : names;
+    const loadedKeys = Object.keys(after);
+    if (isSameList(keys, loadedKeys)) return this.compareValues(keys, before, after);
+    return this.compareKeys(keys, loadedKeys, before, after);
+  }
+
+  /** Throws if only `before` has a hidden property. Returns whether both have one. */
+  private checkHidden(before: object, after: object, names?: string[]): boolean {
+    const hidden = findHiddenProperty(before, names);
+    if (hidden !== undefined && findHiddenProperty(after) === undefined) throw this.error(`has lost ${hidden}`);
+    return hidden !== undefined;
+  }
+
+  /** Without keys, the two are lists. */
+  private compareValues(keys: string[] | undefined, before: Parts, after: Parts): Order | undefined {
+    const count = keys?.length ?? Math.min(before['length'] as number, after['length'] as number);
+    let parts: Order['parts'] | undefined;
+    for (let at = 0; at < count; at++) {
+      const key = keys === undefined ? at : keys[at]!;
+      const given = before[key];
+      const loaded = after[key];
+      if (typeof given !== 'object' && Object.is(given, loaded)) continue;
+      this.path.push(key);
+      const order = this.compare(given, loaded);
+      this.path.pop();
+      if (order) (parts ??= []).push([String(key), order]);
+    }
+    return parts && { parts };
+  }
+
+  private compareKeys(givenKeys: string[], loadedKeys: string[], before: Parts, after: Parts): Order | undefined {
+    const keys = givenKeys.filter((key) => Object.hasOwn(after, key));
+    const parts = this.compareValues(keys, before, after)?.parts ?? [];
+    if (keys.length === givenKeys.length && keys.length === loadedKeys.length && undefinedKeysOf(before).length < 2)
+      return { keys, parts };
+    this.needsDigest = true;
     const undefinedKeys = undefinedKeysOf(before);
     if (JSON.stringify(undefinedKeys) !== JSON.stringify(undefinedKeysOf(after)))
-      return { keys: Object.keys(before), undefinedKeys, parts };
-    const loadedKeys = Object.keys(after).filter((key) => Object.hasOwn(before, key));
-    if (loadedKeys.some((key, at) => key !== keys[at])) return { keys, parts };
+      return { keys: givenKeys, undefinedKeys, parts };
+    if (loadedKeys.filter((key) => Object.hasOwn(before, key)).some((key, at) => key !== keys[at]))
+      return { keys, parts };
     return parts.length > 0 ? { parts } : undefined;
   }
 
   private error(what: string): Error {
-    return new Error(`${LOSSY}: ${describePath('state', this.path)} ${what}`);
+    return new Error(`${LOSSY}: ${describePath('state', this.path.map(String))} ${what}`);
   }
 }
 
@@ -89,9 +157,18 @@ function undefinedKeysOf(object: Record<string, unknown>): string[] {
 
 /** Only the parts that the digest has read, because those are known to have no cycle. */
 function partsOf(value: unknown): Record<string, unknown> {
-  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return {};
-  if ('toJSON' in value && typeof value.toJSON === 'function') return {};
+  if (typeof value !== 'object' || value === null || isOpaque(value)) return {};
   return (value instanceof Map || value instanceof Set ? [...value] : value) as Record<string, unknown>;
+}
+
+function hasSameClass(given: object, loaded: unknown): boolean {
+  return (
+    typeof loaded === 'object' && loaded !== null && Object.getPrototypeOf(given) === Object.getPrototypeOf(loaded)
+  );
+}
+
+function isOpaque(object: object): boolean {
+  return ArrayBuffer.isView(object) || typeof (object as Parts)['toJSON'] === 'function';
 }
 
 function kindOf(value: unknown): string {

@@ -2,13 +2,13 @@
 // turns a Map into {} and NaN into null without a word.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { hashCanonical, type CanonicalHash } from './canonical.js';
-import { fillJsonGaps, findJsonGaps, type JsonGaps } from './json-gaps.js';
+import { hashCanonical } from './canonical.js';
+import { fillJsonGaps, surveyJson, visitObjects, type JsonGaps } from './json-gaps.js';
 import { type Order, restoreOrder } from './round-trip.js';
 import { tell } from './stderr.js';
-import type { Application } from './types.js';
+import type { CommonOptions } from './types.js';
 
-type App = Application<object, unknown>;
+type App = CommonOptions<object, unknown>;
 
 /** The state itself. What `save` returns has another name, so that a build without `load` declines it. */
 const STATE_FILE = 'state.json';
@@ -17,28 +17,17 @@ const TABLES_FILE = 'tables.json';
 /** The order of keys that `save` and `load` lose, and the gaps of the JSON text. Absent if there are none. */
 const ORDER_FILE = 'order.json';
 /** On average, a block pays for hashing at most this much of the state. */
-const HASHED_PER_BLOCK = 32 * 1024;
+export const HASHED_PER_BLOCK = 32 * 1024;
 
 /** The content of `ORDER_FILE`. The gaps have no file of their own, because release 0.9.0 declines an unknown file. */
 type Notes = Order & { gaps?: JsonGaps | undefined };
 
-/** Returns the gaps, for `writeNotes`. `hashed`: what the digest has found out, which saves a pass over the state. */
-export async function writeSnapshot(
-  app: App,
-  state: object,
-  folder: string,
-  hashed?: CanonicalHash,
-): Promise<JsonGaps | undefined> {
+/** Returns the gaps, for `writeNotes`. */
+export async function writeSnapshot(app: App, state: object, folder: string): Promise<JsonGaps | undefined> {
   const saved = app.save ? await app.save(state) : state;
   if (app.save && saved instanceof Uint8Array) return void writeFileSync(join(folder, 'saved.bin'), saved);
-  const gaps = findJsonGaps(saved, app.save ? 'save(state)' : 'state');
+  const { gaps, tables } = surveyJson(saved, app.save ? 'save(state)' : 'state');
   writeFileSync(join(folder, app.save ? 'saved.json' : STATE_FILE), JSON.stringify(saved));
-  const tableCount = app.save ? undefined : hashed?.tables;
-  const tables: number[] = [];
-  visitObjects(saved, (object, place) => {
-    if (Object.getPrototypeOf(object) === null) tables.push(place);
-    return tables.length !== tableCount;
-  });
   if (tables.length > 0 || !app.save) writeFileSync(join(folder, TABLES_FILE), JSON.stringify(tables));
   if (gaps) writeNotes({ parts: [], gaps }, folder);
   return gaps;
@@ -87,17 +76,6 @@ function restoreTables(saved: unknown, file: string): void {
   });
 }
 
-/** Numbers objects and lists in the order of their JSON text, until `visit` returns false. */
-function visitObjects(root: unknown, visit: (object: object, place: number) => boolean): void {
-  let place = 0;
-  const walk = (value: unknown): boolean => {
-    if (!isObject(value)) return true;
-    if (!visit(value, place++)) return false;
-    return Array.isArray(value) ? value.every(walk) : Object.keys(value).every((key) => walk(value[key]));
-  };
-  walk(root);
-}
-
 /** For a snapshot that does not list its tables, such as one of the Python kit. */
 function copyPrototypes(initial: unknown, loaded: unknown): void {
   if (!isObject(initial) || !isObject(loaded)) return;
@@ -117,15 +95,11 @@ export class Digests {
   }
 
   now(state: object): string | undefined {
-    return this.hash(state)?.digest;
-  }
-
-  hash(state: object): CanonicalHash | undefined {
     if (this.everyBlocks === Infinity) return undefined;
     try {
       const hashed = hashCanonical(state);
       this.everyBlocks = 2 ** Math.max(0, Math.ceil(Math.log2(hashed.length / HASHED_PER_BLOCK)));
-      return hashed;
+      return hashed.digest;
     } catch (error) {
       tell(`warning: state digests are disabled, because this state needs a "digest" function: ${String(error)}`);
       this.everyBlocks = Infinity;

@@ -1,32 +1,12 @@
 // @module-tag slow
 // The two kits, `seqctl/app` and examples/seqapp.py, as processes that are spoken to as `seq` does. One table holds
 // both to the same behaviour.
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { spawnSync } from 'node:child_process';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { kitProgram, PYTHON } from '../../support/children/kit.js';
+import { kitProgram, PYTHON, talk } from '../../support/children/kit.js';
 import { newHome, root } from '../../support/spawn-seq.js';
-
-interface Said {
-  code: number | null;
-  replies: Record<string, any>[];
-  stderr: string;
-}
-
-async function talk([command, ...args]: string[], messages: object[], features = ''): Promise<Said> {
-  const env = { ...process.env, SEQUENCER_PROTOCOL: '2', SEQUENCER_FEATURES: features, PYTHONDONTWRITEBYTECODE: '1' };
-  const child = spawn(command!, args, { env });
-  const text = { stdout: '', stderr: '' };
-  for (const name of ['stdout', 'stderr'] as const)
-    child[name].setEncoding('utf8').on('data', (chunk: string) => (text[name] += chunk));
-  child.stdin.on('error', () => {});
-  child.stdin.end(messages.map((message) => `${JSON.stringify({ lane: '', ...message })}\n`).join(''));
-  const [code] = await once(child, 'close');
-  const lines = text.stdout.split('\n').slice(0, -1);
-  return { code, replies: lines.map((line) => JSON.parse(line)), stderr: text.stderr };
-}
 
 const open = (snapshot?: object, lane = '') => ({ type: 'open', lane, snapshot });
 const ask = (query: unknown, lane = '') => ({ type: 'query', lane, id: 1, query });
@@ -401,6 +381,13 @@ test('kit seqctl/app: a project without @types/node → its types check, and wro
       query: (state, question) => state.total + question.more,
     });
     serve({ initial: () => new Map<string, number>(), apply() {}, save: (all) => [...all], load: (saved) => new Map(saved) });
+    serve({
+      initial: () => ({ total: 0 }),
+      produce: (state, { items, draft }) => ({ data: String(state.total + draft().total), taken: items }),
+      applyBlock: (state, { text }) => void (state.total += text.length),
+    });
+    // @ts-expect-error the state is read-only
+    serve({ initial: () => ({ n: 0 }), produce: (state) => ({ data: String(state.n++), taken: [] }), applyBlock() {} });
     // @ts-expect-error the state has no such field
     serve({ initial: () => ({ total: 0 }), apply: (state) => state.sum });
     // @ts-expect-error there is no such option
