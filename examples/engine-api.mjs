@@ -5,14 +5,10 @@
 // back. An item is a signed transaction as hex (0x…), and its result names the Ethereum block that has it. A query is a
 // JSON-RPC call that reads. The digest is the state root. FEE_RECIPIENT names who gets the tips.
 import { createHmac, randomBytes } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { createInterface } from 'node:readline';
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync, gzipSync } from 'node:zlib';
-
-// Without a listener, Node.js opens its debugger on this signal.
-process.on('SIGUSR1', () => {});
+import { serve } from 'seqctl/app';
 
 const ZERO = `0x${'00'.repeat(32)}`;
 const suggestedFeeRecipient = process.env.FEE_RECIPIENT ?? ZERO.slice(0, 42);
@@ -31,23 +27,18 @@ const NOT_NOW = 'its nonce or its fee does not fit now; it stays in the pool of 
 const [engineUrl, jwtFile, rpcUrl] = process.argv.slice(2);
 if (rpcUrl === undefined) throw new Error('usage: node engine-api.mjs ENGINE_URL JWT_FILE RPC_URL');
 const secret = Buffer.from(readFileSync(jwtFile, 'utf8').trim().replace(/^0x/, ''), 'hex');
-const say = (message) => process.stdout.write(`${JSON.stringify(message)}\n`);
 const encode = (value, encoding) => Buffer.from(JSON.stringify(value)).toString(encoding);
 const hex = (bytes) => `0x${Buffer.from(bytes).toString('hex')}`;
 const sign = (token) => createHmac('sha256', secret).update(token).digest('base64url');
-const text = (base64) => Buffer.from(base64, 'base64').toString();
 const seconds = () => Math.floor(Date.now() / 1000);
 const blockAt = (number) => rpc('eth_getBlockByNumber', number, false);
-/** The last Ethereum block of the committed chain that this child has applied. */
-let head;
-/** The committed parts of a payload that is too large for one block: `{ blockHash, text }`. */
-let incoming;
-/** On the leader: such a payload while it is being sent, and a build that has not ended within one `produce`. */
+/** On the leader: a payload that is being sent in parts, and a build that has not ended within one `produce`. */
 let outgoing;
 let building;
 let firstBuildMs = MIN_BUILD_MS;
+let servedLane;
 
-/** Resolves with `{ result }` or `{ error }`. A client that does not answer ends the child, and another one leads. */
+/** Resolves with `{ result }` or `{ error }`. */
 async function call(method, ...params) {
   const token = `${encode({ alg: 'HS256', typ: 'JWT' }, 'base64url')}.${encode({ iat: seconds() }, 'base64url')}`;
   const headers = { 'content-type': 'application/json' };
@@ -85,7 +76,7 @@ async function execute(payload) {
   if (status === 'INVALID') throw new Error(`the client rejects block ${payload.blockHash}: ${validationError}`);
 }
 
-async function startBuild(transactions, waitMs) {
+async function startBuild(head, transactions, waitMs) {
   const timestamp = `0x${Math.max(Number(head.timestamp) + 1, seconds()).toString(16)}`;
   // Under the attributes of an earlier attempt, a client gives that attempt's payload again.
   const id = await chooseHead(head.hash, { ...ATTRIBUTES, timestamp, prevRandao: hex(randomBytes(32)) });
@@ -97,8 +88,8 @@ async function startBuild(transactions, waitMs) {
  * Resolves with the payload, unless it is empty, and with the hashes of the transactions that the client has considered
  * for it. A build that is not done at `until` goes on, and the next `produce` fetches it.
  */
-async function build(transactions, until) {
-  if (building?.parent !== head.hash) building = await startBuild(transactions, firstBuildMs);
+async function build(head, transactions, until) {
+  if (building?.parent !== head.hash) building = await startBuild(head, transactions, firstBuildMs);
   while (building.readyAt <= until) {
     const { id, waitMs, readyAt, considered } = building;
     building = undefined;
@@ -113,7 +104,7 @@ async function build(transactions, until) {
     }
     if (!payload && waitMs >= MAX_BUILD_MS) throw new Error('engine_getPayloadV3 returns no payload');
     if (payload && (waitMs >= MAX_BUILD_MS || !(await mayAnyRun(transactions, payload)))) return { considered };
-    building = await startBuild(transactions, Math.min(MAX_BUILD_MS, 2 * waitMs));
+    building = await startBuild(head, transactions, Math.min(MAX_BUILD_MS, 2 * waitMs));
   }
   return { considered: new Set() };
 }
@@ -155,75 +146,75 @@ async function placeOf({ raw, hash: transactionHash }, payload) {
   return isIn ? { transactionHash, blockNumber, blockHash } : undefined;
 }
 
-async function produce(request) {
-  const { lane, height, items, maxBytes, deadlineMs } = request;
-  if (outgoing?.parent === head.hash) return sendPart(request);
+async function produce({ head, incoming }, { items, maxBytes, deadlineMs, refuse }) {
+  if (outgoing?.parent === head.hash) return nextPart(incoming, maxBytes);
   const offered = [];
   const startedAt = Date.now();
   let room = maxBytes / 2;
   await chooseHead(head.hash);
-  for (const { data } of items.slice(0, MAX_TRANSACTIONS)) {
-    room -= data.length;
+  for (const { text } of items.slice(0, MAX_TRANSACTIONS)) {
+    room -= text.length;
     if (offered.length > 0 && (room < 0 || Date.now() > startedAt + deadlineMs / 8)) break;
-    offered.push(await offer(text(data).trim().toLowerCase(), maxBytes / 2));
+    offered.push(await offer(text.trim().toLowerCase(), maxBytes / 2));
   }
   const waiting = [];
   for (const one of offered) if (one.raw && !(one.error && (await placeOf(one)))) waiting.push(one);
-  const { payload, considered } = waiting.length > 0 ? await build(waiting, startedAt + deadlineMs / 2) : {};
+  const { payload, considered } = waiting.length > 0 ? await build(head, waiting, startedAt + deadlineMs / 2) : {};
   const isCrowded = payload !== undefined && Number(payload.gasUsed) > Number(payload.gasLimit) / 2;
   const results = [];
-  const refused = [];
+  const refused = new Map();
   for (const [index, one] of offered.entries()) {
     const place = one.raw && (await placeOf(one, payload));
     if (place) results.push(place);
     else if (one.raw && (isCrowded || !considered?.has(one.hash)))
       break; // It may only lack room or time, and is offered again.
-    else refused.push({ index, reason: one.error ?? NOT_NOW });
+    else refused.set(items[index], one.error ?? NOT_NOW);
   }
   const data = Buffer.from(JSON.stringify({ payload, results }));
   if (data.length <= maxBytes || payload === undefined) {
-    const taken = results.length + refused.length;
-    return say({ type: 'block', lane, height, data: data.toString('base64'), taken, refused });
+    for (const [item, reason] of refused) refuse(item, reason);
+    return { data, taken: items.slice(0, results.length + refused.size).filter((item) => !refused.has(item)) };
   }
   const packed = gzipSync(JSON.stringify(payload), { level: 1 }).toString('base64');
   outgoing = { parent: head.hash, blockHash: payload.blockHash, packed };
-  sendPart(request);
+  return nextPart(incoming, maxBytes);
 }
 
 /**
  * The client chooses what goes into a payload, such as all that waited behind a gap in a sender's nonces. So a payload
  * may need several blocks. They take no items: those are offered again, and are then found in the chain.
  */
-function sendPart({ lane, height, maxBytes }) {
+function nextPart(incoming, maxBytes) {
   const { blockHash, packed } = outgoing;
   const offset = incoming?.blockHash === blockHash ? incoming.text.length : 0;
   const part = { blockHash, offset, length: packed.length, text: packed.substr(offset, maxBytes - PART_MARGIN_BYTES) };
-  say({ type: 'block', lane, height, data: encode({ part, results: [] }, 'base64'), taken: 0 });
+  return { data: JSON.stringify({ part, results: [] }), taken: [] };
 }
 
 /** Returns the payload with its last part. A new leader begins again at offset 0. */
-function addPart({ blockHash, offset, length, text }) {
-  incoming = { blockHash, text: offset === 0 ? text : incoming.text + text };
-  return incoming.text.length < length ? undefined : JSON.parse(gunzipSync(Buffer.from(incoming.text, 'base64')));
+function addPart(state, { blockHash, offset, length, text }) {
+  const packed = offset === 0 ? text : state.incoming.text + text;
+  state.incoming = { blockHash, text: packed };
+  return packed.length < length ? undefined : JSON.parse(gunzipSync(Buffer.from(packed, 'base64')));
 }
 
-async function apply({ lane, data }) {
-  const { part, results, payload = part && addPart(part) } = JSON.parse(text(data));
+async function applyBlock(state, { text }) {
+  const { part, results, payload = part && addPart(state, part) } = JSON.parse(text);
   if (payload) {
-    incoming = undefined;
+    state.incoming = undefined;
     // After a restart the client has blocks already. To choose one of them would take its head back.
     if (Number(payload.blockNumber) > Number(await rpc('eth_blockNumber'))) {
       await execute(payload);
       await patiently(() => chooseHead(payload.blockHash));
     }
-    head = await blockAt(payload.blockNumber);
-    if (head?.hash !== payload.blockHash) throw new Error(`the client has another block ${payload.blockNumber}`);
+    state.head = await blockAt(payload.blockNumber);
+    if (state.head?.hash !== payload.blockHash) throw new Error(`the client has another block ${payload.blockNumber}`);
   }
-  say({ type: 'ack', lane, state: head.stateRoot, results });
+  return results;
 }
 
-async function answer(query) {
-  const { method, params = [] } = query ?? {};
+async function query({ head }, question) {
+  const { method, params = [] } = question ?? {};
   if (typeof method !== 'string' || !READS.test(method) || !Array.isArray(params))
     return { error: `a query is {"method", "params"}, with a method of ${READS}` };
   if (Number(await rpc('eth_blockNumber')) < Number(head.number)) throw new Error('the client has lost blocks');
@@ -231,13 +222,19 @@ async function answer(query) {
 }
 
 /** The state is in the client. A snapshot only names its block, and a client that lacks that block declines it. */
-async function open({ lane, snapshot }) {
-  const saved = snapshot && JSON.parse(readFileSync(join(snapshot.path, 'head.json'), 'utf8'));
-  head = await blockAt(saved?.number ?? '0x0');
-  incoming = saved?.incoming;
-  if (saved && head?.hash !== saved.hash) say({ type: 'opened', lane, height: 0, declined: true });
-  else say({ type: 'opened', lane, height: snapshot?.height ?? 0 });
+async function load({ number, hash, incoming }) {
+  const head = await blockAt(number);
+  return head?.hash === hash ? { head, incoming } : undefined;
 }
+
+/** A client that fails may have lost blocks. A new child waits for the client, and applies those blocks again. */
+const exitOnError =
+  (work) =>
+  (...args) =>
+    work(...args).catch((error) => {
+      console.error(error);
+      process.exit(1);
+    });
 
 /** The hash of a transaction. Node has only SHA-3, whose padding differs. Each 64-bit word is two halves, low first. */
 function keccak(bytes) {
@@ -275,18 +272,17 @@ function keccak(bytes) {
 }
 
 await patiently(() => rpc('engine_exchangeCapabilities', []));
-say({ type: 'hello', protocol: 2, features: ['query', 'snapshot'] });
-let served;
-for await (const line of createInterface({ input: process.stdin })) {
-  const message = JSON.parse(line);
-  const { type, lane, id, path } = message;
-  if (lane !== (served ??= lane)) say({ type: 'failed', lane, reason: 'one client holds one chain' });
-  else if (type === 'open') await open(message);
-  else if (type === 'produce') await produce(message);
-  else if (type === 'committed') await apply(message);
-  else if (type === 'query') say({ type: 'answer', lane, id, answer: await answer(message.query) });
-  else if (type === 'snapshot') {
-    writeFileSync(join(path, 'head.json'), JSON.stringify({ number: head.number, hash: head.hash, incoming }));
-    say({ type: 'snapshotted', lane });
-  }
-}
+const genesis = await blockAt('0x0');
+serve({
+  // `head` is the last applied Ethereum block. `incoming` has the committed parts of a payload that needs several blocks.
+  initial(lane) {
+    if (lane !== (servedLane ??= lane)) throw new Error('one client holds one chain');
+    return { head: genesis, incoming: undefined };
+  },
+  produce: exitOnError(produce),
+  applyBlock: exitOnError(applyBlock),
+  query: exitOnError(query),
+  digest: ({ head }) => head.stateRoot,
+  save: ({ head, incoming }) => ({ number: head.number, hash: head.hash, incoming }),
+  load: exitOnError(load),
+});

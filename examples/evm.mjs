@@ -8,23 +8,18 @@
 // the state root. SIGNER gets a block's text on stdin and prints its signature. When it hangs, this child misses the
 // deadline of its block, and the lease goes to another sequencer and its signer. ANVIL names the program.
 import { execFile, spawn } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-
-// Without a listener, Node.js opens its debugger on this signal.
-process.on('SIGUSR1', () => {});
+import { serve } from 'seqctl/app';
 
 const GENESIS_TIME = 1_700_000_000;
 const BASE_FEE = '0x3b9aca00';
 const MOST_TRANSACTIONS = 100;
 const READS = /^eth_(call|chainId|blockNumber|estimateGas|get(Balance|Code|StorageAt|TransactionCount))$/;
 const [signer, ...signerArguments] = process.argv.slice(2);
-const say = (message) => process.stdout.write(`${JSON.stringify(message)}\n`);
-const text = (base64) => Buffer.from(base64, 'base64').toString();
+let isOpen = false;
 
-/** The EVM's own refusal. Any other error is a fault of this machine, and ends the child. */
+/** The EVM's own refusal. Any other error is a fault of this machine. */
 class Rejected extends Error {}
 
 async function startAnvil() {
@@ -71,37 +66,42 @@ async function mine(transactions, timestamp) {
 }
 
 /** Tries the transactions and takes that back, because only a committed block may change the state. */
-async function produce({ lane, height, parent, items, maxBytes }) {
-  let room = maxBytes - 4096;
-  const fits = ({ data }, at) => at === 0 || (room -= data.length) > items[0].data.length;
-  const offered = items
-    .slice(0, MOST_TRANSACTIONS)
-    .filter(fits)
-    .map(({ data }) => text(data).trim());
+async function produce(_, { height, parent, items, refuse }) {
+  const offered = items.slice(0, MOST_TRANSACTIONS);
+  const rawOf = ({ text }) => text.trim();
   let tried = [];
   if (offered.length > 0) {
     const before = await rpc('evm_snapshot');
-    tried = await mine(offered, Date.now());
+    tried = await mine(offered.map(rawOf), Date.now());
     await rpc('evm_revert', before);
   }
-  const refused = tried.flatMap(({ error }, index) => (error ? { index, reason: error } : []));
-  const transactions = offered.filter((_, index) => !tried[index].error);
-  const signing = promisify(execFile)(signer, signerArguments, { encoding: 'buffer' });
+  for (const [index, { error }] of tried.entries()) if (error) refuse(offered[index], error);
+  const taken = offered.filter((_, index) => !tried[index].error);
+  const transactions = taken.map(rawOf);
+  const signing = promisify(execFile)(signer, signerArguments, { encoding: 'base64' });
   signing.child.stdin.on('error', () => {}).end(JSON.stringify({ height, parent, transactions }));
-  const signature = (await signing).stdout.toString('base64');
-  const data = Buffer.from(JSON.stringify({ transactions, signature })).toString('base64');
-  say({ type: 'block', lane, height, data, taken: offered.length, refused });
+  return { data: JSON.stringify({ transactions, signature: (await signing).stdout }), taken };
 }
 
-async function apply({ lane, data, timestamp }) {
-  const { transactions } = JSON.parse(text(data));
+async function applyBlock(state, { text, timestamp }) {
+  const { transactions } = JSON.parse(text);
   const results = transactions.length === 0 ? [] : await mine(transactions, timestamp);
-  const { stateRoot } = await rpc('eth_getBlockByNumber', 'latest', false);
-  say({ type: 'ack', lane, results, state: stateRoot });
+  state.root = (await rpc('eth_getBlockByNumber', 'latest', false)).stateRoot;
+  return results;
 }
 
-async function answer(query) {
-  const { method, params = [] } = query ?? {};
+/** The state is in anvil, so a lane that is opened again after a failure needs a new process. */
+function openOnce() {
+  if (isOpen) {
+    console.error('this child serves one lane, and opens it once');
+    process.exit(1);
+  }
+  isOpen = true;
+  return {};
+}
+
+async function query(_, question) {
+  const { method, params = [] } = question ?? {};
   if (typeof method !== 'string' || !READS.test(method) || !Array.isArray(params))
     return { error: `a query is {"method", "params"}, with a method of ${READS}` };
   return rpc(method, ...params).then((result) => ({ result }), asError);
@@ -109,22 +109,16 @@ async function answer(query) {
 
 if (signer === undefined) throw new Error('usage: node evm.mjs SIGNER [ARGUMENT …]');
 const rpc = await startAnvil();
-say({ type: 'hello', protocol: 2, features: ['query', 'snapshot'] });
-let opened = false;
-for await (const line of createInterface({ input: process.stdin, crlfDelay: Infinity })) {
-  const message = JSON.parse(line);
-  const { type, lane, id, snapshot, path } = message;
-  if (type === 'open') {
-    if (opened) throw new Error('this child serves one lane');
-    opened = true;
-    if (snapshot) await rpc('anvil_loadState', readFileSync(join(snapshot.path, 'state.hex'), 'utf8'));
-    say({ type: 'opened', lane, height: snapshot?.height ?? 0 });
-  } else if (type === 'produce') await produce(message);
-  else if (type === 'committed') await apply(message);
-  else if (type === 'query') say({ type: 'answer', lane, id, answer: await answer(message.query) });
-  else if (type === 'snapshot') {
-    writeFileSync(join(path, 'state.hex'), await rpc('anvil_dumpState'));
-    say({ type: 'snapshotted', lane });
-  }
-}
-process.exit(0);
+serve({
+  initial: openOnce,
+  produce,
+  applyBlock,
+  query,
+  digest: (state) => state.root,
+  save: async () => Buffer.from(await rpc('anvil_dumpState')),
+  async load(saved) {
+    const state = openOnce();
+    await rpc('anvil_loadState', saved.toString());
+    return state;
+  },
+});

@@ -6,7 +6,7 @@
 // picks up a coin while there are any. A machine is killed, another one is added, and at the end everything is counted.
 //
 // This file is both sides. With the argument `tiles` it is the game server: the child of one `seq run`, which serves
-// all tiles (docs/EXEC.md, version 2). Without it, it starts the machines, plays the players and draws the world.
+// all tiles. Without it, it starts the machines, plays the players and draws the world.
 import { execFile, spawn } from 'node:child_process';
 import { once, setMaxListeners } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -17,6 +17,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { childDataOf, SequencerClient } from 'seqctl';
+import { serve } from 'seqctl/app';
 
 // Without a listener, Node.js opens its debugger on this signal.
 process.on('SIGUSR1', () => {});
@@ -48,38 +49,22 @@ function apply(tile, { owner, events }) {
  */
 function decide(tile, items) {
   let left = tile.coins;
-  return items.flatMap(({ data }) => {
-    const [, player, does] = /^([A-Z]) (enter|leave)$/.exec(atob(data)) ?? [];
+  return items.flatMap(({ text }) => {
+    const [, player, does] = /^([A-Z]) (enter|leave)$/.exec(text) ?? [];
     return player === undefined ? [] : [{ player, does, coins: does === 'enter' && left-- > 0 ? 1 : 0 }];
   });
 }
 
 // The game server. Every machine applies every block, so any of them can take a tile over.
 
-async function serveTiles() {
-  const say = (message) => console.log(JSON.stringify(message));
-  const tiles = new Map();
-  let owner;
-  say({ type: 'hello', protocol: 2 });
-  for await (const line of createInterface({ input: process.stdin })) {
-    const { type, lane, id, height, data, items } = JSON.parse(line);
-    try {
-      if (type === 'open') {
-        owner = id;
-        tiles.set(lane, newTile());
-        say({ type: 'opened', lane, height: 0 });
-      } else if (type === 'committed') {
-        apply(tiles.get(lane), JSON.parse(atob(data)));
-        say({ type: 'ack', lane });
-      } else if (type === 'produce') {
-        const taken = items.slice(0, 100);
-        const block = { owner, events: decide(tiles.get(lane), taken) };
-        say({ type: 'block', lane, height, data: btoa(JSON.stringify(block)), taken: taken.length });
-      } else if (type === 'close') tiles.delete(lane);
-    } catch (error) {
-      say({ type: 'failed', lane, reason: error.message });
-    }
-  }
+function serveTiles() {
+  serve({
+    initial: newTile,
+    produce(tile, { sequencer, items }) {
+      return { data: JSON.stringify({ owner: sequencer, events: decide(tile, items) }), taken: items };
+    },
+    applyBlock: (tile, { text }) => apply(tile, JSON.parse(text)),
+  });
 }
 
 // The machines: a lab in a temporary folder, and one `seq run --lanes` for each machine.

@@ -37,8 +37,7 @@ const ask = (lab: Lab, field: string): Promise<number> =>
   withClient(lab, async (client) => ((await client.query({})).answer as Record<string, number>)[field]!);
 
 interface Application {
-  /** `file` is the sequencer's own. */
-  run: (path: string, file: string) => string[];
+  run: (path: string) => string[];
   item?: (at: number) => object;
   /** How many items the application has seen. */
   count: (lab: Lab, files: string[]) => Promise<number>;
@@ -46,7 +45,7 @@ interface Application {
 
 const PRODUCER = ['--producer', 'exec', '--', process.execPath];
 const APPLICATIONS: Record<string, Application> = {
-  'journal.mjs': { run: (path, file) => [...PRODUCER, path, file], count: (lab) => countInBlocks(lab, 'titles') },
+  'journal.mjs': { run: (path) => [...PRODUCER, path], count: (lab) => countInBlocks(lab, 'titles') },
   'ledger.mjs': {
     run: (path) => [...PRODUCER, path],
     item: () => ({ from: 'world', to: 'alice', amount: 1 }),
@@ -78,9 +77,9 @@ test.for(Object.entries(APPLICATIONS))('%s sees every item once', TIMEOUT, ([nam
   withLab({ ...LAB, bootstrap: false }, async (lab) => {
     const home = newHome();
     const files = lab.sequencers.map((one) => join(home, one.name));
-    await lab.ask(['cluster', 'init', ...(run('', '')[0] === '--producer' ? ['--producer', 'exec'] : [])]);
+    await lab.ask(['cluster', 'init', ...(run('')[0] === '--producer' ? ['--producer', 'exec'] : [])]);
     for (const [at, one] of lab.sequencers.entries()) {
-      lab.edit(one.name, { args: run(pathOf(name), files[at]!), env: { LEDGER_STATE: files[at]! } });
+      lab.edit(one.name, { args: run(pathOf(name)), env: { LEDGER_STATE: files[at]! } });
       await lab.startProcess(one.name);
     }
     const items = Array.from({ length: COUNT }, (_, at) => JSON.stringify(item?.(at) ?? at));

@@ -130,7 +130,7 @@ const prepareSequencer = (from: string) => `
 install -D -m 0600 -t /etc/seq ${from}/{ca.pem,redis-password,token,config.yaml} tls.crt tls.key
 for build in 1 2; do
   mkdir -p /opt/app/$build
-  sed "s/answer: states.get(lane)/answer: 'build $build'/" ${PACKAGE}/examples/tally.mjs > /opt/app/$build/app.mjs
+  sed "s/query: (state) => state/query: () => 'build $build'/; s|seqctl/app|${PROGRAM}/dist/app.js|" ${PACKAGE}/examples/tally.mjs > /opt/app/$build/app.mjs
 done
 ln -s 1 /opt/app/current`;
 

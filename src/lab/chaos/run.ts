@@ -161,8 +161,8 @@ function runArgsOf({ seed, nodeTimeoutMs, producer, apply }: ChaosOptions): stri
     '150',
     '--retain-bytes',
     '16MiB',
-    ...(producer === 'exec' ? ['--producer', 'exec', '--', process.execPath, JOURNAL] : []),
     // Without frequent snapshots a restarted child replays the whole run, which would be counted as a stall.
+    ...(producer === 'exec' ? ['--producer', 'exec', '--snapshot-every', '100', '--', process.execPath, JOURNAL] : []),
     ...(apply ? ['--apply', '--snapshot-every', '100', '--', process.execPath, TALLY] : []),
   ];
 }

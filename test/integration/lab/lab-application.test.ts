@@ -32,6 +32,7 @@ test('the documented set-up, in two runs at once → each has a lab of its own, 
   for (const folder of ['bin', 'node_modules']) mkdirSync(join(project, folder));
   symlinkSync(bin, join(project, 'bin/seqctl'));
   symlinkSync(join(root, 'node_modules/vitest'), join(project, 'node_modules/vitest'));
+  symlinkSync(root, join(project, 'node_modules/seqctl'));
   copyFileSync(join(root, 'examples/tally.mjs'), join(project, 'app.mjs'));
   // The test also gets the lab's folder, so that its removal can be checked.
   writeFileSync(join(project, 'lab.mjs'), setup.replace('{ urls, token:', '{ home, urls, token:'));
