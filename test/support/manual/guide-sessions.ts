@@ -34,6 +34,8 @@ export function commandsOf({ page, block, skip }: BlockStep): Command[] {
 export const FILES = {
   'store.mjs': blockWith('docs/APPLICATIONS.md', "from 'seqctl/app'").body,
   'sum.mjs': `import { serve } from 'seqctl/app';\n${blockWith('docs/APPLICATIONS.md', 'apply: (state').body}`,
+  'rollup.mjs': blockWith('docs/ROLLUP.md', "from 'seqctl/app'").body,
+  'rollup.py': blockWith('docs/ROLLUP.md', 'from seqapp').body,
   'report.sh': '#!/bin/sh\necho "report under fence $SEQUENCER_FENCE"\n',
   'lanes.txt': 'tile-1\ntile-2\n',
   token: 'a-token-that-only-this-test-uses\n',
@@ -54,6 +56,18 @@ const recipeLine = (block: string): string => commandsOf(recipe(block))[0]!.text
 const repairExitsWith = (code: number): string =>
   `(set -o pipefail; ${commandsOf(recipe('plan.json')).at(-1)!.text}; test $? -eq ${code})`;
 const failingRecipe = (block: string): string => `! ${recipeLine(block)}`;
+
+const rollup = (block: string, prints: RegExp): BlockStep => ({ page: 'docs/ROLLUP.md', block, prints });
+const rollupSession = (command: string): Session => ({
+  name: `a rollup with ${command}`,
+  steps: [
+    'cp examples/seqapp.py .',
+    { ...rollup('seq lab up', /"balance":100.*not covered.*"txs/s), replace: { 'node rollup.mjs': command } },
+    rollup('seq lab kill', /"balance":30.*"alice": ?70/s),
+    rollup('away.pem', /"balance":35.*the signer is down/s),
+    rollup('seq lab pause', /fence.*signature/s),
+  ],
+});
 
 export const SESSIONS: Session[] = [
   {
@@ -223,11 +237,10 @@ export const SESSIONS: Session[] = [
   },
   {
     name: 'applications',
-    steps: [
-      { page: 'docs/APPLICATIONS.md', block: 'node store.mjs', prints: /"1".*"2"/s },
-      { page: 'examples/README.md', block: 'examples/orderbook.py', prints: /"orders": ?2/ },
-    ],
+    steps: [{ page: 'docs/APPLICATIONS.md', block: 'node store.mjs', prints: /"1".*"2"/s }],
   },
+  rollupSession('node rollup.mjs'),
+  rollupSession('python3 rollup.py'),
   {
     name: 'the fuel dialect',
     hasServers: true,

@@ -1,15 +1,16 @@
 // @module-tag slow
 // Applications on real clusters, as docs/APPLICATIONS.md describes them: results, reads and refused items, through
 // HTTP, the client and the shell.
-import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { SequencerClient, type SeqError } from '../../../../src/index.js';
+import { kitProgram, PYTHON } from '../../../support/children/kit.js';
 import { withLab, type Lab, type LabOptions } from '../../../support/lab.js';
+import { blockWith } from '../../../support/manual/guide-blocks.js';
 import { STANDSTILL_MS } from '../../../support/patience.js';
 import { schemaProblems } from '../../../support/schemas.js';
 import { newHome, root, runSeq } from '../../../support/spawn-seq.js';
@@ -17,7 +18,6 @@ import { newHome, root, runSeq } from '../../../support/spawn-seq.js';
 const CHILD = [process.execPath, join(root, 'test/support/children/apply-child.mjs')];
 const APPLY = ['--apply', '--', ...CHILD];
 const LAB = { ttlMs: 1500, blockTimeMs: 200, eager: true };
-const PYTHON = spawnSync('python3', ['-c', 'import sys; sys.exit(sys.version_info < (3, 10))']).status === 0;
 
 async function withClient(options: LabOptions, body: (lab: Lab, client: SequencerClient) => Promise<void>) {
   await withLab({ ...LAB, ...options }, async (lab) => {
@@ -257,13 +257,9 @@ test.skipIf(!PYTHON)('examples/orderbook.py (needs python3 3.10): trades, reads,
 });
 
 test.skipIf(!PYTHON)('docs/APPLICATIONS.md (needs python3): its state machine runs as printed', async () => {
-  const file = join(newHome(), 'counter.py');
-  writeFileSync(
-    file,
-    /```python\n(import[^`]+)```/.exec(readFileSync(join(root, 'docs/APPLICATIONS.md'), 'utf8'))![1]!,
-  );
-  await withClient({ sequencers: 1, runArgs: ['--apply', '--', 'python3', file] }, async (lab) => {
-    expect((await seq(lab, ['submit', '--results'], 'apple\npear\napple\n')).stdout).toBe('1\n1\n2\n');
-    expect((await seq(lab, ['query', '"apple"'])).stdout).toBe('2\n');
+  const child = kitProgram('py', blockWith('docs/APPLICATIONS.md', 'from seqapp').body);
+  await withClient({ sequencers: 1, runArgs: ['--apply', '--', ...child] }, async (lab) => {
+    expect((await seq(lab, ['submit', '--results'], 'a=1\na=2\n')).stdout).toBe('null\n"1"\n');
+    expect((await seq(lab, ['query', '"a"'])).stdout).toBe('"2"\n');
   });
 });
