@@ -108,7 +108,7 @@ function fateRows(version: BlockVersion, all: readonly BlockVersion[], maxItems:
 }
 
 function itemFateRows(name: string, { items, counts, searched }: ItemFates, maxItems: number): Row[] {
-  if (items.length === 0) return [row('heading', `${name} has no items, so none is lost.`)];
+  if (items.length === 0) return [row('heading', `${name} holds no submitted items.`)];
   const order = Object.keys(FATE_NAMES) as ItemFate['fate'][];
   const totals = order.filter((fate) => counts[fate] > 0).map((fate) => `${counts[fate]} ${FATE_NAMES[fate]}`);
   const range = searched ? ` (searched ${formatHeightRange('block', searched.heightFrom, searched.heightTo)})` : '';

@@ -24,10 +24,10 @@ export function listingRows({ items, data }: BlockListing, itemCount: number, ma
   ];
 }
 
-export function differenceRows({ name, difference }: BlockVersion, maxItems: number): Row[] {
+export function differenceRows({ name, state, difference }: BlockVersion, maxItems: number): Row[] {
   if (difference === undefined) return [];
   const { base, header, payload } = difference;
-  const summary = payload ? summarize(payload, base, name) : 'the payloads cannot be compared';
+  const summary = payload ? summarize(payload, base, name, state === 'damaged') : 'the payloads cannot be compared';
   return [
     row('heading', `Difference between ${base} (-) and ${name} (+): ${summary}`),
     ...header.map((field) => headerRow(field, base, name)),
@@ -35,7 +35,7 @@ export function differenceRows({ name, difference }: BlockVersion, maxItems: num
   ];
 }
 
-function summarize(payload: PayloadDifference, base: string, other: string): string {
+function summarize(payload: PayloadDifference, base: string, other: string, isDamaged: boolean): string {
   const { counts, isReordered, isDataChanged, flippedBit } = payload;
   const ofItems = [
     [counts.removed, `only in ${base}`],
@@ -46,7 +46,10 @@ function summarize(payload: PayloadDifference, base: string, other: string): str
   if (!isDataChanged && !isReordered && counts.removed + counts.added + counts.changed === 0)
     return 'the payloads are equal';
   return [
-    ...(flippedBit ? [`one flipped bit (bit ${flippedBit.bit} of byte ${flippedBit.offset} of the payload)`] : []),
+    // Two valid amounts, such as 130 and 134, may differ in one bit by chance.
+    ...(flippedBit && isDamaged
+      ? [`one flipped bit (bit ${flippedBit.bit} of byte ${flippedBit.offset} of the payload)`]
+      : []),
     ...ofItems
       .filter(([count]) => count > 0)
       .map(([count, what], at) => `${at === 0 ? formatCount(count, 'item') : count} ${what}`),

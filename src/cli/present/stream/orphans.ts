@@ -1,6 +1,7 @@
 // Orphans of the nodes → Result. Pure. The names in `data` are a contract (schemas/stream.orphans.json).
 import type { NodeOrphans } from '../../../core/read/orphans.js';
 import { sequencerOf } from '../../../core/protocol/types.js';
+import { seq } from '../../../core/errors/steps.js';
 import type { ResultOf } from '../result.js';
 import { seconds } from '../cluster/cluster-view.js';
 
@@ -67,6 +68,7 @@ export function orphansResult(nodes: readonly NodeOrphans[], now: number): Resul
       },
     ],
     items: orphans,
+    next: orphans.slice(0, 1).flatMap(({ height }) => (height ? seq('stream inspect', { height, data: true }) : [])),
     warnings: rows
       .filter((row) => !row.answered)
       .map(({ id, note }) => `${id} did not respond, so its orphan blocks are unknown (${note})`),

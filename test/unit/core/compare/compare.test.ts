@@ -1,5 +1,7 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
+import { judgeAcknowledgement } from '../../../../src/core/compare/acknowledgement.js';
+import type { BlockVersion } from '../../../../src/core/compare/types.js';
 import { diffPayloads } from '../../../../src/core/compare/block-diff.js';
 import { comparisonLines } from '../../../../src/core/compare/comparison-lines.js';
 import { diffContent } from '../../../../src/core/compare/content-diff.js';
@@ -111,6 +113,23 @@ test.for([
   const difference = diffPayloads(decodePayload(itemsOf(base)), decodePayload(itemsOf(other)), budget);
   expect(difference).toMatchObject({ counts, isReordered });
 });
+
+test.for([
+  ['superseded', 1, 'p', undefined, 'no'],
+  ['stream', 1, 'p', undefined, 'no'],
+  ['stream', 3, 'p', undefined, 'unknown'],
+  ['stream', 1, 'another parent', undefined, 'unknown'],
+  ['set-aside', 1, 'p', undefined, 'unknown'],
+  ['superseded', 1, 'p', 'a lossy recovery', 'unknown'],
+  ['store', 1, 'p', undefined, 'yes'],
+] as const)(
+  'a loser in %s from epoch %i, on %s, with doubt %s → acknowledged: %s',
+  ([place, epoch, parent, doubt, answer]) => {
+    const committed = { parent: 'p', holders: [{ place: 'stream', epoch: 2 }] } as BlockVersion;
+    const loser = { state: 'uncommitted', parent, holders: [{ name: 'r1', place, epoch, note: '' }] } as BlockVersion;
+    expect(judgeAcknowledgement(loser, committed, doubt).answer).toBe(answer);
+  },
+);
 
 test.for([20, 80])('lines fit %i columns, and have no control or invisible characters', (width) => {
   const copy = (hash: string, data: string): FoundCopy => ({
