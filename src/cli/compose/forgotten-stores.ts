@@ -46,9 +46,17 @@ export function markStores(stores: readonly RosterStore[]): RosterStore[] {
 }
 
 /** A marked store no longer vouches that its roster is complete, so a plan that reads only it has an unknown risk. */
-export function withForgottenMark(folder: LocalStoreFolder, dir: string): LocalStoreFolder {
+export function withForgottenMark(
+  folder: LocalStoreFolder,
+  dir: string,
+  warn: (text: string) => void,
+): LocalStoreFolder {
   const record = parseMembership(folder.roster);
   if (record === undefined || !isMarkedForgotten(dir, record.post.id)) return folder;
+  warn(
+    `${dir} was retired with seq store forget, so it lacks every block since then; start the store that has ` +
+      'replaced it, or pass that one with --store',
+  );
   return { ...folder, roster: postText(record.cluster, leaving(record.post, new Map())) };
 }
 

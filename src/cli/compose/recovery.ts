@@ -43,7 +43,7 @@ export async function recoveryOf(
     onClose(() => folder.close());
     if (lane !== DEFAULT_LANE && !folder.lanes.includes(lane))
       throw (await import('../../adapters/store/store-errors.js')).foreign(dir, 'lane', folder.lanes[0] ?? '', lane);
-    stores.push(withForgottenMark(atHand(folder, { id, dir }), dir));
+    stores.push(withForgottenMark(atHand(folder, { id, dir }), dir, warn));
   }
   const access = await laneAccess(cluster);
   // A lane of `cluster init --lane` is a cluster of its own, so the roster on its servers is another cluster's.
@@ -77,7 +77,7 @@ function storesOf(
     try {
       const folder = open(dir);
       onClose(() => folder.close());
-      return withForgottenMark(atHand(folder, { id: dir, dir }), dir);
+      return withForgottenMark(atHand(folder, { id: dir, dir }), dir, warn);
     } catch (error) {
       if (!(error instanceof SeqError)) throw error;
       if (error.code !== 'STORE_NOT_FOUND') warn(`${error.message}: ${error.why}`);

@@ -272,8 +272,11 @@ test('the only store is moved, and the original starts first after a power cut â
   expect(JSON.parse((await seq(...plan, '--dry-run', '--json')).stdout).data.dataLoss.risk).toBe('unknown');
   const original = await run('old');
   await until('the wait', async () => original.log.some((line) => /the recovery of .* waits/.test(line)) || undefined);
-  await run('new');
-  expect(await until('a receipt', () => original.submit('order-1'))).toMatchObject({ height: receipt.height });
+  await kill(original);
+  const returned = await run('new');
+  expect(await until('a receipt', () => returned.submit('order-1'))).toMatchObject({ height: receipt.height });
+  const rejoined = await run('old');
+  await until('its new identity', async () => rejoined.log.some((line) => /is registered for/.test(line)) || undefined);
 });
 
 test.each(['automatic', 'manual'])('runbook: a forked chain, after a recovery that is %s', async (recovery) => {

@@ -314,11 +314,12 @@ export class RosterSync {
 
   /**
    * An empty store has nothing for a recovery, and would hold it up once it is gone: it may lie where the true store is
-   * not mounted yet.
+   * not mounted yet. The same holds for a forgotten store, which the operator stops again once the mistake is seen.
    */
   private async hasReasonToEnter(): Promise<boolean> {
     const folder = this.store.folder();
-    if ([...headsOf(folder, folder.lanes).values()].some(({ height }) => height > 0)) return true;
+    const hasBlocks = [...headsOf(folder, folder.lanes).values()].some(({ height }) => height > 0);
+    if (hasBlocks && !this.own.wasForgotten) return true;
     await this.home.follow(this.own.now.roster);
     if (this.home.isLost) this.logRecoveryWait(await this.home.withNodes((nodes) => this.posts.exchange(nodes)));
     return this.home.hasVotingQuorum;
@@ -339,8 +340,8 @@ export class RosterSync {
   /** A member that runs says itself what its recovery waits for. */
   private logRecoveryWait(seen: RosterReading): void {
     if (seen.trouble !== '' || seen.posts.some(({ isLive, joined }) => isLive && joined)) return;
-    const why =
-      absentStores(seen).map(describeRosterStore).join('; ') || (seen.roster.switched === 0 ? NO_ROSTER : NO_MEMBER);
+    const hasRoster = seen.roster.switched > 0 || this.own.wasForgotten;
+    const why = absentStores(seen).map(describeRosterStore).join('; ') || (hasRoster ? NO_MEMBER : NO_ROSTER);
     const fields = { event: 'recovery', code: 'NO_QUORUM' };
     this.host.ports.log.line('warn', `the recovery of the default lane waits: ${why}`, fields, why);
   }
