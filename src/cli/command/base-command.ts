@@ -383,7 +383,11 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   >(options?: Interfaces.Input<F, B, A>, argv?: string[]): Promise<Interfaces.ParserOutput<F, B, A>> {
     // oclif reads a missing argument from stdin, which swallows the rest of a script that is piped to a shell.
     for (const arg of Object.values(this.ctor.args ?? {})) arg.ignoreStdin = true;
-    refuseSwitchValues(argv ?? this.argv, { ...SeqCommand.baseFlags, ...this.ctor.flags });
+    refuseSwitchValues(
+      argv ?? this.argv,
+      { ...SeqCommand.baseFlags, ...this.ctor.flags },
+      { takesList: !this.ctor.strict },
+    );
     const parsed = await super.parse(options, argv).catch(async (thrown: unknown) => {
       throw (await this.refusal(thrown)) ?? thrown;
     });

@@ -129,13 +129,22 @@ export function checkRestoredStore(sources: Sources, store: string): string[] {
   return describeRisks({ storeVolatile: checkStoreDisk({ sources, store, cluster: undefined }) });
 }
 
-/** For a printed service, which must also start on an empty volume. Throws BAD_RETENTION or BAD_VALUE (64). */
+/** For a command that knows no nodes, and so cannot tell a trial in a container's layer. Undefined if it is allowed. */
+export function findBackupInMemory(sources: Sources, name: string): SeqError | undefined {
+  if (name === '' || name.startsWith('s3://') || setting(sources, 'volatile-store').value !== 'refuse')
+    return undefined;
+  return findVolatileDisk(name) === 'memory' ? volatileError(`the backup ${name}`, 'memory') : undefined;
+}
+
+/** For a printed service, which must also start on an empty volume. Throws as `checkData` does. */
 export function checkServiceData(sources: Sources): void {
   const { keep, backupKeep } = findAmbiguousRetentions(sources);
   const retention = keep ?? backupKeep;
   if (retention) throw ambiguousRetentionError(retention);
   const target = setting(sources, 'backup').value;
   if (isMisleadingTarget(target)) throw misleadingTargetError(target);
+  const inMemory = findBackupInMemory(sources, target);
+  if (inMemory) throw inMemory;
 }
 
 /** For `seq config validate`, which contacts no bucket. Throws what `seq run` would, and returns the other risks. */

@@ -6,6 +6,8 @@ import { warnOfAcceptedLoss } from '../../cli/compose/stores.js';
 import { presentSaved } from '../../cli/present/backup.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { EarlyRounds } from '../../cli/support/process/early-round.js';
+import { findBackupInMemory } from '../../cli/run/data-checks.js';
+import { settingFlag } from '../../cli/support/flags/setting-flags.js';
 import { WATCH_FLAGS } from '../../cli/support/flags/flags.js';
 import { expectsBackupFiles, readAbandonedChains } from '../../cli/support/process/supervisor.js';
 import { peerSource } from '../../adapters/backup/peer-source.js';
@@ -13,7 +15,8 @@ import { requireCatalog } from '../../core/backup/catalog/catalog.js';
 import { describeDamages, nothingToSave, outerTarget } from '../../core/backup/errors.js';
 import { planPrune, pruneBackup } from '../../core/backup/prune/prune.js';
 import { BackupWriter, type SavedRound } from '../../core/backup/save/save.js';
-import type { BackupTarget } from '../../core/backup/target.js';
+import { ROOT_PREFIX } from '../../core/backup/layout/files.js';
+import { holdsAny, type BackupTarget } from '../../core/backup/target.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { hasTombstones, markAbandoned, withoutChains } from '../../core/backup/source.js';
 import type { ClusterIdentity } from '../../core/ports/ports.js';
@@ -42,6 +45,7 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
     http: Flags.string({ helpValue: 'URL', description: 'back up from this running sequencer instead of a store' }),
     ...CALLER_FLAGS,
     ...WATCH_FLAGS,
+    'volatile-store': settingFlag('volatile-store'),
     'in-turns': Flags.boolean({
       hidden: true,
       description: 'used by seq run: skip the blocks if another process is writing this backup',
@@ -60,6 +64,9 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
     const { args, flags } = await this.parse(BackupCreate);
     if (flags['in-turns']) this.earlyRounds ??= new EarlyRounds();
     const target = await this.openTarget(args.target);
+    // A sequencer has checked its target at its start.
+    const inMemory = !flags['in-turns'] && findBackupInMemory((await this.surroundings()).sources, args.target);
+    if (inMemory && !(await holdsAny(target, ROOT_PREFIX))) throw inMemory;
     // A sequencer asks the nodes itself.
     this.abandoned ??= flags.store === undefined || flags['in-turns'] ? [] : await this.findAbandoned(flags.store);
     const asOfMs = systemClock.wall();

@@ -9,10 +9,16 @@ interface DeclaredFlag {
   allowNo?: boolean | undefined;
 }
 
-const BOOLEAN_WORD = /^(true|false|yes|no|on|off)$/i;
+const BOOLEAN_WORD = /^(true|false|yes|no|on|off|y|n)$/i;
+/** It may be a height. Only a command with a list of arguments would take it as one more without an error. */
+const BOOLEAN_DIGIT = /^[01]$/;
 
 /** Throws USAGE (64). The value is not repeated, because it may be a secret. */
-export function refuseSwitchValues(argv: readonly string[], flags: Readonly<Record<string, DeclaredFlag>>): void {
+export function refuseSwitchValues(
+  argv: readonly string[],
+  flags: Readonly<Record<string, DeclaredFlag>>,
+  { takesList = false } = {},
+): void {
   const declared = new Map<string, DeclaredFlag>();
   for (const [name, flag] of Object.entries(flags)) {
     declared.set(`--${name}`, flag);
@@ -28,7 +34,7 @@ export function refuseSwitchValues(argv: readonly string[], flags: Readonly<Reco
     const alone = advice(`write ${name} alone to turn it on, or leave it out`);
     if (name !== word) throw usageError(`${name} is a switch, and takes no value`, [alone]);
     const next = argv[at + 1] ?? '';
-    if (BOOLEAN_WORD.test(next))
+    if (BOOLEAN_WORD.test(next) || (takesList && BOOLEAN_DIGIT.test(next)))
       throw usageError(`${name} is a switch, and takes no value such as ${next}`, [
         alone,
         advice(`if ${next} is an argument, write it before ${name}`),

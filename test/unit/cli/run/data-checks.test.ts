@@ -92,6 +92,7 @@ describe.skipIf(!hasShm)('in memory', () => {
     expect(await outcomeOf({}, join(home, 'link', 'new'))).toBe('STORE_VOLATILE');
     expect(() => checkRestoredStore(sourcesOf({}), join(memory, 'new'))).toThrow('in memory');
     const flags = { backup: join(memory, 'backup') };
+    expect(() => checkServiceData(sourcesOf(flags))).toThrow('in memory');
     expect(await outcomeOf(flags, existingStore(home))).toBe('STORE_VOLATILE');
     expect(await outcomeOf(flags, existingStore(home), 'filled')).toContain('backupMisplaced');
   });

@@ -8,10 +8,21 @@ const FLAGS = {
   reason: { type: 'option' },
 };
 
-test.each(['a --yes=true', '--yes=false a', 'a --yes=', '-y=1', '--no-eager=x', 'a --yes false', 'a -y True'])(
-  '%s → refused',
-  (line) => expect(() => refuseSwitchValues(line.split(' '), FLAGS)).toThrow('is a switch'),
-);
+test('a digit after a switch → refused only where it would join a list of arguments', () => {
+  expect(() => refuseSwitchValues(['a', '--yes', '1'], FLAGS, { takesList: true })).toThrow('is a switch');
+  expect(() => refuseSwitchValues(['--yes', '1'], FLAGS)).not.toThrow();
+});
+
+test.each([
+  'a --yes=true',
+  '--yes=false a',
+  'a --yes=',
+  '-y=1',
+  '--no-eager=x',
+  'a --yes false',
+  'a -y True',
+  'a --yes y',
+])('%s → refused', (line) => expect(() => refuseSwitchValues(line.split(' '), FLAGS)).toThrow('is a switch'));
 
 test.each([
   'true --yes',
