@@ -1,5 +1,6 @@
 // @module-tag slow
 // A divergence from beginning to end inside `seq watch`, at 80x24 and on real servers.
+import { Redis } from 'ioredis';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { RedisNode } from '../../src/adapters/redis/node.js';
 import { startRedis, type RedisServer } from '../support/servers/redis-server.js';
@@ -89,18 +90,24 @@ test('an orphan: what differs, the fate of each item, the repair, and the prompt
   expect(terminal.screen().filter((row) => row.startsWith('leader: '))).toHaveLength(1);
 });
 
-test('a conflict: the letter of a version chooses it, and the repair still waits for a silent store', async () => {
+test('a conflict: the letter of a version keeps it', async () => {
   const chosen = await writer.write(payments({ pay: 134 }), [nodes[0]!]);
   const other = rival('seq-a').chain.block(payments({ pay: 130 }), { epoch: 1 });
   await writer.put(other, [nodes[1]!]);
   await stop(writer);
+  // The choice would be refused while the store of a known sequencer cannot be read.
+  for (const { url } of servers) {
+    const redis = new Redis(url);
+    await redis.del('seq:sequencers').finally(() => redis.disconnect());
+  }
   await watch();
   const [, letter] = await press(
     ['d'],
     new RegExp(`([AB]) undecided, hash ${chosen.hash.slice(0, 8)}.*A keep A B keep B`),
   );
+  await confirmRepair(letter!);
   await press(
-    [letter!],
-    new RegExp(`seq repair --choose-block ${chosen.hash.slice(0, 16)}.*STORE_SILENT.*Press Enter`),
+    ['Enter'],
+    new RegExp(`A committed, hash ${chosen.hash.slice(0, 8)}.*superseded.*B may have been acknowledged`),
   );
 });
