@@ -23,7 +23,7 @@ export interface TakenItem {
   digest: string;
 }
 
-export type BlockContent =
+type BlockContent =
   /** Also the empty block: no bytes, no items. */
   | { format: 'items'; items: Item[] }
   /** `data` is what the child gave; the items' bytes are not in the block. */
