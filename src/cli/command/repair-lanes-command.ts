@@ -5,7 +5,7 @@ import { applyRepair, isDamageLeft, plannedRepair } from '../../core/change/repa
 import { steadyDigest } from '../../core/change/repair/steady-digest.js';
 import { EXIT } from '../../core/errors/errors.js';
 import { seq, type GivenStep } from '../../core/errors/steps.js';
-import { namesDefaultLane } from '../../core/fleet/run-pattern.js';
+import { selectionPattern } from '../../core/fleet/run-pattern.js';
 import type { Fleet } from '../../core/inspect/survey/fleet.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import type { LaneDetails, LanePlanSummary } from '../present/cluster/each-lane.js';
@@ -16,7 +16,7 @@ import { applyConfirmedPlans, type ChangeRequest, type LaneHooks, type PlannedCh
 import { forOneLane } from './each-lane.js';
 import { FLAGS_OF_ONE_LANE, inManyLanes, RepairCommand, WHY_DIGEST, type ApplyFlags } from './repair-command.js';
 import { allKeys } from '../present/all-keys.js';
-import { DEFAULT_LANE_NAME } from '../../core/text/default-lane.js';
+import { DEFAULT_LANE, DEFAULT_LANE_NAME } from '../../core/text/default-lane.js';
 
 export const REPAIR_EACH_LANE_FLAG = lanesFlagExcluding(...FLAGS_OF_ONE_LANE);
 
@@ -49,7 +49,7 @@ export abstract class RepairLanesCommand<K extends 'repair' | 'repair.apply' | '
     const asLanes = this.switchKind('lanes');
     const lanes = await this.openLanes(pattern, mergingFormats);
     const result = await applyConfirmedPlans(lanes, this.change(flags, request.command), request);
-    if (namesDefaultLane(pattern) && !request.dryRun) await this.shareLocks(lanes.fleet.cluster, flags);
+    if (selectionPattern(pattern)(DEFAULT_LANE) && !request.dryRun) await this.shareLocks(lanes.fleet.cluster, flags);
     return asLanes(result);
   }
 

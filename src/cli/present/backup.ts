@@ -168,7 +168,6 @@ function describeSurplus({ chains }: Catalog): string[] {
 }
 
 function warningsOf(catalog: Catalog): string[] {
-  const gaps = catalog.chains.flatMap((chain) => trimmedGaps(chain));
   const lost = sizeOf(catalog.log?.surveyed.holes ?? []);
   const rounds =
     lost === 0
@@ -179,7 +178,6 @@ function warningsOf(catalog: Catalog): string[] {
         ];
   const children = catalog.chains.flatMap(childUnserved);
   return [
-    ...gaps,
     ...rounds,
     ...children,
     ...describeSurplus(catalog),
@@ -211,6 +209,7 @@ export function presentCatalog(target: string, catalog: Catalog): ResultOf<'back
     warnings: [
       ...catalog.damages.map(describeDamage),
       ...(absent.length === 0 ? [] : [describeDamages(absent)]),
+      ...catalog.chains.flatMap((chain) => trimmedGaps(chain)),
       ...warningsOf(catalog),
     ],
   };

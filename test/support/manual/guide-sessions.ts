@@ -222,7 +222,8 @@ export const SESSIONS: Session[] = [
         replace: {
           ...BACKUP,
           [STORE]: 'a',
-          'world.mjs': 'examples/world.mjs',
+          // This example gives neither digests nor results.
+          '-- node world.mjs': '--allow-uncompared -- node examples/world.mjs',
           'orderbook.py': 'examples/orderbook.py',
           '5120': '$height',
         },

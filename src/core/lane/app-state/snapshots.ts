@@ -172,17 +172,21 @@ export class Snapshots implements SnapshotApi {
     const result = { snapshots: intact.length, bytes, faults: [], replaced: [] };
     // Until a child has the lane open, nobody has sorted out the snapshots that it cannot use.
     const hasStart = (): boolean =>
-      canRebuildState(this.child.toldHeight === null ? intact : this.heights, store.first());
+      this.child.toldHeight === null
+        ? canRebuildState(intact, store.first())
+        : !this.child.takesSnapshots || canRebuildState(this.heights, store.first());
     const isComplete = damaged.length === 0 && this.heights.every((height) => intact.includes(height));
-    if (isComplete && (!this.wasAsked || hasStart())) return result;
-    if (this.offers > 0) throw new Error('the child process is still looking for a snapshot to start from');
+    if (isComplete && hasStart()) return result;
+    // Nobody knows whether a child that has not said hello needs a snapshot.
+    if (this.offers > 0 || (isComplete && !this.wasAsked))
+      throw new Error('the child process has not opened the lane yet');
     const lost = await this.change(() => this.dropLost(damaged));
-    if (lost.length === 0 && (!this.wasAsked || canRebuildState(this.heights, store.first()))) return result;
+    if (lost.length === 0 && hasStart()) return result;
     const failure = await this.take().then(
       () => undefined,
       (error: SeqError) => error.why,
     );
-    if (failure === undefined || canRebuildState(this.heights, store.first())) return { ...result, replaced: lost };
+    if (failure === undefined || hasStart()) return { ...result, replaced: lost };
     const fault = noSnapshotFault(store.first());
     return { ...result, faults: [...lost, { ...fault, why: `${fault.why}; no new snapshot was taken: ${failure}` }] };
   }

@@ -453,7 +453,7 @@ test.each([
         if (spoilt) copy.files.set(name, spoilt);
         else copy.files.delete(name);
         const { exit, warnings } = presentVerified('memory', await requireCatalog(copy), await damagesIn(copy));
-        if (exit === undefined && warnings!.length === 0) silent.add(`${how} ${kindOf(name)}`);
+        if (exit === 0 && warnings!.length === 0) silent.add(`${how} ${kindOf(name)}`);
       }
     expect(silent).toEqual(new Set(unnoticed));
   },
