@@ -3,6 +3,7 @@ import { formatCount, formatHeightRange } from '../inspect/view/text/words.js';
 import { listed, shortHash } from '../protocol/describe.js';
 import { formatSize } from '../text/units.js';
 import { differenceRows, itemName, listingRows } from './difference-rows.js';
+import { firstEpochOf } from './holders.js';
 import { BLANK, row, wrapRow, type ComparisonLine, type Row } from './rows.js';
 import type { BlockVersion, HeightComparison, Holder, ItemFate, ItemFates } from './types.js';
 
@@ -70,13 +71,15 @@ function headline({ height, versions, committed }: HeightComparison): string {
 }
 
 function versionRow({ name, state, hash, writer, size, itemCount, holders, data }: BlockVersion): Row {
-  const epochs = [...new Set(holders.flatMap(({ epoch }) => epoch ?? []))];
+  const epoch = firstEpochOf(holders);
+  const inStream = new Set(holders.filter(({ place }) => place === 'stream').map((holder) => holder.name));
+  const named = holders.filter((holder) => holder.place !== 'set-aside' || !inStream.has(holder.name));
   const facts = [
     `${STATE_NAMES[state]}, hash ${shortHash(hash) || 'missing'}`,
-    epochs.length === 0 ? '' : `epoch ${epochs.join('/')}${writer === '' ? '' : ` by ${writer}`}`,
+    epoch === null ? '' : `epoch ${epoch}${writer === '' ? '' : ` by ${writer}`}`,
     itemCount === null ? '' : formatCount(itemCount, 'item'),
     formatSize(size) + (data === undefined ? ' (the payload is not available)' : ''),
-    `on ${holders.map(holderText).join(', ')}`,
+    `on ${named.map(holderText).join(', ')}`,
   ];
   return row(state === 'committed' ? 'plain' : 'warning', facts.filter(Boolean).join(', '), `${name}  `);
 }

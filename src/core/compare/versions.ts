@@ -2,6 +2,7 @@
 import { asBuffer, itemCountOf } from '../format/chain/items.js';
 import type { Clock } from '../ports/ports.js';
 import { diffHeaders, diffPayloads, listPayload } from './block-diff.js';
+import { firstEpochOf } from './holders.js';
 import type { Payload } from './payload.js';
 import type { BlockVersion, Holder, VersionHeader } from './types.js';
 
@@ -98,9 +99,19 @@ function nameAt(position: number): string {
   return position < 26 ? String.fromCharCode(65 + position) : `Z${position - 25}`;
 }
 
+/** A repair or a later leader stamps the copies that it writes. A repair makes no blocks, so it is never the answer. */
+function findWriter(group: readonly FoundCopy[]): string {
+  const epoch = firstEpochOf(group.map(({ holder }) => holder));
+  const earliest = group.filter(
+    ({ holder, writer }) => holder.epoch === epoch && writer !== '' && !writer.startsWith('repair.'),
+  );
+  const byWriter = [...Map.groupBy(earliest, ({ writer }) => writer)];
+  return byWriter.sort(([, a], [, b]) => b.length - a.length)[0]?.[0] ?? '';
+}
+
 function toVersion(name: string, group: FoundCopy[], options: VersionOptions): DecodedVersion {
   const { committedHash } = options;
-  const { height, hash, parent, timestamp, writer, size, isIntact } = group[0]!;
+  const { height, hash, parent, timestamp, size, isIntact } = group[0]!;
   const data = group.find((copy) => copy.data !== undefined)?.data;
   const payload = data && options.decode(data);
   const intactState = committedHash === null ? 'undecided' : hash === committedHash ? 'committed' : 'uncommitted';
@@ -113,7 +124,7 @@ function toVersion(name: string, group: FoundCopy[], options: VersionOptions): D
       hash,
       parent,
       timestamp,
-      writer,
+      writer: findWriter(group),
       size,
       holders: group.map(({ holder }) => holder),
       data,

@@ -131,6 +131,24 @@ test.for([
   },
 );
 
+test.for([
+  ['r1:3:repair.vm r2:3:a r3:3:a', 'epoch 3 by a, 0 items, 0B, on r1, r2, r3'],
+  ['r1:3:b r2:3:a r3:3:a', 'epoch 3 by a, 0 items, 0B, on r1, r2, r3'],
+  ['r2:4:repair.vm r2:2:a:set-aside r3:2:a', 'epoch 2 by a, 0 items, 0B, on r2, r3'],
+  ['r1:4:repair.vm', 'epoch 4, 0 items, 0B, on r1'],
+])('the copies %s are of a block from %s', ([words, expected]) => {
+  const copies = words!.split(' ').map((word) => {
+    const [name, epoch, writer, place = 'stream'] = word.split(':');
+    const holder = { name, place, epoch: Number(epoch), note: '' };
+    const header = { height: 1, hash: 'h', parent: '', timestamp: 1, writer, size: 0 };
+    return { ...header, data: bytes(''), isIntact: true, holder } as FoundCopy;
+  });
+  const options = { committedHash: 'h', decode: decodePayload, withData: true, clock: systemClock };
+  const versions = compareVersions(copies, options).map(({ version }) => version);
+  const lines = comparisonLines({ height: 1, committed: 'A', versions, unread: [] }, { width: 80 });
+  expect(lines[1]!.text).toBe(`A  committed, hash h, ${expected}`);
+});
+
 test.for([20, 80])('lines fit %i columns, and have no control or invisible characters', (width) => {
   const copy = (hash: string, data: string): FoundCopy => ({
     height: 1,
