@@ -93,7 +93,7 @@ export default class Chaos extends SeqCommand<'chaos'> {
       ]);
     if (flags.lanes !== undefined && flags.producer === 'exec')
       throw usageError(
-        '--lanes cannot be combined with --producer exec, because the test child process serves only one lane',
+        '--lanes cannot be combined with --producer exec, because chaos tests a producer on only one lane',
         [seq('chaos', { lanes: flags.lanes })],
       );
     const autoRecover = flags['auto-recover'] ?? DEFAULT_AUTO_RECOVER;

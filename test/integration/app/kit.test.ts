@@ -371,6 +371,15 @@ test.skipIf(!PYTHON)('examples/orderbook.py: a snapshot of release 0.2.0 → loa
   ]);
 });
 
+test('examples/tally.mjs: a snapshot of release 1.0.0 → loads, and the tally continues', async () => {
+  const path = newHome();
+  writeFileSync(join(path, 'tally.json'), '{"count":1,"digest":"488610373d8f7c53"}');
+  const program = [process.execPath, join(root, 'examples/tally.mjs')];
+  const { replies } = await talk(program, [open({ height: 2, path }), block(3, ['B enter'])]);
+  const digest = 'c12137f9ad0fb539';
+  expect(replies.slice(1)).toMatchObject([{ height: 2 }, { state: digest, results: [{ count: 2, digest }] }]);
+});
+
 test('kit seqctl/app: a project without @types/node → its types check, and wrong programs do not', () => {
   const [, file] = kitProgram(
     'ts',
