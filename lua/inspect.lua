@@ -2,7 +2,7 @@
 -- The value is a flat list of names and values. A key of another type reads as absent and makes the node `damaged`.
 -- KEYS 1 lock · 2 epoch · 3 admission · 4 stream · 5 hold · 6 handover · 7 request · 8 sequencers · 9 sequencer · 10 orphans · 11 history · 12 start_reports · 13 cordons
 -- ARGV 1 cluster · 2 node · 3 brief
--- accepted: incarnation · admission · why · run · time_ms · record · lock · lock_pttl · epoch · length · hold · hold_pttl · handover · handover_pttl · request · sequencers · absent · info · locks · history · start_reports · summaries · cordons
+-- accepted: incarnation · admission · why · run · time_ms · record · lock · lock_pttl · epoch · length · hold · hold_pttl · handover · handover_pttl · request · sequencers · absent · info · locks · history · start_reports · summaries · cordons · checks
 -- refused: nothing of its own
 -- A caller that does not know the cluster or the node id yet leaves it empty. Then the node is not called foreign
 -- because of it. `brief` = 1 leaves `info` empty: four sections of INFO cost more than everything else, and a probe
@@ -14,6 +14,8 @@ local lock_key, epoch_key, admission_key, stream_key = KEYS[1], KEYS[2], KEYS[3]
 local hold_key, handover_key, request_key, sequencers_key = KEYS[5], KEYS[6], KEYS[7], KEYS[8]
 local sequencer_key, orphans_key, history_key, start_reports_key = KEYS[9], KEYS[10], KEYS[11], KEYS[12]
 local cordons_key = KEYS[13]
+-- The key is not an argument, because the brief probes of a fleet's lanes would all carry it.
+local checks_key = string.sub(cordons_key, 1, -#'cordons' - 1) .. 'checks'
 local cluster, node_id, brief = ARGV[1], ARGV[2], ARGV[3]
 
 -- include common/node.lua
@@ -97,15 +99,16 @@ local pairs_of_record = ask(admission_key, 'HGETALL') or {}
 local lock = ask(lock_key, 'GET')
 local token = ask(epoch_key, 'GET')
 local length = ask(stream_key, 'XLEN') or 0
-local hold, handover, request, start_reports, cordons = {}, false, {}, {}, {}
--- As a rule none of the five is there.
-if ask(hold_key, 'EXISTS', handover_key, request_key, start_reports_key, cordons_key) ~= 0 then
+local hold, handover, request, start_reports, cordons, checks = {}, false, {}, {}, {}, {}
+-- As a rule none of the six is there.
+if ask(hold_key, 'EXISTS', handover_key, request_key, start_reports_key, cordons_key, checks_key) ~= 0 then
   hold = ask(hold_key, 'HGETALL') or {}
   handover = ask(handover_key, 'GET')
   request = ask(request_key, 'HGETALL') or {}
-  -- A report or a cordon never affects the node's admission, even if its key has another type.
+  -- A report, a cordon or a check never affects the node's admission, even if its key has another type.
   start_reports = redis.pcall('HGETALL', start_reports_key)
   cordons = redis.pcall('HGETALL', cordons_key)
+  checks = redis.pcall('HGETALL', checks_key)
 end
 local ids = ask(sequencers_key, 'ZRANGE', 0, -1, 'WITHSCORES') or {}
 if denied then return denied end
@@ -232,4 +235,4 @@ return { 'accepted', record.incarnation or '',
   'handover', handover or '', 'handover_pttl', handover and redis.call('PTTL', handover_key) or -2,
   'request', request, 'sequencers', sequencers, 'absent', absent, 'info', info, 'locks', locks,
   'history', type(history) == 'string' and history or '', 'start_reports', start_reports.err and {} or start_reports,
-  'summaries', summaries.err and {} or summaries, 'cordons', cordons.err and {} or cordons }
+  'summaries', summaries.err and {} or summaries, 'cordons', cordons.err and {} or cordons, 'checks', checks.err and {} or checks }

@@ -4,7 +4,8 @@
 -- accepted: incarnation · mark
 -- refused: WRONG_CLUSTER (why: cluster, node; actual) · BAD_ARGUMENT (why) · WRONG_TYPE (why)
 -- A mark begins with its version, and an empty `mark` only reads. No safety rule depends on a cordon, so the node need
--- not be admitted. docs/PROTOCOL.md section 5.
+-- not be admitted. The results of checks have the same form, and their callers pass that key as KEYS 2.
+-- docs/PROTOCOL.md sections 2 and 5.
 local admission_key, cordons_key = KEYS[1], KEYS[2]
 local cluster, node_id, id, mark = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 

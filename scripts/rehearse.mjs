@@ -19,6 +19,7 @@ const MODES = {
   '--damage': 'rehearsal/damage/stories',
   '--everyday': 'rehearsal/everyday/stories',
   '--settings': 'scenarios/settings/stories',
+  '--scrub': 'scenarios/scrub/stories',
 };
 const stories = Object.entries(MODES).find(([flag]) => process.argv.includes(flag))?.[1] ?? 'rehearsal/run';
 const contents = [

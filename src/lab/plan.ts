@@ -191,7 +191,8 @@ export function sequencerSpec(plan: SequencerPlan): ProcessSpec {
     args,
     cwd: settings.application?.cwd ?? paths.home,
     logFile: paths.log,
-    env: { ...cleanEnvironment(directory), ...plan.env },
+    // A lab has one disk, and nothing on it is meant to last.
+    env: { ...cleanEnvironment(directory), SEQ_ACCEPT_SINGLE_COPY: 'true', ...plan.env },
   };
 }
 

@@ -19,7 +19,7 @@ import type { Story } from './story.js';
 
 const HTTP_LIMIT_MS = 5000;
 /** A busy machine must not look like a lost node or leader. */
-const LENIENT = { SEQ_NODE_TIMEOUT: '1s', SEQ_TTL: '5s' };
+const LENIENT = { SEQ_NODE_TIMEOUT: '1s', SEQ_TTL: '5s', SEQ_ACCEPT_SINGLE_COPY: 'true' };
 
 /** A module for `node --import`, which writes the typed answer of a command to stderr. */
 const PUBLISH = `data:text/javascript,${encodeURIComponent(`

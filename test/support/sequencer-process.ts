@@ -40,7 +40,8 @@ export interface SequencerOptions {
 export function startSequencer(home: string, args: string[], options: SequencerOptions = {}): SequencerProcess {
   const [program, ...rest] = [...(options.before ?? []), process.execPath, options.bin ?? bin, 'run', ...args];
   const child = spawn(program!, rest, {
-    env: environment(home, options.env),
+    // A test has one disk. A release would warn of a variable that it does not know.
+    env: environment(home, { SEQ_ACCEPT_SINGLE_COPY: options.bin ? undefined : 'true', ...options.env }),
     cwd: options.cwd ?? home,
     stdio: [options.keyboard ? 'pipe' : 'ignore', 'pipe', 'pipe'],
   });

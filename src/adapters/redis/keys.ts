@@ -26,6 +26,8 @@ export interface NodeKeys {
   events: string;
   /** The cordon mark of each sequencer. Those of a fleet are in the default lane. */
   cordons: string;
+  /** What checks have found in the lane's copies. */
+  checks: string;
   /** The summary of each sequencer's settings. Those of a fleet are in the default lane. */
   summaries: string;
   /** The reports of sequencers that cannot start. */
@@ -81,6 +83,7 @@ export function keysOf(lane: string): NodeKeys {
     terms: `${prefix}leader:terms`,
     events: `${prefix}ops:events`,
     cordons: `${prefix}ops:cordons`,
+    checks: `${prefix}ops:checks`,
     summaries: `${prefix}ops:summaries`,
     start_reports: `${prefix}start:reports`,
     witness: `${prefix}witness`,

@@ -465,6 +465,7 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
       'cordons',
       'summaries',
       'witness',
+      'checks',
     ],
     args: [],
     build: () => [],
@@ -484,5 +485,7 @@ export function keysAndArguments(call: NodeCall, context: ScriptContext): Script
   // Each sequencer has its own presence key. `inspect` gets the prefix, because it reads the keys through the index.
   if (call.script === 'announce') keys[2] = context.keys.sequencer + call.presence.id;
   if (call.script === 'term_log') keys[1] = context.keys[call.log ?? 'terms'];
-  return { keys, args: [context.identity.cluster, context.nodeId, ...spec.build(call, context)] };
+  const checksOf = call.script === 'note_cordon' ? call.checksOf : undefined;
+  if (checksOf !== undefined) keys[1] = context.keys.checks;
+  return { keys, args: [checksOf ?? context.identity.cluster, context.nodeId, ...spec.build(call, context)] };
 }

@@ -79,6 +79,8 @@ export function parseView(values: unknown[]): NodeView {
   const summaries = parseSummaries(view('summaries') ?? []);
   const cordons: { id: string; mark: string }[] = [];
   eachPair(view('cordons') ?? [], (id, mark) => cordons.push({ id, mark: text(mark) }));
+  const checks: string[] = [];
+  eachPair(view('checks') ?? [], (_, record) => checks.push(text(record)));
   const { id: node, level } = readNodeField(of('node'));
   const newer = whyNewer({ level, config: of('config'), epoch });
   const stray = admission === 'admitted' && newer === '' ? whyStray(of('config'), epoch) : '';
@@ -134,6 +136,7 @@ export function parseView(values: unknown[]): NodeView {
     ...(history !== '' && { history }),
     ...(startReports.length > 0 && { startReports }),
     ...(cordons.length > 0 && { cordons }),
+    ...(checks.length > 0 && { checks }),
     ...(summaries.length > 0 && { summaries }),
   });
 }

@@ -7,11 +7,13 @@ import { SeqCommand } from './base-command.js';
 import { completes } from '../support/flags/completes.js';
 import { checkPath } from '../support/flags/path-value.js';
 import { limitHeapGrowth } from '../support/process/heap-growth.js';
+import { isOnDeviceOf } from '../support/process/same-device.js';
 import {
   exitWithSupervisor,
   isSupervised,
   reportToSupervisor,
   sendToSupervisor,
+  STORE_VARIABLE,
 } from '../support/process/supervisor.js';
 import type { Kind } from '../output/outputs.js';
 
@@ -37,6 +39,8 @@ export abstract class BackupCommand<K extends Kind> extends SeqCommand<K> {
     if (isSupervised()) {
       exitWithSupervisor();
       this.onClose(() => sendToSupervisor('ended'));
+      const store = process.env[STORE_VARIABLE];
+      if (store !== undefined) sendToSupervisor((await isOnDeviceOf(name, store)) ? 'same-device' : 'other-device');
     }
     this.step('listing the backup');
     const target = await openTarget(checkPath(name, 'TARGET'), this.signal, (close) => this.onClose(close));

@@ -194,6 +194,7 @@ async function runOnce(
       }),
       ...(snapshots && { snapshots }),
       utilization: machine.utilization,
+      scrubs: machine.scrubs,
       peerPort: machine.optionalParts?.timedPeers(peerPort) ?? peerPort,
       peerTls: () => files.outgoing,
       ...(files.tokens && { peerToken: () => files.tokens!.peerToken() }),

@@ -37,6 +37,8 @@ export interface RunMachine extends Machine {
   utilization(): number;
   /** Absent in virtual time, where timers are never late. */
   monitorEventLoop?(): EventLoopMonitor;
+  /** See `HostPorts.scrubs`. */
+  scrubs?: boolean;
   onUnexpected: typeof onUnexpected;
   onHangup(listener: () => void): void;
 }
@@ -56,6 +58,7 @@ export function thisRunMachine(onHangup: RunMachine['onHangup'], optionalParts: 
     serveWhileWaiting: startWaitingServer,
     utilization: loopUtilization(),
     monitorEventLoop: () => new EventLoopMonitor(thisMachine.clock),
+    scrubs: true,
     onUnexpected,
     onHangup,
   };

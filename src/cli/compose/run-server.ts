@@ -36,13 +36,12 @@ export interface RunServerOptions {
 export async function startRunServer(options: RunServerOptions): Promise<HostServer & HttpServer> {
   const { settings, listen, cluster, facts, log, lanes, members, certificates } = options;
   const { timing, files, admin, allowsAnonymous, version } = settings;
-  const expected = (): string => lanes.only?.status().cluster ?? '';
   const apis = () => (lanes.only ? [lanes.only] : servedLanes(lanes).map(({ api }) => api));
   const fleet = lanes.only ? undefined : new FleetReader(await laneAccess(cluster), lanes);
   const http = await startHttpServer({
     lanes,
     listen,
-    metrics: { version, certificates, readCluster: clusterReader(cluster, members, facts, expected, fleet) },
+    metrics: { version, certificates, readCluster: clusterReader(cluster, members, facts, lanes, fleet) },
     bounds: { holdMs: Math.min(timing.ttlMs + HOLD_BEYOND_LEASE_MS, HOLD_LIMIT_MS) },
     ...(files.tokens === undefined
       ? {}

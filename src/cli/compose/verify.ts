@@ -9,6 +9,7 @@ import type { Fleet } from '../../core/inspect/survey/fleet.js';
 import { bounded, tellAll } from '../../core/nodes/ask-all.js';
 import { BlockProgress } from '../../core/verify/block-progress.js';
 import { NODES } from '../../core/verify/node-copy.js';
+import { rememberCopies } from '../../core/verify/remember.js';
 import { RunningStores, type SequencerAccess } from '../../core/verify/running-stores.js';
 import { StoppedStore } from '../../core/verify/stopped-stores.js';
 import { LANES_AT_ONCE, Verification, type VerifyReport } from '../../core/verify/verification.js';
@@ -16,6 +17,7 @@ import { BackupMark } from '../run/backup-mark.js';
 import { openTarget } from './backups.js';
 import { thisMachine, type Machine } from './machine.js';
 import type { Cluster } from './open-cluster.js';
+import { copiesContext } from './remember-checks.js';
 import { askOptions } from './target.js';
 import { snapshotFolder } from '../../adapters/snapshot/folder.js';
 import type { ClusterIdentity } from '../../core/ports/ports.js';
@@ -58,7 +60,10 @@ export async function verifyCluster(request: VerifyRequest): Promise<VerifyRepor
   await readLanes(verification, progress, request).finally(() => bar.end());
   for (const name of request.backups) await readBackup(verification, name, request);
   await forgetRemovedLanes(verification, request);
-  return verification.finish(request.backups);
+  const report = await verification.finish(request.backups);
+  if (stores.length + request.backups.length > 0)
+    await rememberCopies(report.copies, await copiesContext(cluster, stores));
+  return report;
 }
 
 async function readLanes(verification: Verification, progress: BlockProgress, request: VerifyRequest): Promise<void> {

@@ -205,6 +205,9 @@ export const STATUS_OUTPUTS = {
         ),
         locksPausedMs: count.describe('For this long no new lock is granted, after a recovery or a change of nodes'),
         restart: fields({ safe: boolean, why: text }),
+        backupVerified: fields({ target: text, ageMs: count }).describe(
+          'The latest backup that `seq verify` has found intact',
+        ),
         dedupWindow,
         freeze: freeze.describe('present while the lane is frozen; lane.freeze.json describes the fields'),
         notices: list(notice).describe('Past events, which do not change the verdict'),

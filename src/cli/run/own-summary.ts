@@ -55,6 +55,8 @@ function publishedValue(name: string, text: string): string | undefined {
   if (declared === undefined) return name === 'child' ? text : undefined;
   // `child` says the same.
   if (name === 'apply') return undefined;
+  // It changes only what the leader reports, and its heartbeat says that.
+  if (name === 'accept-single-copy') return undefined;
   // Files hold tokens and keys. Where they are is nobody else's business.
   if (declared.type.placeholder === 'FILE') return 'set';
   if (text === defaultText(declared)) return undefined;

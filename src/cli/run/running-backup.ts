@@ -26,6 +26,7 @@ import { formatSize } from '../../core/text/units.js';
 import { EARLY_ROUND_SIGNAL, LAST_ROUND_MESSAGE } from '../support/process/early-round.js';
 import {
   EXPECTS_FILES_VARIABLE,
+  STORE_VARIABLE,
   SUPERVISED_VARIABLE,
   type ProgressMessage,
   type SupervisedMessage,
@@ -171,6 +172,7 @@ export class RunningBackup {
       startedAtMs,
       savedTo: () => this.saved.get(identity.lane) ?? 0,
       report: () => this.report(identity.lane),
+      isOnStoreDevice: () => this.host.facts.backupOnStoreDevice === true,
       saveSoon: () => this.saveSoon(),
     };
   }
@@ -252,6 +254,7 @@ export class RunningBackup {
     const child = startCommand(['create', ...flags], target, (round: Round) => this.take(round), {
       [SUPERVISED_VARIABLE]: JSON.stringify(this.abandoned),
       [EXPECTS_FILES_VARIABLE]: expectsFiles ? 'yes' : undefined,
+      [STORE_VARIABLE]: this.host.dir,
     });
     this.child = child;
     this.earlyRoundAt = Infinity;
@@ -260,6 +263,8 @@ export class RunningBackup {
     else child.once('spawn', () => lowerPriority(child.pid!));
     child.on('message', (message: SupervisedMessage) => {
       if (message === 'vanished') return void (this.host.facts.backupVanished = true);
+      if (message === 'same-device' || message === 'other-device')
+        return void (this.host.facts.backupOnStoreDevice = message === 'same-device' || undefined);
       this.unresponsiveAt = systemClock.now() + UNRESPONSIVE_MS.laterRound + (message === 'ended' ? everyMs : 0);
       if (message === 'ended') this.endProgress();
       else this.noteProgress(message);

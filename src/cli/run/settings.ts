@@ -163,7 +163,7 @@ export async function runSettings(
     group: groupOf(get('group')),
     timing,
     retention,
-    uncopied: { capBytes: get('retain-uncopied') },
+    uncopied: { capBytes: get('retain-uncopied'), requiresSecondDisk: !get('accept-single-copy') },
     keep,
     exec,
     backup,

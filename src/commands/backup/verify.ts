@@ -8,9 +8,10 @@ import { verifyBackup } from '../../core/backup/verify/verify.js';
 export default class BackupVerify extends BackupCommand<'backup.verify'> {
   static override summary = 'Check a backup for damaged or missing data';
   static override description =
-    'Reads every file and checks all block hashes and links. It does not connect to a cluster. If anything is ' +
+    'Reads every file and checks all block hashes and links. It needs no cluster. If anything is ' +
     'damaged or missing, it lists all of it and exits with 1. That includes blocks that were trimmed before they ' +
-    'were backed up. It exits with 3 if the backup has no block.';
+    'were backed up. It exits with 3 if the backup has no block. If the context names the cluster, `seq status` ' +
+    'shows damaged files until `seq verify` finds them cured.';
   static override examples = ['<%= config.bin %> backup verify s3://backups/seq'];
   static override args = TARGET_ARG;
   protected readonly kind = 'backup.verify';
@@ -21,6 +22,12 @@ export default class BackupVerify extends BackupCommand<'backup.verify'> {
     const catalog = await requireCatalog(target, { lane: flags.lane, readsAllNotes: true });
     mustHaveBegun(catalog);
     this.step('reading the backup');
-    return presentVerified(args.target, catalog, await verifyBackup(catalog, this.watcher('read', 'files')));
+    const damages = await verifyBackup(catalog, this.watcher('read', 'files'));
+    if (damages.length > 0) {
+      const { rememberBackupDamage } = await import('../../cli/compose/remember-checks.js');
+      const cluster = { surroundings: () => this.surroundings('_default'), signal: this.signal };
+      await rememberBackupDamage(catalog, damages, cluster);
+    }
+    return presentVerified(args.target, catalog, damages);
   }
 }

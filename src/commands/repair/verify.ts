@@ -12,6 +12,7 @@ import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { plannedRepair } from '../../core/change/repair/repair.js';
 import { EXIT } from '../../core/errors/errors.js';
 import { verifyStreams } from '../../core/inspect/stream/verify.js';
+import { rememberNodes } from '../../core/verify/remember.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 import { requireIntact } from '../../cli/present/stream/stream-verify.js';
 
@@ -52,6 +53,7 @@ export default class RepairVerify extends RepairCommand<'repair.verify'> {
     const { plan, evidence } = await plannedRepair(options);
     this.step('verifying every stream');
     const verified = await verifyStreams(options);
+    await rememberNodes(options, verified);
     options.endProgress();
     const [first] = verified.violations;
     const at = first?.height == null ? '' : ` at height ${first.height}`;

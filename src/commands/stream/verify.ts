@@ -8,13 +8,15 @@ import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { askOptions } from '../../cli/compose/target.js';
 import { verifyStreams, type VerifyOptions } from '../../core/inspect/stream/verify.js';
+import { rememberNodes } from '../../core/verify/remember.js';
 import { EXIT } from '../../core/errors/errors.js';
 
 export default class StreamVerify extends SeqCommand<'stream.verify'> {
   static override summary = 'Verify every block on every node, and that no two nodes contradict each other';
   static override description = [
     'Checks hashes, parent links, gaps, epochs, timestamps and admission, and lists each violation with its ' +
-      'evidence. An unreachable node is reported as not verified. --on verifies only some nodes. Nothing is changed.',
+      'evidence. An unreachable node is reported as not verified. --on verifies only some nodes. No block is ' +
+      'changed. Damage is recorded on the nodes, so that `seq status` shows it until it is cured.',
     'Exits with 1 if there is a violation or a node holds another chain, with 69 if too few nodes could be read, ' +
       'and with 3 if --from and --to select no block. A node that ' +
       'only lags or holds an uncommitted block is reported, but does not count as a violation. `seq ' +
@@ -74,6 +76,7 @@ export default class StreamVerify extends SeqCommand<'stream.verify'> {
       from: flags.from,
       to: flags.to,
     });
+    await rememberNodes(options, verified);
     return verifyResult(verified);
   }
 

@@ -107,6 +107,8 @@ export interface FleetDirectory {
 }
 
 export interface LaneDirectory {
+  /** When the scrub last found the copy intact, in the lane where that is longest ago. Undefined while one has not. */
+  verifiedAtMs?(): Record<'store' | 'nodes', number | undefined>;
   /** Absent in a process without --group. */
   readonly groups?: GroupDirectory | undefined;
   /** Absent in a process without --lanes. */

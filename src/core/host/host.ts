@@ -33,6 +33,9 @@ import { RosterSync } from './auto-recovery/roster-sync.js';
 import { RemovalFollower } from './registry/removal-follower.js';
 import { StoredRegistry } from './registry/stored-registry.js';
 import { RegistryTurns } from './registry-turns.js';
+import { NodeScrub } from './scrub/node-scrub.js';
+import { oldestVerified, runScrubs } from './scrub/scrub.js';
+import { StoreScrub } from './scrub/store-scrub.js';
 import { watchGrowth } from './trim/store-growth.js';
 import { StoredLanes } from './stored-lanes.js';
 
@@ -77,6 +80,7 @@ export class Host {
     this.uncopied = settings.uncopied && {
       budgets: new UncopiedBudgets(settings.uncopied.capBytes, settings.lanes !== ''),
       isInGroup: settings.group !== undefined,
+      requiresSecondDisk: settings.uncopied.requiresSecondDisk,
       formerIds: ports.summary?.formerIds?.map(({ id }) => id) ?? [],
       isRetired: (id) => this.roster?.isRetired(id) ?? false,
     };
@@ -182,6 +186,7 @@ export class Host {
     void this.sampler.run(watching.signal);
     void this.cordon?.sync.run(() => this.source.members(), watching.signal);
     void this.cordon?.evacuator.run(watching.signal);
+    if (this.ports.scrubs) void this.scrub(watching.signal);
     const stopWatchingStore = this.watchStore();
     const stopCensus = this.startCensus();
     supervisor?.ready(() => this.loopAgeMs(), this.directory());
@@ -235,6 +240,12 @@ export class Host {
     };
     void publishSummary(published, options, signal);
     return () => publishStop(published, options);
+  }
+
+  private scrub(signal: AbortSignal): Promise<void> {
+    const { clock, log } = this.ports;
+    const context = { clock, log, signal, lanes: () => this.lanes.running().map(({ lane }) => lane) };
+    return runScrubs([new StoreScrub(context), new NodeScrub(context)], context);
   }
 
   /** Measures the store, and keeps it within `--keep`. Returns the function that stops both. */
@@ -377,6 +388,7 @@ export class Host {
       awaitLane: async (name) => source.awaitLane?.(name),
       awaitFirstLeader: (name) => source.awaitFirstLeader?.(name),
       entries: () => source.entries?.(),
+      verifiedAtMs: () => oldestVerified(lanes.running().map(({ lane }) => lane)),
       isListed: () => source.isListed(),
       isClosed: (name) => source.isClosed(name),
       processUrl: (other) => source.processUrl?.(other),

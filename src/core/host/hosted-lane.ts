@@ -111,6 +111,10 @@ export class HostedLane implements RunningLane {
     this.events = eventRecorderOf(this.parts, this.sequencer);
   }
 
+  get isRunning(): boolean {
+    return this.started && !this.stopping.signal.aborted;
+  }
+
   /** `hostUrl`: where others reach the host; '' when they cannot. */
   start(hostUrl: string): void {
     const { seat, settings, ports } = this.options;

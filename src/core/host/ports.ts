@@ -10,6 +10,7 @@ import type { AgreedSettings, Member } from '../protocol/configuration.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { NodeView } from '../protocol/types.js';
 import type { CatchUpOptions } from '../lane/follow/catch-up.js';
+import type { UncopiedOptions } from '../lane/options.js';
 import type { ClientTls } from '../net/http-call.js';
 import type { FetchBlock, PeerPort } from '../ports/peer-port.js';
 import type { SnapshotPorts } from '../ports/snapshots.js';
@@ -56,7 +57,7 @@ export interface HostSettings extends LaneSettings {
   /** `--rest` itself, which `--lanes` does not imply for a default lane that it names. */
   restsInDefaultLane?: boolean;
   /** `--retain-uncopied`, which is undefined at its default. Absent: copies are not tracked. */
-  uncopied?: { capBytes: number | undefined } | undefined;
+  uncopied?: ({ capBytes: number | undefined } & Pick<UncopiedOptions, 'requiresSecondDisk'>) | undefined;
   /** `--group`. */
   group?: string | undefined;
   /** Its share of a fleet's lanes, relative to the other processes. */
@@ -134,6 +135,8 @@ export interface HostPorts extends LanePorts {
   storeBytes?(): number;
   /** How many lanes the store holds that are not open. */
   dormantLanes?(): number;
+  /** The host checks its copies in the background (scrub/scrub.ts). */
+  scrubs?: boolean | undefined;
   supervisor?: Supervisor;
   /** The share of the time since the last call in which the event loop had work, 0 to 1. */
   utilization?(): number;

@@ -21,6 +21,8 @@ import type { Inbox } from './lead/inbox.js';
 export interface UncopiedOptions extends PeerIds {
   budgets: UncopiedBudgets;
   /** The lanes of a group have no store elsewhere, so only the nodes and the backup outlast the group. */
+  /** False with `--accept-single-copy`. */
+  requiresSecondDisk?: boolean | undefined;
   isInGroup?: boolean;
 }
 

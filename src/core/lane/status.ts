@@ -26,6 +26,7 @@ import { nodeListDigest } from '../format/heartbeat/node-list-digest.js';
 import type { OwnPresence } from './own-presence.js';
 import type { ProbeReview } from './probe-review.js';
 import type { Role } from './role.js';
+import type { ScrubState } from './scrub-state.js';
 import type { LaneChild } from './app-state/lane-child.js';
 import type { StoreRepairs } from './store-repairs.js';
 import type { TermRecorder } from './terms/term-recorder.js';
@@ -48,6 +49,7 @@ export interface StatusParts {
   retention: Retention;
   review: ProbeReview;
   role: Role;
+  scrub: ScrubState;
   startedAtMs: number;
   storeRepairs: StoreRepairs;
   terms: TermRecorder;
@@ -153,6 +155,7 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       ...parts.copies?.facts(),
       ...parts.duplicates.facts(),
       ...parts.storeRepairs.facts(),
+      ...parts.scrub.facts(),
       ...parts.own.facts(role === 'leader', parts.retention.shortage, parts.eligibility.margin),
     },
   };
@@ -216,6 +219,9 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     JSON.stringify(options.backup?.report?.()),
     options.store.first(),
     options.store.damaged?.size,
+    parts.storeRepairs.isUnrepairable,
+    parts.scrub.news,
+    options.hostFacts?.backupOnStoreDevice,
     options.hostFacts?.unreached?.join(),
     options.hostFacts?.lostLeaders?.join(),
     options.hostFacts?.tokenDeniedBy?.join(),

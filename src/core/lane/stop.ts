@@ -27,6 +27,7 @@ export async function stop(options: SequencerOptions, parts: Parts, code: StopCo
   parts.addresses.stop();
   parts.child.stop();
   parts.terms.stop();
+  parts.scrub.save();
   const led = election.held !== null;
   await election.held;
   const over = new AbortController();

@@ -9,18 +9,15 @@ import { backupCopy, nodeCopy, peerCopy } from '../block-source/block-copies.js'
 import { BlockSource, type BlockCopy } from '../block-source/block-source.js';
 import { pause } from '../base/pause.js';
 import type { ProbeResult } from '../nodes/probe.js';
-import type { ChainStore, Clock, DamagedBlock, NodePort, Random } from '../ports/ports.js';
+import type { ChainStore, Clock, DamagedBlock, NodePort } from '../ports/ports.js';
 import type { Height } from '../protocol/types.js';
-import type { Schedule } from '../ports/schedule.js';
 import { TIMES } from '../timings/times.js';
 
 /** How many damaged heights a presence record names. */
 const MOST_ANNOUNCED = 3;
 
 export interface StoreRepairsOptions {
-  random: Pick<Random, 'unit'>;
   store: ChainStore;
-  schedule: Schedule;
   clock: Clock;
   emit: EmitEvent;
   /** This sequencer's own address. It is never asked. */
@@ -41,22 +38,6 @@ export class StoreRepairs {
   ) {
     options.store.onDamage?.((damaged) => this.found(damaged));
     options.store.onKeysRepaired?.((height, what) => this.keysRepaired(height, what));
-  }
-
-  /** Looks through the store, slowly, for as long as the sequencer runs. */
-  async scrub(): Promise<void> {
-    const { store, clock } = this.options;
-    if (store.scrub === undefined) return;
-    await pause(clock, this.options.random.unit() * this.options.schedule.times.firstScrubMs, this.signal);
-    while (!this.signal.aborted) {
-      let more = true;
-      while (more && !this.signal.aborted) {
-        await pause(clock, TIMES.scrubStepMs, this.signal);
-        // A store that fails ends the process by its own error.
-        if (!this.signal.aborted) more = await store.scrub().catch(() => false);
-      }
-      await pause(clock, TIMES.scrubPassMs, this.signal);
-    }
   }
 
   /** For the presence record, while something is damaged. */

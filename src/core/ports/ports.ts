@@ -298,7 +298,7 @@ export interface ChainStore {
   receipt(key: string): (Receipt & { digest: string }) | 'unproven' | undefined;
   /** As `receipt`, for many keys in a row. A promise: the store has a record of the key, and reads its block later. */
   receiptSoon?(key: string): ReturnType<ChainStore['receipt']> | Promise<ReturnType<ChainStore['receipt']>>;
-  /** Looks at some more of what is on disk. False: it has looked at all of it. A store in memory has none. */
+  /** Checks some more of the key index. False: it has checked all of it. A store in memory has none. */
   scrub?(): Promise<boolean>;
   /** True while the key index is rebuilt: a missing key may then still be a duplicate. */
   readonly keysInDoubt?: boolean;
@@ -514,6 +514,11 @@ export interface OrphansRead {
   setAside: { nonce: string; entries: number; from: Height | null; to: Height | null; expiresMs: number | null } | null;
 }
 
+export interface ExpiringKey {
+  key: string;
+  ttlMs: number;
+}
+
 /** What `seq doctor` reads on one node besides `inspect`. A value that could not be read is null, with the reason. */
 export interface NodeCheckup {
   /** The answer of INFO, all sections. */
@@ -533,6 +538,8 @@ export interface NodeCheckup {
   scriptsOnly?: string[];
   /** See `NodePort.isOpen`. Absent if that is unknown. */
   isOpen?: boolean | undefined;
+  /** The keys of seq that must last, and have an expiry. */
+  expiringKeys?: ExpiringKey[] | undefined;
   /** Round trips of consecutive PINGs, ms. */
   roundTripsMs: number[];
   /** The server's clock minus this machine's clock, ms. It may be off by half a round trip. */

@@ -62,6 +62,8 @@ export interface BackedBlocks {
   /** This process has seen that the backup holds its chain up to here. */
   savedTo(): Height;
   report?(): BackupReport;
+  /** The backup would be lost together with the store. */
+  isOnStoreDevice?(): boolean;
   /** Asks for a round before its time. */
   saveSoon?(): void;
   /** The lowest height from which the backup holds every block up to `to`. Undefined when it lacks `to`. */

@@ -239,8 +239,11 @@ export type NodeCall =
   | { script: 'note_lanes'; version: string; entries: readonly LaneText[]; fills?: LanesFill }
   /** `selector`: names with spaces between them, or a cursor (lua/read_lanes.lua). Without `part`: every entry. */
   | { script: 'read_lanes'; part?: 'active' | 'named' | 'removed'; selector?: string }
-  /** Stores the cordon mark of sequencer `id` if it is newer, and returns the stored one. '' only reads. */
-  | { script: 'note_cordon'; id: string; mark: string }
+  /**
+   * Stores the cordon mark of sequencer `id` if it is newer, and returns the stored one. '' only reads. With
+   * `checksOf`, the mark is the result of a check in that cluster, which the port need not know (copy-check.ts).
+   */
+  | { script: 'note_cordon'; checksOf?: string; id: string; mark: string }
   /** Writes the summary of a sequencer's settings (format/node-records/settings-summary.ts). */
   | { script: 'note_summary'; name: string; text: string }
   | { script: 'report_purges'; id: string; text: string }
@@ -315,7 +318,7 @@ export type LogName = 'terms' | 'events';
  * Two lists exist only in a store. `standbys` has the stopped sequencers that a leader retains blocks for, and
  * `sources` has those that may have the blocks of a backfill.
  */
-export type StoredLogName = LogName | 'standbys' | 'sources' | 'backups';
+export type StoredLogName = LogName | 'standbys' | 'sources' | 'backups' | 'scrub';
 
 export type ScriptName = NodeCall['script'];
 
@@ -566,6 +569,8 @@ export interface NodeView extends HeadFacts {
   summaries?: readonly { atMs: number; text: string }[];
   /** The cordon marks, also those of stopped sequencers (format/heartbeat/cordon.ts). Absent when there is none. */
   cordons?: readonly { id: string; mark: string }[];
+  /** The results of checks (format/node-records/copy-check.ts). */
+  checks?: readonly string[];
   /** The server's clock, ms. */
   timeMs: number;
   /**

@@ -62,9 +62,13 @@ export const TIMES = {
   clockLeapMs: MINUTE,
   /** The limit for reading the copy of a damaged block, and the pause before the next attempt. */
   storeRepairMs: 2 * SECOND,
-  /** The scrub of a store pauses between two steps, and between two passes. */
-  scrubStepMs: 100,
-  scrubPassMs: 60 * MINUTE,
+  /** The scrub begins this long after the start of its process. */
+  firstScrubMs: MINUTE,
+  /** Its pause after a pass that has found a copy intact, and after any other. */
+  scrubPassMs: 90 * SECOND,
+  scrubRetryMs: 30 * SECOND,
+  /** The end of a pass is saved in the store at most this often. */
+  scrubSaveMs: 60 * MINUTE,
 } as const;
 
 /** The times of a host, for what it does besides running each lane. */
@@ -188,8 +192,6 @@ export interface LaneTimes {
   recordKeptMs: number;
   /** A leader reads the heights of the other stores this often, and sooner under load. */
   copyProbeMs: number;
-  /** The first scrub of the store begins at a random moment within this time. */
-  firstScrubMs: number;
 }
 
 /** For a lane that has the process and its connections to itself. */
@@ -218,7 +220,6 @@ export function laneTimes({ ttlMs, blockTimeMs, nodeTimeoutMs, pollMs, retryMs }
     recordKeptMs: recordTtlMs,
     // The last heartbeat of a standby that stops must not expire unread.
     copyProbeMs: recordTtlMs / 2,
-    firstScrubMs: MINUTE,
   };
 }
 
@@ -239,6 +240,5 @@ export function sharedLaneTimes(timing: Timing): LaneTimes {
     rewriteMs: 90 * SECOND,
     recordKeptMs: 10 * MINUTE,
     copyProbeMs: 5 * SECOND,
-    firstScrubMs: 15 * MINUTE,
   };
 }

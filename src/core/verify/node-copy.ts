@@ -9,6 +9,7 @@ import { bounded, tellAll } from '../nodes/ask-all.js';
 import type { Hash, Height } from '../protocol/types.js';
 import { emptyCopy, type LaneCopy, type Location, type Problem } from './lane-copy.js';
 import { conclude, type Outcome } from './outcome.js';
+import { rememberNodes } from './remember.js';
 
 export const NODES: Location = { kind: 'nodes', name: '' };
 
@@ -25,6 +26,7 @@ export async function verifyNodes(
   options: VerifyOptions,
 ): Promise<{ copy: NodeCopy; view: ClusterView }> {
   const verified = await verifyStreams(options);
+  await rememberNodes(options, verified);
   const { view, range } = verified;
   const copy = { ...emptyCopy(NODES, lane, ...problemsOf(verified)), ...laterReads(options, view.quorum) };
   if (view.committed?.hash) {

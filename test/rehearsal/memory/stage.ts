@@ -32,6 +32,9 @@ export class MemoryStage implements Stage {
   readonly bundles = new Map<string, BundleLine[]>();
   /** The build of a sequencer's next child. Without it, children take no snapshots. */
   buildOf: ((id: string) => Build) | undefined;
+  /** For the processes that start from now on. */
+  acceptsSingleCopy = true;
+  scrubs = false;
   private readonly time = new SimClock();
   private readonly world = new Life(this.time);
   private readonly web = new Web(this.world);
@@ -95,6 +98,7 @@ export class MemoryStage implements Stage {
       signal: stop.signal,
     };
     process.env['SEQ_NODE'] = nodes;
+    process.env['SEQ_ACCEPT_SINGLE_COPY'] = String(this.acceptsSingleCopy);
     this.lives.add(life);
     return {
       ended: runCommand(this.commands, words, own).finally(() => {
@@ -243,6 +247,7 @@ export class MemoryStage implements Stage {
           close: async () => close(),
         };
       },
+      scrubs: this.scrubs,
       utilization: () => 0,
       onUnexpected: () => () => undefined,
       onHangup: () => undefined,

@@ -61,6 +61,7 @@ export const ROWS: Record<SettingName, Row[]> = {
   'retain-blocks': [['500', 'harmless']],
   'retain-bytes': [['8MiB', 'harmless']],
   'retain-uncopied': [['8MiB', 'harmless']],
+  'accept-single-copy': [[true, 'harmless']],
   keep: [[null, 'SETTING_DROPPED']],
   backup: [
     ['/mnt/other', 'harmless'],

@@ -90,7 +90,15 @@ export function applyCall<C extends NodeCall>(
   nowMs: number,
   mutant: Mutant = NONE,
 ): ReplyTo<C> {
-  return run(state, call, identity, nodeId, nowMs, mutant) as ReplyTo<C>;
+  const cluster = call.script === 'note_cordon' ? call.checksOf : undefined;
+  return run(
+    state,
+    call,
+    cluster === undefined ? identity : { ...identity, cluster },
+    nodeId,
+    nowMs,
+    mutant,
+  ) as ReplyTo<C>;
 }
 
 function run(
@@ -1004,10 +1012,11 @@ function readLanes(
   return accepted(s, { epoch: s.epoch as Epoch, config, mark: s.lanesMark, entries, size: s.lanes.size, last, next });
 }
 
-function noteCordon(s: MemoryNodeState, { id, mark }: Call<'note_cordon'>): Reply<'note_cordon'> {
+function noteCordon(s: MemoryNodeState, { checksOf, id, mark }: Call<'note_cordon'>): Reply<'note_cordon'> {
+  const key = checksOf === undefined ? 'cordons' : 'checks';
   const versionOf = (text = ''): number => Number(/^(\d{1,15}) /.exec(text)?.[1] ?? 0);
-  if (versionOf(mark) > versionOf(s.cordons.get(id))) s.cordons = new Map(s.cordons).set(id, mark);
-  return accepted(s, { mark: s.cordons.get(id) ?? '' });
+  if (versionOf(mark) > versionOf(s[key].get(id))) s[key] = new Map(s[key]).set(id, mark);
+  return accepted(s, { mark: s[key].get(id) ?? '' });
 }
 
 function noteSummary(s: MemoryNodeState, { name, text }: Call<'note_summary'>, now: number): Reply<'note_summary'> {
@@ -1152,6 +1161,7 @@ function viewOf(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string, no
   if (record?.head === 0 && s.locks?.fence) view.knowsLocks = true;
   if (s.history !== undefined) view.history = s.history;
   if (s.cordons.size > 0) view.cordons = [...s.cordons].map(([id, mark]) => ({ id, mark }));
+  if (s.checks.size > 0) view.checks = [...s.checks.values()];
   const reports = s.startReports.filter(({ expiresAtMs }) => expiresAtMs > now);
   if (reports.length > 0)
     view.startReports = reports.map(({ text, atMs }) => ({ ageMs: Math.max(0, Math.floor(now - atMs)), text }));

@@ -99,6 +99,7 @@ export interface MemoryNodeState {
   removals: ReadonlyMap<string, number>;
   purgeReports: ReadonlyMap<string, string>;
   cordons: ReadonlyMap<string, string>;
+  checks: ReadonlyMap<string, string>;
   summaries: readonly { name: string; text: string; atMs: number }[];
   startReports: readonly { name: string; text: string; atMs: number; expiresAtMs: number }[];
   /** `seq:roster`. */
@@ -137,6 +138,7 @@ export function emptyNodeState(runId: string, lives = 0): MemoryNodeState {
     removals: new Map(),
     purgeReports: new Map(),
     cordons: new Map(),
+    checks: new Map(),
     summaries: [],
     startReports: [],
     posts: new Map(),
@@ -236,6 +238,7 @@ export function cloneNodeState(s: MemoryNodeState): MemoryNodeState {
     removals: s.removals,
     purgeReports: s.purgeReports,
     cordons: s.cordons,
+    checks: s.checks,
     summaries: s.summaries,
     startReports: s.startReports,
     posts: s.posts,

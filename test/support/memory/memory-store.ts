@@ -47,6 +47,7 @@ export class MemoryStore implements ChainStore {
     standbys: '',
     sources: '',
     backups: '',
+    scrub: '',
   };
   private blocks: CommittedBlock[] = [];
   private firstHeight = 1;

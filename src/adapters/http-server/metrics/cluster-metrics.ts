@@ -44,6 +44,8 @@ export interface ClusterReading {
   isOverBound?: boolean | undefined;
   /** Absent without --backup. */
   backupLagMs?: number | null;
+  /** By kind of copy, when it was last found intact. */
+  verifiedAtMs?: Record<string, number | undefined>;
 }
 
 const VERDICTS = ['OK', 'WARN', 'CRIT', 'UNKNOWN'];
@@ -108,6 +110,9 @@ export class ClusterMetrics {
         'backup_lag_seconds',
         'Age of the newest point in time up to which the store is completely backed up',
       ),
+      verified: gauge('verified_timestamp_seconds', 'When the store, the nodes or a backup were last found intact', [
+        'copy',
+      ]),
       stored: gauge('store_bytes', "Bytes held in this sequencer's store"),
       overBound: gauge('store_over_bound', '1 while the store holds more than --keep allows'),
       free: gauge('store_free_bytes', "Free space on the disk of this sequencer's store"),
@@ -147,6 +152,8 @@ export class ClusterMetrics {
     setOwn(show.overBound, reading?.isOverBound === undefined ? null : Number(reading.isOverBound));
     setOwn(show.free, reading?.storeFreeBytes);
     if (reading === null) return;
+    for (const [copy, atMs] of Object.entries(reading.verifiedAtMs ?? {}))
+      if (atMs !== undefined) show.verified.set({ copy }, atMs / 1000);
     for (const verdict of VERDICTS) show.verdict.set({ verdict }, verdict === reading.verdict ? 1 : 0);
     for (const { harmsCallers = false, ...labels } of reading.findings) {
       (labels.verdict ? show.finding : show.notice).set(labels, 1);

@@ -2,6 +2,7 @@
 // answers by the same rules. So an alert and `seq status` never contradict each other. It runs at a scrape and at no
 // other time.
 import type { HostFacts } from '../../../core/format/heartbeat/presence.js';
+import type { LaneDirectory } from '../../../core/host/directory.js';
 import { medianClock, readingOf } from '../../../core/nodes/node-clocks.js';
 import type { NodePort, Clock } from '../../../core/ports/ports.js';
 import { newest } from '../../../core/protocol/configuration.js';
@@ -17,13 +18,13 @@ import { exportFindings, onePerCode } from './lane-sample.js';
 
 /**
  * `members`: the nodes that count now. `facts`: this sequencer's presence record, for the space on its disk. A process
- * of many lanes follows a recovery into its generation, so it gives no `expectedCluster`.
+ * of many lanes follows a recovery into its generation, so it expects no cluster.
  */
 export function clusterReader(
   cluster: { clock: Clock; nodeTimeoutMs: number },
   members: () => readonly NodePort[],
   facts: HostFacts,
-  expectedCluster: () => string,
+  host: Pick<LaneDirectory, 'only' | 'verifiedAtMs'>,
   fleet: FleetReader | undefined,
 ): () => Promise<ClusterReading> {
   const { clock } = cluster;
@@ -33,7 +34,7 @@ export function clusterReader(
       nodes,
       limitMs: cluster.nodeTimeoutMs,
       clock,
-      expectedCluster: expectedCluster(),
+      expectedCluster: host.only?.status().cluster ?? '',
       settle: true,
     });
     const clocks = clockReadings(probes);
@@ -63,6 +64,10 @@ export function clusterReader(
       configuration: configuration?.version ?? null,
       clockAheadMs: ahead(clock.wall() - clock.now()),
       backupLagMs: facts.backupLagMs ?? null,
+      verifiedAtMs: {
+        ...host.verifiedAtMs?.(),
+        backup: view.checks?.find(({ kind }) => kind === 'backup-read')?.atMs,
+      },
       storeBytes: facts.storeBytes,
       isOverBound: facts.keep === undefined ? undefined : facts.overBound !== undefined,
       storeFreeBytes: facts.storeFreeBytes ?? null,

@@ -1,6 +1,6 @@
-// Reads the whole store slowly in the background, so that damage is found before the data is needed (docs/PROTOCOL.md
-// section 7). It verifies the pages of the key index, and then each block by its hash, those of the de-duplication
-// window first. Other threads bring pages into memory first: a disk that hangs must not stop the main loop.
+// The part of the scrub that only the store can do (docs/PROTOCOL.md section 7). It verifies the pages of the key index,
+// and then the headers of the de-duplication window.
+// Other threads bring pages into memory first: a disk that hangs must not stop the main loop.
 import type { CommittedBlock } from '../../../core/ports/ports.js';
 import { keyNamesOf } from '../../../core/format/chain/items.js';
 import type { Height } from '../../../core/protocol/types.js';
@@ -25,10 +25,9 @@ export interface ScrubOptions {
 }
 
 export class Scrub {
-  /** The next height of this pass, and the last one. The window comes first, then what is below it. */
+  /** The next height of this pass, and the last one. */
   private at = 0;
   private end = 0;
-  private inWindow = false;
   /** The next page of the key log. Undefined: this pass has verified all pages. */
   private page: number | undefined;
 
@@ -47,23 +46,14 @@ export class Scrub {
     for (const height of heights) {
       if (options.closed()) return false;
       const block = options.read(height);
-      if (block !== undefined && this.inWindow) await this.repairHeader(block);
+      if (block !== undefined) await this.repairHeader(block);
     }
     if (this.at <= this.end) return true;
-    if (!this.inWindow) return this.restart();
-    this.inWindow = false;
-    this.at = options.first();
-    this.end = options.keys.from - 1;
-    return this.at <= this.end || this.restart();
-  }
-
-  private restart(): false {
     this.at = 0;
     return false;
   }
 
   private begin(): void {
-    this.inWindow = true;
     this.at = Math.max(1, this.options.keys.from);
     this.end = this.options.synced();
     this.page = 0;

@@ -19,6 +19,7 @@ const LOG_KEYS: Record<StoredLogName, Buffer> = {
   standbys: Buffer.from('standbys'),
   sources: Buffer.from('sources'),
   backups: Buffer.from('backup writers'),
+  scrub: Buffer.from('scrub'),
 };
 const leaderKey = (epoch: Epoch): Buffer => Buffer.from(`leader ${epoch}`);
 

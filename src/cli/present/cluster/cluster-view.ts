@@ -37,6 +37,7 @@ export function laneDetails(
   const nodes = view.nodes.filter((n) => only === null || only.includes(n.id));
   const { leader, committed, pending, hold, format } = view;
   const load = laneLoad(view);
+  const backupRead = view.checks?.find(({ kind }) => kind === 'backup-read');
   return {
     data: {
       notices: allKeys(view.notices),
@@ -57,6 +58,7 @@ export function laneDetails(
       settings: view.settings,
       freeze: view.freeze,
       dedupWindow: view.dedupWindow,
+      backupVerified: backupRead && { target: backupRead.name, ageMs: backupRead.ageMs },
       powerCut,
       restart,
       load: allKeys(load),

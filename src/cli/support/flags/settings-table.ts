@@ -188,6 +188,12 @@ export const RUN_GROUPS = {
       'extra Redis memory for blocks that no standby or backup has yet',
       { ...SERVICE, defaultHelp: '256MiB, or 32MiB on a node without maxmemory' },
     ),
+    'accept-single-copy': declare(
+      SWITCH,
+      false,
+      "accept that one disk has the only copy of old blocks, and count a backup on the store's device",
+      SERVICE,
+    ),
     keep: declare(optional(BOUND), undefined, 'trim the local store by age (30d), size (10GiB) or blocks per lane', {
       ...SERVICE,
       defaultHelp: 'keep everything',

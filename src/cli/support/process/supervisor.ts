@@ -11,6 +11,9 @@ export const SUPERVISED_VARIABLE = '_SEQ_SUPERVISED';
 /** Set if the store has saved blocks to the target before, so that an empty target is a fault and no new backup. */
 export const EXPECTS_FILES_VARIABLE = '_SEQ_BACKUP_EXPECTS_FILES';
 
+/** The directory of the store, for the command that writes its backup. */
+export const STORE_VARIABLE = '_SEQ_BACKUP_STORE';
+
 export interface ProgressMessage {
   what: string;
   unit: string;
@@ -20,9 +23,10 @@ export interface ProgressMessage {
 
 /**
  * `ended` follows each round, because the round's result on stdout could overtake its last progress. `vanished` says
- * that the round has found the target emptied, for which the result has no code of its own.
+ * that the round has found the target emptied, for which the result has no code of its own. `same-device` or
+ * `other-device` precedes each round, because a disk may be mounted at any time, and looking at it may hang.
  */
-export type SupervisedMessage = ProgressMessage | 'ended' | 'vanished';
+export type SupervisedMessage = ProgressMessage | 'ended' | 'vanished' | 'same-device' | 'other-device';
 
 const MIN_MESSAGE_INTERVAL_MS = 200;
 

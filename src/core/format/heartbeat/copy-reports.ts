@@ -1,4 +1,6 @@
 // The heartbeat facts about the copies of a lane's blocks (docs/PROTOCOL.md section 6). Pure.
+import { parseObject } from '../../net/http-answer.js';
+import type { StoreFault } from '../../ports/block-check.js';
 import type { Height } from '../../protocol/types.js';
 
 /** What can keep the nodes from retaining a block that has no second copy. */
@@ -9,6 +11,13 @@ export type UncopiedLimit = (typeof UNCOPIED_LIMITS)[number];
 export interface HeightRange {
   from: Height;
   to: Height;
+}
+
+/** A fault of a later release keeps its code. */
+export function readStoreFaults(text: string): StoreFault[] | undefined {
+  const { faults } = parseObject(`{"faults":${text}}`) ?? {};
+  if (!Array.isArray(faults)) return undefined;
+  return faults.filter((one: Partial<StoreFault> | null): one is StoreFault => typeof one?.why === 'string');
 }
 
 export function writeRange({ from, to }: HeightRange): string {

@@ -6,7 +6,7 @@ import type { Presence } from '../../protocol/types.js';
 import { FLAPPING } from '../../timings/flapping.js';
 import { readChildReport } from './child-report.js';
 import type { ChildReport } from '../../ports/child-report.js';
-import { readRange, UNCOPIED_LIMITS, writeRange, type HeightRange } from './copy-reports.js';
+import { readRange, readStoreFaults, UNCOPIED_LIMITS, writeRange, type HeightRange } from './copy-reports.js';
 import { readCommitTimes, writeCommitTimes, type CommitTime } from './commit-times.js';
 import { readCordon, writeCordon, type Cordon } from './cordon.js';
 import {
@@ -212,6 +212,11 @@ const SEQUENCER = {
   storeDamaged: text,
   /** Its store cannot take a valid copy of such a block, so the store must be replaced. */
   storeUnrepairable: yesOrNo,
+  /** When the latest pass of its scrub began that found the store intact, and the nodes. By its own clock. */
+  storeVerifiedAtMs: positive,
+  nodesVerifiedAtMs: positive,
+  /** What a check of its store has found besides damaged blocks. */
+  storeFaults: rows(readStoreFaults),
   /** A follower's store is about to leave the range that the nodes retain, or has left it. */
   margin: oneOf('falling', 'outside'),
   /** It has left that range and the peers have trimmed what it needs: what it waits for. */
@@ -275,6 +280,10 @@ const LEADER = {
   /** The blocks that the nodes have trimmed without their expected second copy, and why. */
   singleCopy: range,
   singleCopyLimit: oneOf(...UNCOPIED_LIMITS),
+  /** With `singleCopy`: false unless it runs with `--accept-single-copy`. */
+  acceptsSingleCopy: yesOrNo,
+  /** The nodes have trimmed the blocks up to here, and the lane has no other store, nor a backup on another device. */
+  soleCopyTo: positive,
   /** The expiry of the freeze that its term enforces, and the height once all accepted items are committed (I19). */
   frozenUntilMs: positive,
   frozenHeight: positive,

@@ -6,6 +6,7 @@ import { OPEN_SERVERS } from './doctor-access.js';
 import { BACKUPS } from './doctor-backup.js';
 import { EXPIRING_CERTIFICATES } from './doctor-certificates.js';
 import { STORE_DISKS } from './doctor-disk.js';
+import { EXPIRY } from './doctor-expiry.js';
 import type { DoctorFinding, DoctorObservation } from './doctor-finding.js';
 import { MEMORY } from './doctor-memory.js';
 import { SERVERS } from './doctor-node.js';
@@ -23,6 +24,7 @@ export const DOCTOR_TOPICS = [
   MEMORY,
   RECOVERY,
   BACKUPS,
+  EXPIRY,
 ];
 
 export const ALL_FINDINGS: Declarations = {

@@ -31,6 +31,7 @@ import {
 } from '../view/check-answer.js';
 import { latencyText } from '../view/sequencers/lane-load.js';
 import { epochsOf } from '../view/nodes/epochs.js';
+import { isDamageFinding } from '../view/findings/damage.js';
 import { LOCKS_ONLY } from '../view/findings/facts.js';
 import { noQuorumText } from '../view/findings/quorum.js';
 import { formatCount, verb } from '../view/text/words.js';
@@ -167,6 +168,8 @@ function stream({ view, rows, strays }: Seen): Answer {
   const harmless =
     told.verdict === 'WARN' && ['PENDING', 'UNDER_REPLICATED', 'NODE_DOWN', 'ORPHAN'].includes(told.reasonCode);
   if (told.verdict !== 'OK' && !harmless) return { ...told, metrics };
+  const damage = view.serviceFindings?.find(isDamageFinding);
+  if (found === undefined && damage !== undefined) return { ...assessmentOf(damage), metrics };
   return {
     ...(found ?? ok(`height ${height} is committed; no fault in the newest ${formatCount(rows.length, 'height')}`)),
     metrics,

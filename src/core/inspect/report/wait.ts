@@ -56,7 +56,8 @@ export function meets(view: ClusterView, condition: Condition): { met: boolean; 
     case 'standby':
       return meetsAnyStandby(view);
     case 'healthy':
-      return { met: view.verdict === 'OK', now: view.reason };
+      // The cure of a damaged old block may be the very restart that the caller waits for.
+      return { met: view.findings.every(({ code }) => code === 'STORE_DAMAGED'), now: view.reason };
     case 'restart-safe': {
       const { safe, why } = restartSafety(view);
       return { met: safe, now: why };

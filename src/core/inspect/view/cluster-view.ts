@@ -8,6 +8,7 @@ import type { AdmissionState, Epoch, Hash, Height, Owner, RefusalReason, Step } 
 import type { AbsentSequencer, SequencerRow, SignOfLife } from './sequencers/presence.js';
 import type { Committed, Conflict, Fork, Pending } from './nodes/proof.js';
 import type { ReportedSettings } from './lane-settings.js';
+import type { ReportedCheck } from './sequencers/checks.js';
 import type { CordonMarks, ReportedCordon } from './sequencers/cordons.js';
 import type { ReportedWindow } from './dedup-window.js';
 import type { ReportedFreeze } from './freeze.js';
@@ -199,6 +200,10 @@ export interface ClusterView extends Diagnosis {
   replacements?: { id: string; to: string }[];
   /** Also those of sequencers that are down. */
   cordons?: ReportedCordon[] | undefined;
+  /** What checks have found in the lane's copies. */
+  checks?: ReportedCheck[] | undefined;
+  /** By the id of each admitted node, the id of its copy of the data. */
+  incarnations?: Record<string, string>;
   /** Whether the lane has automatic recovery turned on. */
   autoRecover: boolean;
   /** As far as this lane and the roster of stores say. */

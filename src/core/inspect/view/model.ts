@@ -16,6 +16,7 @@ import type { ClusterView, LeaderRow, SummarizeOptions } from './cluster-view.js
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { copiedNodes } from './nodes/copied-node.js';
 import { membershipOf } from '../../nodes/discovery/membership.js';
+import { reportChecks } from './sequencers/checks.js';
 import { marksIn, reportCordons } from './sequencers/cordons.js';
 import { reportWindow } from './dedup-window.js';
 import { reportFreeze } from './freeze.js';
@@ -148,6 +149,11 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       to.includes('://') && configuration?.members.some((one) => one.id === id && one.url !== to) ? { id, to } : [],
     ),
     cordons: reportCordons({ sequencers, absent }, marksIn(own.map((a) => a.view)), options.fleetCordons),
+    checks: reportChecks(new Map(probes.map(({ id }) => [id, own.find((a) => a.id === id)?.view])), {
+      sequencers,
+      absent,
+    }),
+    incarnations: Object.fromEntries(admitted.map(({ id, view }) => [id, view.incarnation])),
     autoRecover: configuration?.settings.autoRecover === true,
     powerCut: predictAutoRecovery({
       lane: options.lane ?? DEFAULT_LANE,

@@ -130,7 +130,7 @@ function storeIn(views: readonly NodeView[], id: string, before: OtherStore | un
     const hasBackfill = factOf(record, 'backfillTo') !== undefined || factOf(record, 'backfillSuspended') === true;
     const isTrimmed = factOf(record, 'keep') !== undefined && !hasBackfill;
     const lacksTo = isTrimmed ? undefined : (factOf(record, 'firstHeight') ?? 1) - 1;
-    const height = factOf(record, 'storeDeleted') ? 0 : record.height;
+    const height = wouldBeLost(record) ? 0 : record.height;
     const backupTo = backupToOf(record);
     return { id, height, lacksTo, state, seenAtMs: nowMs, backupId, backupTo, isFleet: runsManyLanes(record) };
   }
@@ -140,9 +140,14 @@ function storeIn(views: readonly NodeView[], id: string, before: OtherStore | un
   return { id, height, lacksTo, state: 'stopped', seenAtMs, backupId, backupTo, isFleet: lanes === 'many' };
 }
 
+/** The store would not outlast its process or its host. */
+function wouldBeLost(record: Presence): boolean {
+  return factOf(record, 'storeDeleted') === true || factOf(record, 'storeVolatile') === true;
+}
+
 function stateOf(record: Presence): OtherStore['state'] {
   if (record.role === 'stopping') return 'stopped';
-  if (factOf(record, 'margin') === 'outside' || factOf(record, 'storeDeleted')) return 'stranded';
+  if (factOf(record, 'margin') === 'outside' || wouldBeLost(record)) return 'stranded';
   return factOf(record, 'ready') === true ? 'ready' : 'following';
 }
 

@@ -4,6 +4,7 @@
 import { DEFAULT_LANE } from '../../text/default-lane.js';
 import type { ChainStore } from '../../ports/ports.js';
 import type { Cancel } from '../../ports/schedule.js';
+import type { BackedBlocks } from '../../ports/trimmed.js';
 import type { HeightRange, UncopiedLimit } from '../../format/heartbeat/copy-reports.js';
 import type { SequencerFacts } from '../../format/heartbeat/presence.js';
 import { admittedViews, probe, type ProbeResult } from '../../nodes/probe.js';
@@ -56,6 +57,7 @@ export class SecondCopy implements ExtraRetention {
   private readonly others: OtherStores;
   /** As of the last probe in any role. Nothing counts as copied before the first one. */
   private coverage: Coverage = { copiedTo: 0, releasableTo: 0 };
+  private hasProbed = false;
   private tenure: Tenure | undefined;
   /** The store's list of the stopped sequencers. The nodes lose theirs when they restart. */
   private savedStopped: string;
@@ -80,7 +82,9 @@ export class SecondCopy implements ExtraRetention {
   learn(seen: ProbeResult): boolean {
     const views = admittedViews(seen);
     if (views.length < this.parts.membership.quorum) return false;
-    const { backup, peerBackups } = this.options;
+    const { peerBackups } = this.options;
+    const backup = this.countedBackup;
+    this.hasProbed = true;
     this.others.learn(views);
     peerBackups?.learn(views);
     const coverage = coverageOf(this.stores(), backup && { id: backup.report?.().id, savedTo: backup.savedTo() });
@@ -135,6 +139,8 @@ export class SecondCopy implements ExtraRetention {
       uncopiedLastsMs: forecast?.lastsMs,
       singleCopy,
       singleCopyLimit: singleCopy && (tail.limitedBy ?? this.disabledBy() ?? 'cap'),
+      acceptsSingleCopy: singleCopy && this.uncopied.requiresSecondDisk ? false : undefined,
+      soleCopyTo: this.soleCopyTo(),
     };
   }
 
@@ -149,6 +155,7 @@ export class SecondCopy implements ExtraRetention {
     return [
       singleCopy?.from,
       singleCopy?.to,
+      this.soleCopyTo() !== undefined,
       isHolding,
       overShare,
       withoutRoom,
@@ -164,6 +171,20 @@ export class SecondCopy implements ExtraRetention {
   /** The lane has neither a standby nor a backup. */
   private get isAlone(): boolean {
     return this.coverage.copiedTo === Infinity;
+  }
+
+  /** The backup, unless it would be lost together with the store. `--keep` and moves trust it even then. */
+  private get countedBackup(): BackedBlocks | undefined {
+    const { backup } = this.options;
+    return this.uncopied.requiresSecondDisk && backup?.isOnStoreDevice?.() ? undefined : backup;
+  }
+
+  /** The highest block that only this host's disk has, in a lane for which no second copy is being made. */
+  private soleCopyTo(): Height | undefined {
+    const { store, backup } = this.options;
+    if (!this.uncopied.requiresSecondDisk || !this.hasProbed || this.countedBackup) return undefined;
+    const floor = this.tails?.longest.floor ?? 0;
+    return floor >= (backup ? 1 : store.first()) && this.knownStores().length === 0 ? floor : undefined;
   }
 
   /** How far a backup has the lane of a group. Infinity outside a group, and if no sequencer writes one. */
@@ -214,9 +235,13 @@ export class SecondCopy implements ExtraRetention {
     return this.options.facts.lanes === 'many';
   }
 
+  private knownStores(): OtherStore[] {
+    return this.others.all.filter(({ id, state }) => state !== 'stopped' || !this.uncopied.isRetired(id));
+  }
+
   /** The stores that count as copies. It is empty if the lane has no standby, by the rule of NO_STANDBY. */
   private stores(): OtherStore[] {
-    const stores = this.others.all.filter(({ id, state }) => state !== 'stopped' || !this.uncopied.isRetired(id));
+    const stores = this.knownStores();
     const servesDefaultLane = this.options.identity.lane === DEFAULT_LANE && !this.isInFleet;
     return servesDefaultLane && stores.every(({ isFleet }) => isFleet) ? [] : stores;
   }
@@ -263,7 +288,7 @@ export class SecondCopy implements ExtraRetention {
     const isPartial = ({ lacksTo = 0 }: OtherStore): boolean => lacksTo > Math.max(safeBefore, store.first() - 1);
     const complete = stores.filter((one) => !isPartial(one));
     const reach = stores.some(isPartial)
-      ? [backup?.savedTo() ?? 0, ...complete.map(({ height }) => height)]
+      ? [this.countedBackup?.savedTo() ?? 0, ...complete.map(({ height }) => height)]
       : [copiedBefore, copiedTo];
     tenure.safeTo = Math.min(tail.floor, Math.max(safeBefore, ...reach));
     // The heartbeat of a standby that follows is older than its store.
@@ -296,7 +321,8 @@ export class SecondCopy implements ExtraRetention {
    * trims of earlier leaders, and never what is trimmed.
    */
   private presumedCopiedTo(stores: readonly OtherStore[]): Height {
-    const { store, backup, timing } = this.options;
+    const { store, timing } = this.options;
+    const backup = this.countedBackup;
     const reach = stores.map((one) => {
       if (one.state === 'stopped') return heightAt(store, one.seenAtMs + 2 * timing.pollMs);
       // No earlier leader could wait for a store that is new.

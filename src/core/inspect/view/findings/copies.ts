@@ -22,9 +22,13 @@ const FINDINGS = {
       meaning:
         "The nodes have trimmed blocks that no standby or backup is known to have. If the leader's store is lost " +
         'now, their acknowledged items are lost too.',
-      causes: ['the standby was stopped, or the backup failed, for longer than --retain-uncopied lasts'],
+      causes: [
+        'the standby was stopped, or the backup failed, for longer than --retain-uncopied lasts',
+        "the lane has one sequencer, and no backup on another device than that of the sequencer's store",
+      ],
       todo: [
         COPY_THEM,
+        'give a lone sequencer a standby or a --backup on another device, or run it with --accept-single-copy',
         'to cover a longer outage, raise maxmemory of the nodes and --retain-uncopied of every sequencer',
       ],
     },
@@ -32,7 +36,9 @@ const FINDINGS = {
   SINGLE_COPY_BY_LIMIT: {
     kind: 'notice',
     explanation: {
-      meaning: 'A limit that you have set made the nodes trim blocks that no standby or backup is known to have.',
+      meaning:
+        'A limit that you have set made the nodes trim blocks that no standby or backup is known to have, and the ' +
+        'leader runs with --accept-single-copy.',
       causes: [
         '--retain-bytes is set, or --retain-uncopied is 0',
         'half of maxmemory leaves less than 32 MiB of room on every node',
@@ -98,6 +104,7 @@ export const COPIES: Topic<typeof FINDINGS> = {
     const noRoom = leader?.noRoomBy && !leader.singleCopy ? noRoomToHold(leader, withoutRetired(facts, options)) : [];
     return [
       ...trimmed,
+      ...(leader?.soleCopyTo ? soleCopy(leader, facts) : []),
       ...noRoom,
       ...facts.sequencers.flatMap(lostBackup),
       ...facts.sequencers.flatMap(suspendedBackfill),
@@ -125,6 +132,22 @@ function singleCopy(leader: SequencerRow, facts: Facts): Observation {
   ];
   if (isChosen) return observed('SINGLE_COPY_BY_LIMIT', reason, [], []);
   return observed('SINGLE_COPY', reason, [], [...makeCopy(leader, facts), seq('explain', 'SINGLE_COPY')]);
+}
+
+function soleCopy(leader: SequencerRow, { sequencers }: Facts): Observation[] {
+  // The leader of a resting lane learns of a new standby only with its next block.
+  if (sequencers.some((one) => one !== leader && isRunning(one))) return [];
+  const { id, heightFrom = 1, soleCopyTo = 0, backupOnStoreDevice } = leader;
+  const reason = [
+    `only the disk of ${id} has the blocks that the nodes have trimmed`,
+    !backupOnStoreDevice && `it holds the only copy of ${blocksText({ heightFrom, heightTo: soleCopyTo })}`,
+    backupOnStoreDevice ? 'its backup is on the device of its store' : 'there is no standby and no backup',
+  ];
+  const next = [
+    advice(`add a standby, or restart ${id} with a --backup on another device; --accept-single-copy accepts the risk`),
+    seq('explain', 'SINGLE_COPY'),
+  ];
+  return [observed('SINGLE_COPY', reason, [], next)];
 }
 
 function noRoomToHold({ noRoomBy, backup }: SequencerRow, { sequencers, absent }: Facts): Observation[] {

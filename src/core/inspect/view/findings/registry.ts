@@ -5,6 +5,7 @@ import { CLUSTER } from './cluster.js';
 import { COPIES } from './copies.js';
 import { CORDON } from './cordon.js';
 import { CREDENTIALS } from './credentials.js';
+import { DAMAGE } from './damage.js';
 import { OLDER_SEQUENCERS } from './older-sequencers.js';
 import { OWN_PROCESSES } from './own-processes.js';
 import { OPTIONAL_PARTS } from './optional-parts.js';
@@ -63,6 +64,7 @@ export const TOPICS = [
   OLDER_SEQUENCERS,
   REFUSED_TRAFFIC,
   DATA_SETTINGS,
+  DAMAGE,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 

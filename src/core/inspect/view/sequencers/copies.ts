@@ -3,6 +3,7 @@
 import { duration } from '../../../text/duration.js';
 import { countText, namesText } from '../../../text/names-text.js';
 import type { ClusterView } from '../cluster-view.js';
+import { verifiedAges, verifiedText, type VerifiedAges } from './checks.js';
 import { blocksText, type CopyFacts, type Heights } from './copy-facts.js';
 import { isRunning } from './presence.js';
 import { activeLeader } from '../nodes/leader-view.js';
@@ -20,6 +21,9 @@ export interface LaneCopies {
   partial: { id: string; heightFrom: number }[];
   backup: BackupState;
   waiting: CopyFacts['uncopied'];
+  /** Every running writer of the backup has it on the device of its store. */
+  isBackupOnStoreDevice?: boolean;
+  verified?: VerifiedAges;
 }
 
 export function laneCopies(view: ClusterView): LaneCopies {
@@ -29,6 +33,7 @@ export function laneCopies(view: ClusterView): LaneCopies {
   const hasStandby = running.some((one) => one !== leader && (one.ready || one.canTakeOver));
   const following = running.filter(({ margin, storeDeleted }) => margin !== 'outside' && !storeDeleted);
   const partial = following.filter(({ heightFrom = 1, backfillHeight }) => backfillHeight || heightFrom > 1);
+  const writers = running.filter(({ backup }) => backup);
   const lowest = Math.min(...following.map(({ heightFrom = Infinity }) => heightFrom));
   const isExpected = partial.every(
     ({ backfillHeight, backfillSuspended, shortOfKeep, heightFrom = 1, summary }) =>
@@ -42,6 +47,8 @@ export function laneCopies(view: ClusterView): LaneCopies {
     partial: isExpected ? [] : partial.map(({ id, heightFrom = 1 }) => ({ id, heightFrom })),
     backup: backupState(view, running),
     waiting: hasStandby ? undefined : leader?.uncopied,
+    isBackupOnStoreDevice: writers.length > 0 && writers.every(({ backupOnStoreDevice }) => backupOnStoreDevice),
+    verified: verifiedAges(view),
   };
 }
 
@@ -67,7 +74,16 @@ export function copiesText(lanes: readonly LaneCopies[]): string {
   if (known.length === 0) return 'unknown';
   const [stores, backup] = lanes.length === 1 ? describeLane(known[0]!) : describeLanes(known);
   const unknown = known.length < lanes.length ? [`unknown in ${countText(lanes.length - known.length, 'lane')}`] : [];
-  return [stores, ...describePartial(lanes), ...describeWaiting(known), `backup: ${backup}`, ...unknown].join('; ');
+  const place = known.some(({ isBackupOnStoreDevice }) => isBackupOnStoreDevice) ? ", on the store's device" : '';
+  const verified = verifiedText(known.flatMap((lane) => lane.verified ?? []));
+  return [
+    stores,
+    ...describePartial(lanes),
+    ...describeWaiting(known),
+    `backup: ${backup}${place}`,
+    ...unknown,
+    ...(verified ? [`verified: ${verified}`] : []),
+  ].join('; ');
 }
 
 function describeLane({ stores, backup }: LaneCopies): [stores: string, backup: string] {

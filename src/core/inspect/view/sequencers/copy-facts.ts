@@ -16,7 +16,7 @@ export interface CopyFacts {
   uncopied?: { blocks: number; bytes: number; lastsMs: number | null };
   /** The limit that leaves no node room for blocks without a second copy. */
   noRoomBy?: UncopiedLimit;
-  /** What the nodes have trimmed without a second copy. `isChosen`: the operator has set that limit. */
+  /** What the nodes have trimmed without a second copy. `isChosen`: the operator has accepted that limit. */
   singleCopy?: Heights & { limit: UncopiedLimit; isChosen: boolean; capBytes: number };
 }
 
@@ -48,6 +48,7 @@ export function copyFacts(presence: Presence): CopyFacts {
 }
 
 function isChosen(limit: UncopiedLimit, presence: Presence): boolean {
+  if (factOf(presence, 'acceptsSingleCopy') === false) return false;
   if (limit === 'retain-bytes') return factOf(presence, 'retainBytes') !== DEFAULT_LIMITS.retainBytes;
   // Nodes that had more room than those without a maxmemory ran out because of the outage, and not of the setting.
   if (limit === 'maxmemory')

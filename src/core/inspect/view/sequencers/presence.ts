@@ -40,6 +40,9 @@ export interface SequencerRow extends CopyFacts, Pick<SequencerFacts, (typeof OP
   storeDamaged: string;
   /** Its store cannot take a valid copy of such a block. */
   storeUnrepairable?: true;
+  /** How long ago its scrub began the latest pass that found its store intact, and the nodes. */
+  storeVerifiedAgeMs?: number;
+  nodesVerifiedAgeMs?: number;
   /** The lowest block of its store. */
   heightFrom?: Height;
   /** Present while it copies the blocks from this height up to `heightFrom`. */
@@ -160,6 +163,9 @@ export function mergePresence(
       const backfillHeight = factOf(presence, 'backfillTo');
       const cause = factOf(presence, 'failoverCause');
       const readmit = factOf(presence, 'readmit');
+      const storeVerifiedAtMs = factOf(presence, 'storeVerifiedAtMs');
+      const nodesVerifiedAtMs = factOf(presence, 'nodesVerifiedAtMs');
+      const ageOf = (atMs: number): number => Math.max(0, Math.round(timeMs - atMs + clockOffMs));
       const summary = summaryOf(summaries, { id: presence.id, instance: factOf(presence, 'instance') });
       return {
         id: presence.id,
@@ -177,6 +183,8 @@ export function mergePresence(
         retentionWhy: factOf(presence, 'retentionWhy') ?? '',
         storeDamaged: factOf(presence, 'storeDamaged') ?? '',
         ...optionalFacts(presence),
+        ...(storeVerifiedAtMs && { storeVerifiedAgeMs: ageOf(storeVerifiedAtMs) }),
+        ...(nodesVerifiedAtMs && { nodesVerifiedAgeMs: ageOf(nodesVerifiedAtMs) }),
         ...(heightFrom && { heightFrom }),
         ...(backfillHeight && { backfillHeight }),
         ...copyFacts(presence),
@@ -219,6 +227,8 @@ const OPTIONAL_FACTS = [
   'blockedByChild',
   'storeDeleted',
   'storeUnrepairable',
+  'storeFaults',
+  'soleCopyTo',
   'storeVolatile',
   'backupOnStoreDevice',
   'backupMisplaced',

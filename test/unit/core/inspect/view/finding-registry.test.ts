@@ -47,7 +47,7 @@ test('every code is explained', () => {
   expect(Object.keys(ALL_FINDINGS).filter((code) => !GROUPS.some(([, group]) => code in group))).toEqual([]);
 });
 
-test('only a service finding changes status and check all, and no new kind changes wait or a single check', async () => {
+test('only a service finding changes status and check all, and no new kind changes wait or a single check, except for damage', async () => {
   const declared = Object.entries(FINDINGS).filter(([, { kind }]) => kind !== 'availability');
   expect(declared.length).toBeGreaterThan(0);
   for (const [code, { kind }] of declared) {
@@ -59,7 +59,10 @@ test('only a service finding changes status and check all, and no new kind chang
       kind === 'service',
       kind === 'notice',
     ]);
-    for (const name of CHECKS) expect((await check([name])).whole.verdict, `${code} ${name}`).toBe('OK');
+    // `check stream` vouches for the blocks, so it must not pass while they are known to be damaged.
+    const failing = ['NODE_BLOCK_DAMAGED', 'STORE_CHECK_FAILED', 'BACKUP_CHECK_FAILED'].includes(code) ? 'stream' : '';
+    for (const name of CHECKS)
+      expect((await check([name])).whole.verdict, `${code} ${name}`).toBe(name === failing ? 'WARN' : 'OK');
     for (const is of ['healthy', 'leader', 'restart-safe'] as const)
       expect((await readRound(oneLane(lane()), { is })).met, `${code} ${is}`).toBe(true);
   }
