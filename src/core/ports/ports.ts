@@ -53,6 +53,8 @@ export interface NodePort {
   readonly id: string;
   /** Without secrets. */
   readonly url: string;
+  /** The address in the operator's node list, if the node was found at another one. */
+  readonly listedUrl?: string | undefined;
   /** Whose keys it reads and writes. '' or absent: the default lane. */
   readonly lane?: string;
   /**

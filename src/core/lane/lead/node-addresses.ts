@@ -29,7 +29,7 @@ export class NodeAddresses {
   private stopped = false;
 
   constructor(private readonly options: NodeAddressesOptions) {
-    this.listed = new Map(options.nodes.map(({ id, url }) => [id, url]));
+    this.listed = new Map(options.nodes.map(({ id, url, listedUrl }) => [id, listedUrl ?? url]));
   }
 
   start(): void {

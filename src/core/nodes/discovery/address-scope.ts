@@ -19,7 +19,7 @@ export interface StoreAddresses {
 const NOT_LISTED = { outcome: 'unknown', step: 'connect', cause: 'the address is not in the node list' } as const;
 const notListed = (): Promise<typeof NOT_LISTED> => Promise.resolve(NOT_LISTED);
 
-type Offline = 'id' | 'url' | 'lane' | 'reading' | 'recordedRttMs' | 'connectionGeneration' | 'close';
+type Offline = 'id' | 'url' | 'listedUrl' | 'lane' | 'reading' | 'recordedRttMs' | 'connectionGeneration' | 'close';
 
 /** Replaces every method that would connect. The member still counts, as one that does not respond. */
 const DISCONNECTED: Required<Omit<NodePort, Offline | 'moveTo' | 'elsewhere' | 'inLane'>> = {

@@ -126,7 +126,7 @@ export class Discovery<Address extends NodeAt> {
     const { cluster } = this.identity;
     const listed = this.views.get(id) ?? null;
     if (!isSoughtElsewhere(listed, member, cluster, this.seeksNodes)) return entry;
-    const address = await this.ports.addressOf({ id, url: member.url });
+    const address = { ...(await this.ports.addressOf({ id, url: member.url })), listedUrl: this.port(entry).url };
     const other: Entry<Address> = { address, listed: entry.listed, guessed: false };
     await this.open([other]);
     const agreed = await this.port(other).call({ script: 'inspect' }, this.settings.nodeTimeoutMs);

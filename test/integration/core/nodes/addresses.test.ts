@@ -98,6 +98,20 @@ test('… and has lost its data → an empty server is taken at the address of t
   await counts(r3, 'r3', r1);
 }, 180_000);
 
+test('a node moves to the address in the list after the leader has started → it is re-admitted there', async () => {
+  const r1 = await redis();
+  const r2 = await redis();
+  const r3 = await redis();
+  const fresh = await redis();
+  const future = await Link.to(fresh);
+  await initialise({ r1, r2, r3 });
+  future.cut();
+  await leads(await start('a', { r1, r2, r3: future }));
+  await r3.kill();
+  future.heal();
+  await counts(fresh, 'r3', r1);
+}, 180_000);
+
 test('a replaced node is reached at the address of the list alone → it counts there', async () => {
   const r1 = await redis();
   const r2 = await redis();
