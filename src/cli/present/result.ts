@@ -11,6 +11,8 @@ export type Cell = string | number | bigint | boolean | null | undefined;
 export interface Column {
   /** Name for --fields and csv. The heading is this name in upper case, unless `label` is given. */
   key: string;
+  /** The name of the same value in JSON, which --fields takes too. */
+  jsonKey?: string;
   label?: string;
   /** The heading in a table for people. `plain` ignores it, because scripts read its headings. */
   terminalLabel?: string;

@@ -72,7 +72,9 @@ function heading(column: Column): string {
 function chosen(table: Table, style: TextStyle): Column[] {
   if (style.fields.length > 0)
     return style.fields.flatMap((name) =>
-      table.columns.filter((column) => column.key === name).map(({ spare: _, ...column }) => column),
+      table.columns
+        .filter(({ key, jsonKey }) => name === key || name === jsonKey)
+        .map(({ spare: _, ...column }) => column),
     );
   return style.format === 'table' ? table.columns.filter((column) => !column.wide) : table.columns;
 }
@@ -399,7 +401,10 @@ function csv(result: AnyResult, style: TextStyle): string[] {
 
 /** The names --fields may pick in this result's text forms. */
 export function textFields(result: AnyResult): string[] {
-  return result.tables?.[0]?.columns.map((column) => column.key) ?? (result.facts ?? []).map(([name]) => name);
+  return (
+    result.tables?.[0]?.columns.flatMap(({ key, jsonKey }) => (jsonKey ? [key, jsonKey] : key)) ??
+    (result.facts ?? []).map(([name]) => name)
+  );
 }
 
 /** For people, the verdict comes before the warnings. */

@@ -1,4 +1,5 @@
 import * as Flags from '@oclif/core/flags';
+import { sequencerUrl } from '../../cli/support/flags/sequencer-url.js';
 import { BackupCommand, reportFailedRound, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { storeSource } from '../../cli/compose/backups.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
@@ -70,10 +71,11 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
     // A sequencer asks the nodes itself.
     this.abandoned ??= flags.store === undefined || flags['in-turns'] ? [] : await this.findAbandoned(flags.store);
     const asOfMs = systemClock.wall();
+    const access = flags.http === undefined ? undefined : await this.callerAccess();
     const source =
-      flags.http === undefined
+      access === undefined
         ? withoutChains(await storeSource(flags.store!, (close) => this.onClose(close)), readAbandonedChains())
-        : await peerSource(flags.http, await this.callerAccess(), this.signal);
+        : await peerSource(sequencerUrl(flags.http!, access), access, this.signal);
     // Tables show the default lane as `default`.
     const isDefault = flags.lane === 'default' && !source.chains.some(({ note }) => note.lane === 'default');
     const lane = isDefault ? '' : flags.lane;

@@ -132,7 +132,7 @@ function nodeData(row: NodeRow): Line<'node.list'> {
 
 function nodeTable(nodes: readonly NodeRow[], alone = false, showsFloor = !alone): Table {
   const columns: Column[] = [
-    { key: 'node' },
+    { key: 'node', jsonKey: 'id' },
     { key: 'state' },
     { key: 'admitted' },
     { key: 'holder' },
