@@ -1,8 +1,8 @@
 // The options of ioredis for one attempt to connect. Its own retries and queues are off (docs/PROTOCOL.md section 11).
 import { isIP } from 'node:net';
-import type { ConnectionOptions } from 'node:tls';
+import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 import type { RedisOptions } from 'ioredis';
-import { sentinelOptions, type SentinelSettings } from './sentinel.js';
+import type { SentinelSettings } from './sentinel.js';
 import type { NodeUrl } from './url.js';
 
 export interface TlsSettings {
@@ -21,8 +21,8 @@ export interface Endpoint {
   sentinel?: SentinelSettings;
 }
 
-export function clientOptions(endpoint: Endpoint, connectLimitMs: number, attempt: number): RedisOptions {
-  const { address, sentinel } = endpoint;
+export function clientOptions(endpoint: Endpoint, connectLimitMs: number): RedisOptions {
+  const { address } = endpoint;
   const tls = tlsOptions(endpoint);
   const options: RedisOptions = {
     protocol: 2,
@@ -41,22 +41,22 @@ export function clientOptions(endpoint: Endpoint, connectLimitMs: number, attemp
     noDelay: true,
     ...(tls && { tls }),
   };
-  if (sentinel !== undefined) return { ...options, ...sentinelOptions(sentinel, tls, connectLimitMs, attempt) };
   if (address.transport === 'unix') return { ...options, path: address.path };
   return { ...options, host: address.host, port: address.port };
 }
 
 /** Undefined: the endpoint has no TLS. */
-export function tlsOptions({ address, tls, sentinel }: Endpoint): ConnectionOptions | undefined {
+export function tlsOptions({ address, tls }: Endpoint): ConnectionOptions | undefined {
   if (address.transport !== 'tls' && tls === undefined) return undefined;
-  // Node sends no SNI by itself. An IP address is not allowed there, and behind sentinels the host is not known yet.
-  const isNamed = sentinel === undefined && address.host !== '' && isIP(address.host) === 0;
-  const servername = tls?.serverName ?? (isNamed ? address.host.replace(/\.$/, '') : undefined);
+  const name = tls?.serverName ?? address.host.replace(/\.$/, '');
   return {
     ...(tls?.ca === undefined ? {} : { ca: tls.ca }),
     ...(tls?.cert === undefined ? {} : { cert: tls.cert }),
     ...(tls?.key === undefined ? {} : { key: tls.key }),
-    ...(servername === undefined ? {} : { servername }),
+    // Node sends no SNI by itself. An IP address is not allowed there, so the certificate is checked against it directly.
+    ...(isIP(name) === 0
+      ? name !== '' && { servername: name }
+      : { checkServerIdentity: (_host, cert) => checkServerIdentity(name, cert) }),
     rejectUnauthorized: tls?.verify !== false,
   };
 }

@@ -36,9 +36,6 @@ export function lossCause(error: unknown): string {
   const code = (error as NodeJS.ErrnoException).code;
   if (typeof code === 'string' && code !== '') return tlsCause(code) ?? code;
   if (/Protocol error|Unknown RESP type/.test(error.message)) return wrongServerCause('SERVER_IS_NOT_REDIS');
-  // ioredis quotes the reply of the last Sentinel that it has asked.
-  if (/Last error: ERR unknown command/.test(error.message)) return wrongServerCause('SERVER_IS_NOT_SENTINEL');
-  if (/Last error: ERR No such master/.test(error.message)) return wrongServerCause('SENTINEL_LACKS_MASTER');
   if (/closed|writeable|aborted/i.test(error.message)) return 'the connection was lost';
   return error.message.split('\n', 1)[0]?.slice(0, 120) ?? 'the connection was lost';
 }

@@ -27,7 +27,9 @@ export async function nodeCertificates(node: ServerAccess & { id: string; url: s
     settings.sentinel
       ? tryPrimary(settings)
       : tryHandshake({ ...tls, ...(transport === 'unix' ? { path } : { host, port }) }),
-    ...sentinels.map((sentinel) => tryHandshake({ ...tls, ...sentinel })),
+    ...sentinels.map((sentinel) =>
+      tryHandshake({ ...tlsOptions({ ...settings, address: { ...settings.address, ...sentinel } }), ...sentinel }),
+    ),
   ]);
   return [
     { use: 'node', source: node.id, ...server },

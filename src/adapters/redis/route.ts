@@ -26,13 +26,14 @@ interface Hop {
 }
 
 export class Route {
-  private readonly startedAt: number = performance.now();
-  /** The last two sockets: the sentinel that named the server, if any, and the server. Null: it needed no lookup. */
-  private lastHops: (Hop | null)[] = [];
+  private readonly startedAt: number;
+  /** The sentinel that named the server, if any, and the server. An address that needed no lookup has no hop. */
+  private readonly hops: Hop[];
   private timer: NodeJS.Timeout | undefined;
 
-  private get hops(): Hop[] {
-    return this.lastHops.filter((hop) => hop !== null);
+  constructor(toSentinel?: Route) {
+    this.startedAt = toSentinel?.startedAt ?? performance.now();
+    this.hops = [...(toSentinel?.hops ?? [])];
   }
 
   /** Must be called in the turn of the event loop that created the socket. */
@@ -40,8 +41,8 @@ export class Route {
     const candidates: Hop[] = [];
     socket.on('lookup', (_error, address, _family, host) => candidates.push({ host, address }));
     socket.once('connect', () => {
-      const hop = candidates.find(({ address }) => address === socket.remoteAddress) ?? candidates[0] ?? null;
-      this.lastHops = [...this.lastHops.slice(-1), hop];
+      const hop = candidates.find(({ address }) => address === socket.remoteAddress) ?? candidates[0];
+      if (hop !== undefined) this.hops.push(hop);
     });
   }
 

@@ -1,9 +1,6 @@
-// A node behind Sentinel. Every connect asks the sentinels, one after the other, which server is the master. Each
-// sentinel has its share of the time, so that a silent one does not hide the others. The next attempt starts with the
-// next sentinel, so that one with a wrong answer does not hide them either. A promoted replica has another run id. To
-// the scripts it is a node that has lost its data (docs/PROTOCOL.md section 8).
-import type { ConnectionOptions } from 'node:tls';
-import type { RedisOptions } from 'ioredis';
+// A node behind Sentinel. Every connect asks the sentinels which server is the master (master-lookup.ts). The next
+// attempt starts with the next sentinel, so that one with a wrong answer does not hide the others. A promoted replica
+// has another run id. To the scripts it is a node that has lost its data (docs/PROTOCOL.md section 8).
 import { wrongServerCause } from '../../core/errors/wrong-server.js';
 import type { Refused } from '../../core/protocol/types.js';
 import { text } from './replies.js';
@@ -23,28 +20,6 @@ export function sentinelAddresses({ nodes }: Pick<SentinelSettings, 'nodes'>): {
     host: node.slice(0, node.lastIndexOf(':')).replace(/^\[|\]$/g, ''),
     port: Number(node.slice(node.lastIndexOf(':') + 1)),
   }));
-}
-
-export function sentinelOptions(
-  sentinel: SentinelSettings,
-  tls: ConnectionOptions | undefined,
-  connectLimitMs: number,
-  attempt: number,
-): RedisOptions {
-  const shareMs = Math.max(1, Math.floor(connectLimitMs / (sentinel.nodes.length + 1)));
-  const all = sentinelAddresses(sentinel);
-  return {
-    name: sentinel.name,
-    role: 'master',
-    sentinelRetryStrategy: () => null,
-    sentinels: all.map((_, at) => all[(at + attempt) % all.length]!),
-    connectTimeout: shareMs,
-    sentinelCommandTimeout: shareMs,
-    // Without these settings, the client speaks to both without TLS, whatever the configuration says.
-    ...(tls === undefined ? {} : { enableTLSForSentinelMode: true, sentinelTLS: tls }),
-    ...(sentinel.username === undefined ? {} : { sentinelUsername: sentinel.username }),
-    ...(sentinel.password === undefined ? {} : { sentinelPassword: sentinel.password }),
-  };
 }
 
 /**

@@ -9,16 +9,11 @@ import dataHandlerModule from 'ioredis/built/DataHandler.js';
 const { default: DataHandler = dataHandlerModule } = dataHandlerModule as { default?: unknown };
 (DataHandler as { prototype: { dispatch(handle: () => void): void } }).prototype.dispatch = (handle) => handle();
 
-/** What is used of ioredis' connectors. Only the one for Sentinel makes clients of its own. */
-interface Connector {
-  connectToSentinel?: (...args: unknown[]) => Redis;
-}
-
 /**
- * Makes every error of the client's socket end that socket and nothing else; also for the short connections with which
- * it asks sentinels. Call it in the turn of the event loop that made the client. `onSocket` gets each socket.
+ * Makes every error of the client's socket end that socket and nothing else. Call it in the turn of the event loop that
+ * made the client. `onSocket` gets each socket.
  */
-export function containSocketErrors(redis: Redis, onSocket: (socket: Socket) => void): Redis {
+export function containSocketErrors(redis: Redis, onSocket: (socket: Socket) => void): void {
   // No event tells of the socket before its handshake is over, so the assignment is watched.
   let stream: Socket | undefined;
   Object.defineProperty(redis, 'stream', {
@@ -28,9 +23,4 @@ export function containSocketErrors(redis: Redis, onSocket: (socket: Socket) => 
       onSocket(socket);
     },
   });
-  const { connector } = redis as unknown as { connector: Connector };
-  const toSentinel = connector.connectToSentinel?.bind(connector);
-  if (toSentinel !== undefined)
-    connector.connectToSentinel = (...args) => containSocketErrors(toSentinel(...args), onSocket);
-  return redis;
 }

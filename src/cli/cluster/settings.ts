@@ -23,6 +23,8 @@ export interface NodeSettings extends SecretRefs {
   username?: string;
   tls?: TlsEntry;
   sentinel?: SecretRefs & { name: string; nodes: string[]; username?: string };
+  /** From the variables. It applies only if the node is behind Sentinel. */
+  sentinelLogin?: { username?: string; passwordFile: string };
 }
 
 export interface ClusterSettings {
@@ -158,6 +160,7 @@ function withOwnVariables(node: NodeSettings, place: number, env: NodeJS.Process
     ...(Object.keys(secrets).length > 0 ? { ...rest, ...secrets } : node),
     ...(username ? { username } : {}),
     ...(tls ? { tls } : {}),
+    ...sentinelLoginOfEnv(own),
   };
 }
 
@@ -169,6 +172,7 @@ function credentialsByHand({ env, context }: Sources): ClusterSettings['unlisted
     ...secretsOf({ ...secretsOf(entry ?? {}), ...secretsOfEnv(env) }),
     ...(username ? { username } : {}),
     ...(tls ? { tls } : {}),
+    ...sentinelLoginOfEnv(env),
   };
 }
 
@@ -208,7 +212,7 @@ function credentialsOf(
   const secrets = [secretsOf(own), secretsOfEnv(env), secretsOf(entry)].find((refs) => Object.keys(refs).length > 0);
   const username = own.username ?? (env['SEQ_USERNAME'] || entry.username);
   const tls = own.tls ?? tlsOfEnv(env) ?? entry.tls;
-  return { ...secrets, ...(username ? { username } : {}), ...(tls ? { tls } : {}) };
+  return { ...secrets, ...(username ? { username } : {}), ...(tls ? { tls } : {}), ...sentinelLoginOfEnv(env) };
 }
 
 function secretsOf(from: SecretRefs): SecretRefs {
@@ -229,6 +233,11 @@ function secretsOfEnv(env: NodeJS.ProcessEnv): SecretRefs {
   if (env['SEQ_PASSWORD_FILE']) return { passwordFile: env['SEQ_PASSWORD_FILE'] };
   if (env['SEQ_PASSWORD_COMMAND']) return { passwordCommand: env['SEQ_PASSWORD_COMMAND'] };
   return env['SEQ_PASSWORD'] ? { passwordEnv: 'SEQ_PASSWORD' } : {};
+}
+
+function sentinelLoginOfEnv(env: NodeJS.ProcessEnv): Pick<NodeSettings, 'sentinelLogin'> {
+  const { SEQ_SENTINEL_USERNAME: username, SEQ_SENTINEL_PASSWORD_FILE: passwordFile } = env;
+  return passwordFile ? { sentinelLogin: { passwordFile, ...(username ? { username } : {}) } } : {};
 }
 
 function tlsOfEnv(env: NodeJS.ProcessEnv): TlsEntry | undefined {

@@ -44,12 +44,9 @@ export const SHELL = {
     todo: ['run `seq config validate` to find the error'],
   },
   CREDENTIALS_DIFFER: {
-    meaning:
-      "The service definition cannot be generated, because a node's Sentinels have their own " +
-      'credentials. A generated service takes its credentials from environment variables, and no such ' +
-      'variable exists for Sentinel credentials.',
-    causes: ['a node in the context has a sentinel entry with credentials'],
-    todo: ['start `seq run` with SEQ_CONFIG set to a config file that has those credentials'],
+    meaning: 'The service definition cannot be generated, because its variables cannot describe how a node is reached.',
+    causes: ['a node behind Sentinel uses TLS, but has no tls.ca'],
+    todo: ['set tls.ca for that node in the context'],
   },
   NODE_JS_TOO_OLD: {
     meaning: 'The version of Node.js that runs the program is older than the program requires.',

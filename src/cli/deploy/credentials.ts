@@ -4,6 +4,7 @@ import { resolveAsShown } from '../../core/base/working-directory.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { advice } from '../../core/errors/steps.js';
 import type { ClusterSettings } from '../cluster/settings.js';
+import type { SecretRefs } from '../config/config-types.js';
 import { shownSecretFile } from '../support/flags/secret-file.js';
 
 /** A file that only the sequencer may read. */
@@ -28,13 +29,14 @@ interface Credentials {
 /** Where files are looked for that the context does not name. */
 const SECRETS_FOLDER = '/etc/seq';
 /** A node's own part takes the place of the common one as a whole. */
-const PARTS = [userOf, passwordOf, tlsOf];
+const PARTS = [userOf, passwordOf, sentinelLoginOf, tlsOf];
 
 export function credentialsOf({ nodes, unlisted }: ClusterSettings): Credentials & { differ: boolean } {
   const parts = PARTS.map((partOf) => {
     const isSame = (one: Access, other: Access): boolean =>
       JSON.stringify(partOf(one, 0)) === JSON.stringify(partOf(other, 0)) &&
-      (partOf !== passwordOf || one.passwordCommand === other.passwordCommand);
+      (partOf !== passwordOf || one.passwordCommand === other.passwordCommand) &&
+      (partOf !== sentinelLoginOf || one.sentinel?.passwordCommand === other.sentinel?.passwordCommand);
     const [first = unlisted] = nodes;
     const common = nodes.every((node) => isSame(node, first)) ? first : unlisted;
     const own = nodes.flatMap((node, at) => (isSame(node, common) ? [] : [partOf(node, at + 1)]));
@@ -56,9 +58,21 @@ function userOf({ username }: Access, place: number): Credentials {
   return { env: username === undefined ? {} : { [numbered('SEQ_USERNAME', place)]: username }, secrets: [] };
 }
 
-function passwordOf({ passwordFile, passwordCommand, passwordEnv }: Access, place: number): Credentials {
-  const name = numbered('redis-password', place);
-  const variable = numbered('SEQ_PASSWORD_FILE', place);
+function passwordOf(access: Access, place: number): Credentials {
+  return passwordFileOf(access, numbered('redis-password', place), numbered('SEQ_PASSWORD_FILE', place), place);
+}
+
+function sentinelLoginOf({ sentinel, sentinelLogin }: Access, place: number): Credentials {
+  const { username, ...refs } = sentinel ?? sentinelLogin ?? {};
+  const variable = numbered('SEQ_SENTINEL_PASSWORD_FILE', place);
+  return {
+    ...passwordFileOf(refs, numbered('sentinel-password', place), variable, place),
+    env: username === undefined ? {} : { [numbered('SEQ_SENTINEL_USERNAME', place)]: username },
+  };
+}
+
+function passwordFileOf(refs: SecretRefs, name: string, variable: string, place: number): Credentials {
+  const { passwordFile, passwordCommand, passwordEnv } = refs;
   if (passwordFile !== undefined) return { env: {}, secrets: given(name, variable, passwordFile) };
   if (passwordCommand === undefined && passwordEnv === undefined) return { env: {}, secrets: [] };
   // The command itself may hold a secret, so it is not repeated.
@@ -75,6 +89,19 @@ function tlsOf({ tls = {} }: Access, place: number): Credentials {
     secrets: (['ca', 'cert', 'key'] as const).flatMap((file) =>
       given(numbered(`tls-${file}`, place), numbered(`SEQ_TLS_${file.toUpperCase()}`, place), tls[file]),
     ),
+  };
+}
+
+/** The variables of Node.js with which this shell trusts a private CA. Without them, the service could not connect. */
+export function trustOf(env: NodeJS.ProcessEnv): Credentials {
+  const usesSystemCa =
+    env['NODE_USE_SYSTEM_CA'] === '1' || /--use-(system|openssl)-ca\b/.test(env['NODE_OPTIONS'] ?? '');
+  return {
+    env: usesSystemCa ? { NODE_USE_SYSTEM_CA: '1' } : {},
+    secrets: [
+      ...given('extra-ca', 'NODE_EXTRA_CA_CERTS', env['NODE_EXTRA_CA_CERTS']),
+      ...given('system-ca', 'SSL_CERT_FILE', usesSystemCa ? env['SSL_CERT_FILE'] : undefined),
+    ],
   };
 }
 

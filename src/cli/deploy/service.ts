@@ -1,10 +1,11 @@
 // What one sequencer of this cluster needs, whatever starts it: its environment, and the files that hold secrets. A
 // unit or manifest is made from this. It names where a secret is, and never holds one.
 import { DEFAULT_LANE } from '../../core/text/default-lane.js';
-import { advice, seq } from '../../core/errors/steps.js';
+import { advice } from '../../core/errors/steps.js';
 import { SeqError } from '../../core/errors/errors.js';
-import type { ClusterSettings } from '../cluster/settings.js';
-import { credentialsOf, given, type SecretFile } from './credentials.js';
+import { sentinelUrl, withSentinelEntry } from '../cluster/sentinel-entry.js';
+import type { ClusterSettings, NodeSettings } from '../cluster/settings.js';
+import { credentialsOf, given, trustOf, type SecretFile } from './credentials.js';
 import { usesTls } from '../support/flags/node-url.js';
 
 const MIN_STOP_SECONDS = 30;
@@ -46,20 +47,17 @@ export interface ServiceOptions {
   files: { token: string; cert: string; key: string; ca: string; clientCa: string };
 }
 
-/** Throws SeqError 78 when the sentinels of a node have settings of their own: no variable carries those. */
+/** Throws SeqError 78 for a node that SEQ_NODE cannot describe. */
 export function serviceOf({ settings, run, child, applies, drainTimeoutMs, http, files }: ServiceOptions): Service {
-  const watched = settings.nodes.find(({ sentinel }) => sentinel !== undefined);
-  if (watched !== undefined)
-    throw new SeqError({
-      code: 'CREDENTIALS_DIFFER',
-      message: `the sentinels of ${watched.id ?? watched.url} have credentials of their own`,
-      why:
-        'a generated service reads its credentials from environment variables, and no such variables ' +
-        'exist for sentinels',
-      changed: 'nothing',
-      next: [seq('config show'), advice('write a unit that runs seq run with its own SEQ_CONFIG')],
-    });
-  const { env, secrets, differ } = credentialsOf(settings);
+  const entries = settings.nodes.map(withSentinelEntry);
+  const nodes = entries.map((node) => ({ id: node.id, url: addressForVariable(node) }));
+  const { env, secrets, differ } = credentialsOf({ ...settings, nodes: entries });
+  // A CA that is given to seq replaces those of Node.js.
+  const needsTrustOfNode =
+    settings.nodes.some((node) => usesTls(node) && node.tls?.ca === undefined) ||
+    (files.cert !== '' && files.ca === '') ||
+    run['backup']?.startsWith('s3://');
+  const trust = trustOf(needsTrustOfNode ? process.env : {});
   const cluster = settings.pinned ?? settings.cluster;
   return {
     name: serviceName(settings.context),
@@ -67,16 +65,18 @@ export function serviceOf({ settings, run, child, applies, drainTimeoutMs, http,
     lane: settings.lane,
     args: child.length === 0 ? ['run'] : ['run', ...(applies ? ['--apply'] : ['--producer', 'exec']), '--', ...child],
     env: {
-      SEQ_NODE: nodeList(settings.nodes),
+      SEQ_NODE: nodeList(nodes),
       ...(settings.lane === DEFAULT_LANE ? {} : { SEQ_LANE: settings.lane }),
       ...(cluster === '' ? {} : { SEQ_CLUSTER_ID: cluster }),
       ...env,
+      ...trust.env,
       ...Object.fromEntries(
         Object.entries(run).map(([flag, value]) => [`SEQ_${flag.toUpperCase().replaceAll('-', '_')}`, value]),
       ),
     },
     secrets: [
       ...secrets,
+      ...trust.secrets,
       ...given('http-token', 'SEQ_HTTP_TOKEN_FILE', files.token),
       ...given('http-cert', 'SEQ_HTTP_CERT', files.cert),
       ...given('http-key', 'SEQ_HTTP_KEY', files.key),
@@ -84,12 +84,26 @@ export function serviceOf({ settings, run, child, applies, drainTimeoutMs, http,
       ...given('http-client-ca', 'SEQ_HTTP_CLIENT_CA', files.clientCa),
     ],
     credentialsDiffer: differ,
-    nodes: settings.nodes.map(({ id, url }) => ({ id, url })),
+    nodes,
     hasTlsNodes: settings.nodes.some(usesTls),
     http: { ...http, tls: files.cert !== '' },
     adminPort: files.clientCa === '' ? null : http.port + 1,
     stopSeconds: Math.max(MIN_STOP_SECONDS, Math.ceil(drainTimeoutMs / 1000) + AFTER_DRAIN_SECONDS),
   };
+}
+
+/** A `sentinel://` address uses TLS only where a variable of TLS is set. */
+function addressForVariable({ id, url, tls, sentinel }: NodeSettings): string {
+  if (sentinel === undefined) return url;
+  if (!usesTls({ url, tls }) || (tls?.ca ?? tls?.cert ?? tls?.serverName) !== undefined)
+    return sentinelUrl(url, sentinel);
+  throw new SeqError({
+    code: 'CREDENTIALS_DIFFER',
+    message: `node ${id ?? url} uses Sentinel and TLS, but names no CA`,
+    why: 'a generated service would reach that node without TLS',
+    changed: 'nothing',
+    next: [advice('set tls.ca for that node in the context')],
+  });
 }
 
 export function serviceName(context: string | null): string {

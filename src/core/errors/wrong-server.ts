@@ -13,6 +13,7 @@ const SERVERS = {
   SERVER_IS_SENTINEL: 'it is a Redis Sentinel, which stores no data',
   SERVER_IS_NOT_SENTINEL: 'it is a Redis server, not a Sentinel',
   SENTINEL_LACKS_MASTER: 'the Sentinel monitors no master of that name',
+  SENTINEL_REFUSES_LOGIN: 'the Sentinel requires a password of its own, or rejects this one',
 } as const;
 
 export type WrongServer = keyof typeof SERVERS;
@@ -52,6 +53,10 @@ export function correctAddressStep(url: string, cause: string): NextStep | undef
       return advice(`write that node as redis://${hostAndPort}, or use the port of a Sentinel, 26379 by default`);
     case 'SENTINEL_LACKS_MASTER':
       return advice(`correct the name of the master in ${url}; ${listMasters}`);
+    case 'SENTINEL_REFUSES_LOGIN':
+      return advice(
+        "give the Sentinels' password in SEQ_SENTINEL_PASSWORD_FILE, or as sentinel.passwordFile in the context",
+      );
     default:
       return advice(`replace ${url} with the address of a Redis server, whose port is 6379 by default`);
   }

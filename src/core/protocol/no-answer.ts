@@ -11,6 +11,11 @@ export function lateAgain(reply: Unknown): Unknown {
   return { ...reply, cause: 'no answer, twice', late: 'twice' };
 }
 
+/** Names the server that has failed, where the node's own address does not show it. */
+export function withPeer(reply: Unknown, peer: string): Unknown {
+  return reply.peer === undefined ? { ...reply, peer, cause: `${peer}: ${reply.cause}` } : reply;
+}
+
 /** Its time ran out once. A connection that was refused says more than that, and is not tried again. */
 export function isLate(reply: NodeReply<unknown>): boolean {
   return reply.outcome === 'unknown' && reply.late === 'once';
@@ -39,9 +44,9 @@ const LATE_STEP: Partial<Record<Step, string>> = {
 };
 
 /** For example "no response within 100 ms" or "connection failed: ECONNREFUSED". */
-export function describeUnknown({ step, cause, limitMs, late }: Unknown): string {
+export function describeUnknown({ step, cause, limitMs, late, peer }: Unknown): string {
   if (late === undefined) return `${FAILED_STEP[step]}: ${cause}`;
   const missing = LATE_STEP[step] ?? 'no response';
   const attempts = late === 'twice' ? ' in 2 attempts' : '';
-  return `${missing} ${limitMs === undefined ? 'in time' : `within ${limitMs} ms`}${attempts}`;
+  return `${missing} ${limitMs === undefined ? 'in time' : `within ${limitMs} ms`}${attempts}${peer ? ` (${peer})` : ''}`;
 }

@@ -481,6 +481,8 @@ export interface Unknown {
   outcome: 'unknown';
   step: Step;
   cause: string;
+  /** The server that has failed, if the node's address does not name it, as behind Sentinel. */
+  peer?: string;
   limitMs?: number;
   /** Its time ran out. `opening`: that of an earlier call, whose connection is still being opened. */
   late?: 'once' | 'twice' | 'opening';

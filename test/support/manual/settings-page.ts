@@ -64,6 +64,8 @@ const CREDENTIALS: Record<string, [meaning: string, key: string]> = {
   SEQ_PASSWORD: ['Redis password; the key names a variable that holds it', 'passwordEnv'],
   SEQ_PASSWORD_COMMAND: ['command that prints the password; it runs at most every 5 s', 'passwordCommand'],
   SEQ_PASSWORD_FILE: ['file with the password; spaces and a byte-order mark count as part of it', 'passwordFile'],
+  SEQ_SENTINEL_USERNAME: ['user of the Sentinels', 'sentinel.username'],
+  SEQ_SENTINEL_PASSWORD_FILE: ['file with the password of the Sentinels', 'sentinel.passwordFile'],
   SEQ_TLS_CA: ['CA (PEM) that verifies the nodes', 'tls.ca'],
   SEQ_TLS_CERT: ['client certificate (PEM) for mutual TLS', 'tls.cert'],
   SEQ_TLS_KEY: ['private key (PEM) of that certificate', 'tls.key'],

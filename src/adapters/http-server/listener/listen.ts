@@ -1,6 +1,7 @@
 // Checks the address on which the HTTP server is to listen. Everybody who reaches the port could put items into the
 // chain, so it needs tokens or a client CA beyond loopback, and also on loopback if the nodes need credentials. An
 // unsafe address is refused before anything is bound (exit 78).
+import { foreignCertificateFormat } from '../../../core/net/certificate-format.js';
 import { advice, program } from '../../../core/errors/steps.js';
 import { SeqError } from '../../../core/errors/errors.js';
 import { hostPartOf } from '../../../core/text/address.js';
@@ -89,8 +90,9 @@ export function isAccessDecided({ hasTokens, hasClientCa, allowsAnonymous }: Adm
 
 /** Throws SeqError 78. */
 export function readCaFile(path: string, files: SecretFiles = directFiles): string {
+  let bytes: Buffer;
   try {
-    return files.read(path).toString();
+    bytes = files.read(path);
   } catch (error) {
     throw new SeqError({
       code: 'CERTIFICATE_UNREADABLE',
@@ -101,6 +103,10 @@ export function readCaFile(path: string, files: SecretFiles = directFiles): stri
       cause: error,
     });
   }
+  const foreign = foreignCertificateFormat(bytes, path);
+  if (foreign === undefined) return bytes.toString();
+  const message = `the certificate file ${path} cannot be used`;
+  throw new SeqError({ code: 'CERTIFICATE_UNREADABLE', message, changed: 'nothing', ...foreign });
 }
 
 /** Turns an error of listening into an error for the operator. */

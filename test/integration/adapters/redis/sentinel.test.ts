@@ -69,9 +69,9 @@ async function falseSentinel(names?: number): Promise<number> {
   const server = createServer((socket) => {
     socket.on('error', () => undefined);
     socket.on('data', (chunk) => {
-      const calls = chunk.toString('latin1').match(/^\*\d+\r$/gm)?.length ?? 0;
-      if (names !== undefined)
-        socket.write(`*2\r\n$9\r\n127.0.0.1\r\n$${String(names).length}\r\n${names}\r\n`.repeat(calls));
+      if (names === undefined) return;
+      if (/ping/i.test(chunk.toString())) socket.write('+PONG\r\n');
+      else socket.write(`*2\r\n$9\r\n127.0.0.1\r\n$${String(names).length}\r\n${names}\r\n`);
     });
   });
   listeners.push(server);
