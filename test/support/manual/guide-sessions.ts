@@ -63,7 +63,7 @@ const rollupSession = (command: string): Session => ({
   steps: [
     'cp examples/seqapp.py .',
     { ...rollup('seq lab up', /"balance":100.*not covered.*"txs/s), replace: { 'node rollup.mjs': command } },
-    rollup('seq lab kill', /"balance":30.*"alice": ?70/s),
+    rollup('seq lab kill', /"balance":30.*offered.*"alice": ?70/s),
     rollup('away.pem', /"balance":35.*the signer is down/s),
     rollup('seq lab pause', /has 2 versions.*\$\.fence.*\$\.signature/s),
   ],
