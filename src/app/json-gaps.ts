@@ -106,7 +106,9 @@ export function defineValue(object: object, key: Key, value: unknown): void {
   Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });
 }
 
-/** All lanes wait for this walk, so it reads each property once and allocates nothing that outlives an object's visit. */
+/**
+ * All lanes wait for this walk, so it reads each property once and allocates nothing that outlives an object's visit.
+ */
 class GapFinder {
   private readonly gaps: JsonGaps = {};
   private readonly seen = new Set<object>();

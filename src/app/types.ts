@@ -65,7 +65,9 @@ export interface Application<State extends object, Saved = State> extends Common
 export interface Producer<State extends object, Saved = State> extends CommonOptions<State, Saved> {
   /** Runs on the leader. The block may never commit, so `state` is read-only. It may throw `Unavailable`. */
   produce(state: Readonly<State>, request: BlockRequest<State>): Proposal | Promise<Proposal>;
-  /** Runs on every replica. It may return one result for each taken item. If it throws, the lane stops at this block. */
+  /**
+   * Runs on every replica. It may return one result for each taken item. If it throws, the lane stops at this block.
+   */
   applyBlock(state: State, block: CommittedBlock): unknown;
 }
 

@@ -18,7 +18,8 @@ export default class Verify extends SeqCommand<'verify'> {
   static override summary = 'Check that all data is intact, on the nodes, in the stores and in the backup';
   static override description = [
     "Checks the hash and the link of every block of every lane: on the nodes, in each running sequencer's store, and " +
-      "in the context's backup. It then checks that they hold one chain without a gap. A store is intact only if it would start " +
+      "in the context's backup. It then checks that they hold one chain without a " +
+      'gap. A store is intact only if it would start ' +
       'again, so its files and snapshots are checked too. A sequencer reads its own ' +
       'store, which needs --http there and a token with the read scope here.',
     'Exits with 1 if anything is damaged, and otherwise with 3 if anything could not be checked. The command runs at ' +

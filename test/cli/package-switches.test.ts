@@ -24,6 +24,7 @@ const REVIEWED = {
     TEAMCITY_VERSION TERM TERM_PROGRAM.* TMUX`,
   'the settings of S3': `AWS_(EC2_METADATA|ENDPOINT|ENABLE_DEFAULT_SOCKET|LAMBDA_NODEJS|LOGIN|SDK_JS_NODE|SIGV4A)_.*
     AWS_EXECUTION_ENV AWS_REGION`,
+  'copied into a printed service': 'NODE_EXTRA_CA_CERTS NODE_USE_SYSTEM_CA SSL_CERT_FILE',
   'read from an empty environment': 'DEV __IS_WSL_TEST__',
   'in code that seq never calls': 'NODE_ENV NODE_OPTIONS NODE_V8_COVERAGE WS_NO_.*',
 };

@@ -1,5 +1,5 @@
-// Refuses query parameters that look as if they selected a lane, a cluster or a key. The routes of a lane ignore unknown
-// parameters, so such a request would succeed in another lane, without its guard, or without de-duplication.
+// Refuses query parameters that look as if they selected a lane, a cluster or a key. The routes of a lane ignore
+// unknown parameters, so such a request would succeed in another lane, without its guard, or without de-duplication.
 import type { FastifyInstance } from 'fastify';
 import type { RouteId } from '../../core/format/http/routes.js';
 import type { LaneDirectory } from '../../core/host/directory.js';

@@ -53,7 +53,8 @@ export function tlsOptions({ address, tls }: Endpoint): ConnectionOptions | unde
     ...(tls?.ca === undefined ? {} : { ca: tls.ca }),
     ...(tls?.cert === undefined ? {} : { cert: tls.cert }),
     ...(tls?.key === undefined ? {} : { key: tls.key }),
-    // Node sends no SNI by itself. An IP address is not allowed there, so the certificate is checked against it directly.
+    // Node sends no SNI by itself. An IP address is not allowed there, so the certificate is checked against it
+    // directly.
     ...(isIP(name) === 0
       ? name !== '' && { servername: name }
       : { checkServerIdentity: (_host, cert) => checkServerIdentity(name, cert) }),

@@ -69,7 +69,9 @@ export class MasterLookup {
     return promise.finally(() => this.close());
   }
 
-  /** Why there is no answer after `limitMs`. A fault that waiting cannot fix is preferred to a Sentinel that is down. */
+  /**
+   * Why there is no answer after `limitMs`. A fault that waiting cannot fix is preferred to a Sentinel that is down.
+   */
   failure(limitMs: number): Unknown {
     const replies = this.queries.map(({ failure, connection }) => failure ?? connection.timeoutReply(limitMs));
     const reply = replies.find(({ cause }) => wrongServerIn(cause) ?? isTlsFailure(cause)) ?? replies[0]!;

@@ -1,9 +1,12 @@
-// A node behind Sentinel is written as a `sentinel://` address, or as an entry of a context. This converts between them.
+// A node behind Sentinel is written as a `sentinel://` address, or as an entry of a context. This converts between
+// them.
 import type { NodeSettings } from './settings.js';
 
 type SentinelEntry = NonNullable<NodeSettings['sentinel']>;
 
-/** The node with a `sentinel` entry, if it is behind Sentinel. The entry's own credentials come before the variables. */
+/**
+ * The node with a `sentinel` entry, if it is behind Sentinel. The entry's own credentials come before the variables.
+ */
 export function withSentinelEntry(node: NodeSettings): NodeSettings {
   const [, hosts, name = '', db = ''] = /^sentinel:\/\/([^/]+)\/([^/]+)(\/\d+)?$/.exec(node.url) ?? [];
   const entry: SentinelEntry | undefined = node.sentinel ?? (hosts ? { name, nodes: hosts.split(',') } : undefined);

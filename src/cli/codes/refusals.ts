@@ -213,7 +213,8 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     todo: [
       'wait for the Retry-After time, then send the request again, with the same keys for rejected items',
       'if it persists, read the field `why` of the error, and run `seq status`',
-      'for a node, wait until the script has ended, or run `redis-cli script kill`, which stops only a script that has not written',
+      'for a node, wait until the script has ended, or run `redis-cli script kill`, ' +
+        'which stops only a script that has not written',
     ],
   },
   READONLY: {

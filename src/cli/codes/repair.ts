@@ -31,7 +31,8 @@ export const REPAIR = {
   },
   NOT_COMPARED: {
     meaning:
-      'The comparison is incomplete, so it is not known whether the copies match, or whether a build agrees with the recorded history.',
+      'The comparison is incomplete, so it is not known whether the copies match, ' +
+      'or whether a build agrees with the recorded history.',
     causes: [
       'a node did not respond, or stopped responding while it was being read',
       'no block is known to be committed at the compared heights, or the backup has no block',

@@ -264,7 +264,8 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
   const { next, ...verdict } = assessOutcome(
     outcome,
     ({ blocks }) =>
-      `verified every hash and link of ${count(blocks, 'block')}${saved === 0 ? '' : ` and ${count(saved, 'snapshot')}`}`,
+      `verified every hash and link of ` +
+      `${count(blocks, 'block')}${saved === 0 ? '' : ` and ${count(saved, 'snapshot')}`}`,
   );
   const result = {
     data: { target, ...whole.data, lanes, damages: allKeys(damages) },

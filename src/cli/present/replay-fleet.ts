@@ -77,7 +77,8 @@ export function presentFleetReplay(lanes: FleetReplay, fromSnapshot: boolean): R
     warnings,
     ...concludeReplay(
       sum(comparedBlocks),
-      `the build passed in ${count(passed.filter(comparedBlocks).length, 'lane')}: ${agreementText(compared, blocks.retained)}`,
+      `the build passed in ` +
+        `${count(passed.filter(comparedBlocks).length, 'lane')}: ${agreementText(compared, blocks.retained)}`,
       { why: 'no lane that was replayed has an item with a recorded state digest or result', next: [] },
     ),
   };

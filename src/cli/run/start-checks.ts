@@ -53,7 +53,8 @@ function checkHttp({ sources, cluster }: PlannedStart): string[] {
     const mayGetFlag = sources.lastStart === undefined && cluster !== undefined;
     return mayGetFlag && hasNodeCredentials(cluster) && !isAccessDecided(admission)
       ? [
-          'the nodes need credentials, so --http needs --http-token-file, --http-client-ca or --http-anonymous, also on loopback',
+          'the nodes need credentials, so --http needs --http-token-file, ' +
+            '--http-client-ca or --http-anonymous, also on loopback',
         ]
       : [];
   }

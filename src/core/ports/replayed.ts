@@ -24,7 +24,10 @@ export type Replayed = ReplayEnd & {
   applied: Height;
   /** Blocks whose digest, whose results, and of which either was compared with a record. */
   compared: { blocks: number; digests: number; results: number };
-  /** The child began from a snapshot and no item's effect was compared, so an agreement says nothing about how it applies items. */
+  /**
+   * The child began from a snapshot and no item's effect was compared, so an agreement says nothing about how it
+   * applies items.
+   */
   onlyLoaded: boolean;
   /** The child loaded the snapshot to the digest that it was saved with, whatever history says of that block. */
   loadedAsSaved: boolean;

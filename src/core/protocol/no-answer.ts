@@ -48,5 +48,6 @@ export function describeUnknown({ step, cause, limitMs, late, peer }: Unknown): 
   if (late === undefined) return `${FAILED_STEP[step]}: ${cause}`;
   const missing = LATE_STEP[step] ?? 'no response';
   const attempts = late === 'twice' ? ' in 2 attempts' : '';
-  return `${missing} ${limitMs === undefined ? 'in time' : `within ${limitMs} ms`}${attempts}${peer ? ` (${peer})` : ''}`;
+  const timeout = limitMs === undefined ? 'in time' : `within ${limitMs} ms`;
+  return `${missing} ${timeout}${attempts}${peer ? ` (${peer})` : ''}`;
 }

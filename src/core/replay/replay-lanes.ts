@@ -60,7 +60,8 @@ export async function replayLanes(request: ReplayRequest, pattern: string): Prom
   if (first?.result !== 'error') return lanes;
   for (const one of others)
     request.warn(
-      `the replay of lane ${one.lane || DEFAULT_LANE_NAME} did not pass either (${'error' in one ? one.error.code : one.result})`,
+      `the replay of lane ${one.lane || DEFAULT_LANE_NAME} did not pass either ` +
+        `(${'error' in one ? one.error.code : one.result})`,
     );
   const passed = lanes.filter(({ result }) => result === 'passed').length;
   const why = `${first.error.why}. ${passed} of ${lanes.length} lanes passed`;

@@ -26,7 +26,9 @@ export class ThemedOutput extends EventEmitter {
     return sizeOf(this.stdout).rows;
   }
 
-  /** A panel is drawn empty to be measured, and then filled. Both frames are written at once, so it does not flicker. */
+  /**
+   * A panel is drawn empty to be measured, and then filled. Both frames are written at once, so it does not flicker.
+   */
   write(text: string, done?: () => void): boolean {
     this.pending += text;
     queueMicrotask(() => {

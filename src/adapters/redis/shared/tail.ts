@@ -261,7 +261,9 @@ async function readStreams(
   }));
 }
 
-/** Reads `TailRead.record` for each admission key. Send it after the entries, so that it tells which node they are from. */
+/**
+ * Reads `TailRead.record` for each admission key. Send it after the entries, so that it tells which node they are from.
+ */
 export async function readRecords(client: Wire, admissionKeys: string[]): Promise<unknown[][]> {
   const [server, replication, ...records] = await Promise.all(
     client.together(() => [

@@ -1,6 +1,6 @@
-// The part of the scrub that only the store can do (docs/PROTOCOL.md section 7). It verifies the pages of the key index,
-// and then the headers of the de-duplication window.
-// Other threads bring pages into memory first: a disk that hangs must not stop the main loop.
+// The part of the scrub that only the store can do (docs/PROTOCOL.md section 7). It verifies the pages of the key
+// index, and then the headers of the de-duplication window. Other threads bring pages into memory first: a disk that
+// hangs must not stop the main loop.
 import type { CommittedBlock } from '../../../core/ports/ports.js';
 import { keyNamesOf } from '../../../core/format/chain/items.js';
 import type { Height } from '../../../core/protocol/types.js';

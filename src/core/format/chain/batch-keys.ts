@@ -9,7 +9,10 @@ export function batchPrefix(header: string): string {
   return prefixOf(header, new Uint8Array(0));
 }
 
-/** The prefix of the batches that 0.9.0 committed. It covers the body, so it recognises only a retry with the same bytes. */
+/**
+ * The prefix of the batches that 0.9.0 committed. It covers the body, so it recognises only a retry with the same
+ * bytes.
+ */
 export function formerBatchPrefix(header: string, body: Uint8Array): string {
   return prefixOf(`${header}\n`, body);
 }

@@ -53,6 +53,6 @@ export function missingSnapshotFault(height: Height): StoreFault {
 }
 
 export function noSnapshotFault(first: Height): StoreFault {
-  const why = `the store begins at block ${first} and has no usable snapshot, so it cannot rebuild the application state`;
+  const why = `the store begins at block ${first} and has no usable snapshot, so it cannot rebuild the state`;
   return { code: 'SNAPSHOT_DAMAGED', height: null, why };
 }

@@ -85,7 +85,8 @@ export class NodeScrub implements CopyScrub {
     const isKnown = (node: string): boolean => checks.some((one) => one.name === node && one.damage);
     const found = violations.find(({ node }) => (node === '' || node in incarnations) && !isKnown(node));
     if (found === undefined) return;
-    const text = `the scrub has found damage on ${found.node || 'the nodes'} at height ${found.height}: ${found.witness}`;
+    const place = `${found.node || 'the nodes'} at height ${found.height}`;
+    const text = `the scrub has found damage on ${place}: ${found.witness}`;
     this.context.log.line('warn', `${text}; run seq repair`, { event: 'scrub', code: 'NODE_BLOCK_DAMAGED', lane });
   }
 
@@ -98,7 +99,9 @@ export class NodeScrub implements CopyScrub {
   }
 }
 
-/** At least two blocks, so that an overlapping slice advances. `bytes` includes the two neighbours that are read too. */
+/**
+ * At least two blocks, so that an overlapping slice advances. `bytes` includes the two neighbours that are read too.
+ */
 function sliceOf(store: ChainStore, from: Height, last: Height): Slice {
   // The nodes may hold blocks that the store has deleted or never had.
   const bytesAt = (height: Height): number => ENTRY_BYTES + ((store.header(height) ?? store.header(last))?.size ?? 0);

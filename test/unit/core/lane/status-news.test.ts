@@ -6,7 +6,7 @@ import { newsOf } from '../../../../src/core/lane/status.js';
 function newsWith(hostFacts: HostFacts): unknown[] {
   const options = { hostFacts, facts: { lanes: 'many' }, identity: { lane: '' }, store: { first: () => 1 } };
   const unchanged = { eligibility: {}, child: {}, terms: {}, load: {}, window: {}, clusterState: {}, retention: {} };
-  const parts = { ...unchanged, role: { current: 'follower' }, commits: { pipeline: {} } };
+  const parts = { ...unchanged, storeRepairs: {}, scrub: {}, role: { current: 'follower' }, commits: { pipeline: {} } };
   return newsOf(...([options, parts] as unknown as Parameters<typeof newsOf>));
 }
 
