@@ -2,6 +2,7 @@
 // after a refusal, so the operator must learn of one before the running sequencer is stopped.
 import { readFileSync, statSync } from 'node:fs';
 import { isAccessDecided, parseListen } from '../../adapters/http-server/listener/listen.js';
+import { mayHoldStore } from '../../adapters/store/files/store-files.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { isLoopback } from '../../core/net/loopback.js';
 import { isLoopbackNode } from '../../core/net/loopback-node.js';
@@ -9,6 +10,7 @@ import { isSystemError } from '../../core/base/missing-file.js';
 import { decodeSavedText } from '../../core/text/saved-text.js';
 import { hasNodeCredentials, type ClusterSettings } from '../cluster/settings.js';
 import { setting, type Sources } from '../config/settings.js';
+import { isOnDeviceOf } from '../support/process/same-device.js';
 import { checkPlannedData } from './data-checks.js';
 import { admissionOf, checkHttpAccess } from './settings.js';
 
@@ -31,7 +33,13 @@ type StartCheck = (start: PlannedStart) => string[] | Promise<string[]>;
 
 const REPLACEMENT = '\ufffd';
 
-const START_CHECKS: readonly StartCheck[] = [checkHttp, checkOpenNodes, checkPlannedData, checkInvalidBytes];
+const START_CHECKS: readonly StartCheck[] = [
+  checkHttp,
+  checkOpenNodes,
+  checkPlannedData,
+  checkBackupDevice,
+  checkInvalidBytes,
+];
 
 export async function forecastStart(start: PlannedStart): Promise<StartForecast> {
   const forecast: StartForecast = { refusals: [], warnings: [] };
@@ -65,6 +73,20 @@ function checkHttp({ sources, cluster }: PlannedStart): string[] {
   return [
     `--http ${address} answers only to the host names of loopback and of --advertise, also with --http-anonymous; ` +
       'a gateway must send one of them in the Host header',
+  ];
+}
+
+/** Only the nodes know whether there is a standby, so a lone sequencer without a backup gets no forecast. */
+async function checkBackupDevice({ sources }: PlannedStart): Promise<string[]> {
+  const store = setting(sources, 'store').value;
+  const backup = setting(sources, 'backup').value;
+  if (store === '' || backup === '' || setting(sources, 'accept-single-copy').value) return [];
+  // The store of a config file may be on another host.
+  const isHere = sources.lastStart !== undefined || mayHoldStore(store);
+  if (!isHere || !(await isOnDeviceOf(backup, store))) return [];
+  return [
+    `the backup ${backup} is on the device of the store, so it counts as no second copy; without a standby, ` +
+      'seq status warns with SINGLE_COPY once the nodes trim; move the backup, or add --accept-single-copy',
   ];
 }
 

@@ -68,6 +68,15 @@ test('a last start with an ambiguous retention and a Latin-1 password → both a
   expect(warnings).toEqual([expect.stringContaining('--backup-keep'), expect.stringContaining(passwordFile)]);
 });
 
+test.each([
+  [{}, [expect.stringContaining('SINGLE_COPY')]],
+  [{ 'accept-single-copy': 'true' }, []],
+  [{ backup: 's3://bucket/prefix' }, []],
+])("a last start with a backup on the store's device and %j → the warnings %j", async (settings, expected) => {
+  const store = storeWith({ backup: join(newHome(), 'backup'), 'volatile-store': 'ignore', ...settings }, {});
+  expect((await withContext({})('config', 'validate', '--store', store)).warnings).toEqual(expected);
+});
+
 test('a store without a record → it has not been checked', async () => {
   const answer = await withContext({})('config', 'validate', '--store', newHome());
   expect(answer).toMatchObject({ code: 78, error: { code: 'NO_LAST_START' } });
