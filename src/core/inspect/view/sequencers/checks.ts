@@ -69,25 +69,29 @@ export function verifiedAges({ sequencers, checks }: Lane): VerifiedAges {
   };
 }
 
-/** For several lanes, it gives the oldest check of each kind of copy. Empty until some copy has been verified. */
+/**
+ * For several lanes, it gives the oldest check of each kind of copy. The times of the nodes and the stores are those of
+ * the scrub, and only a command reads a backup. Empty until some copy has been verified.
+ */
 export function verifiedText(lanes: readonly VerifiedAges[]): string {
   const stores = lanes.flatMap((lane) => lane.stores);
   const ofStores =
     lanes.length === 1
       ? stores.map(({ id, ageMs }) => ({ name: id, ages: [ageMs] }))
       : [{ name: 'stores', ages: stores.map(({ ageMs }) => ageMs) }];
-  const copies = [
-    { name: 'nodes', ages: lanes.map(({ nodesMs }) => nodesMs) },
-    ...ofStores,
-    { name: 'backup', ages: lanes.map(({ backupMs }) => backupMs).filter((ageMs) => ageMs !== undefined) },
-  ].filter(({ ages }) => ages.length > 0);
-  if (copies.every(({ ages }) => ages.every((ageMs) => ageMs === null))) return '';
-  return copies.map(({ name, ages }) => `${name} ${oldestText(ages)}`).join(', ');
+  const copies = [{ name: 'nodes', ages: lanes.map(({ nodesMs }) => nodesMs) }, ...ofStores].filter(
+    ({ ages }) => ages.length > 0,
+  );
+  const ofBackups = lanes.map(({ backupMs }) => backupMs).filter((ageMs) => ageMs !== undefined);
+  if ([...copies.flatMap(({ ages }) => ages), ...ofBackups].every((ageMs) => ageMs === null)) return '';
+  const scrubbed = `scrubbed: ${copies.map(({ name, ages }) => `${name} ${oldestText(ages, 'not yet')}`).join(', ')}`;
+  if (ofBackups.length === 0) return scrubbed;
+  return `${scrubbed}; backup verified: ${oldestText(ofBackups, 'never (run seq verify)')}`;
 }
 
-function oldestText(ages: readonly (number | null)[]): string {
+function oldestText(ages: readonly (number | null)[], ifNone: string): string {
   const known = ages.filter((ageMs) => ageMs !== null);
-  if (known.length === 0) return 'not yet';
+  if (known.length === 0) return ifNone;
   if (known.length < ages.length) return 'partly';
   return `${duration(known.reduce((a, b) => Math.max(a, b)))} ago`;
 }

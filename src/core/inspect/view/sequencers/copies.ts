@@ -82,7 +82,7 @@ export function copiesText(lanes: readonly LaneCopies[]): string {
     ...describeWaiting(known),
     `backup: ${backup}${place}`,
     ...unknown,
-    ...(verified ? [`verified: ${verified}`] : []),
+    ...(verified ? [verified] : []),
   ].join('; ');
 }
 
