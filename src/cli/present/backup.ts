@@ -46,7 +46,19 @@ export const sum = (numbers: number[]): number => numbers.reduce((all, one) => a
 export const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? '' : 's'}`;
 export const ok = (reason: string): Display['verdict'] => ({ verdict: 'OK', reason, reasonCode: 'OK' });
 
-export function presentSaved(target: string, round: SavedRound): ResultOf<'backup.create'> {
+/** The damage that a writer knows of without reading the backup. */
+interface KnownDamage {
+  /** Damaged files that are still in the target. */
+  files: string[];
+  /** What a check has found, unless a later one has found it cured. */
+  remembered?: string | undefined;
+}
+
+export function presentSaved(
+  target: string,
+  round: SavedRound,
+  known: KnownDamage = { files: [] },
+): ResultOf<'backup.create'> {
   const { lanes, snapshots, missing, holes, newHoles = [], asOfMs } = round;
   const failures = round.failures.map(({ lane, error }) => ({
     lane,
@@ -66,6 +78,7 @@ export function presentSaved(target: string, round: SavedRound): ResultOf<'backu
   const lacks = missing.length === 0 ? [] : [`neither the backup nor the source has ${describeDamages(missing)}`];
   const gaps = round.notBackfilled.map(({ lane, from, to }) => `blocks ${from} to ${to} of ${laneName(lane)}`);
   if (gaps.length > 0) lacks.push(`the backup lacks ${namesText(gaps)}, because the source's backfill is suspended`);
+  const damagedFiles = known.files.map((file) => `${file} is damaged; move it out of ${target}`);
   const result = {
     data: {
       target,
@@ -77,7 +90,7 @@ export function presentSaved(target: string, round: SavedRound): ResultOf<'backu
       hasPurgedData: round.hasPurgedData,
       missing: allKeys(missing.map(damageData)),
     },
-    warnings: [...round.warnings, ...failures.slice(1).map(({ why }) => why), ...lacks],
+    warnings: [...round.warnings, ...failures.slice(1).map(({ why }) => why), ...lacks, ...damagedFiles],
     verdict: ok(held),
     tables: [{ columns, rows: lanes.map((lane) => named({ ...lane })) }],
     exit: newHoles.length > 0 ? EXIT.no : EXIT.ok,
@@ -88,17 +101,18 @@ export function presentSaved(target: string, round: SavedRound): ResultOf<'backu
     const reason = `${describeHole(hole!.lane, hole!)}${more}; ${held}`;
     return { ...result, verdict: { verdict: 'WARN', reason, reasonCode: 'CHAIN_GAP' }, next: holeCure(target) };
   }
-  if (failures[0] === undefined && lacks.length === 0) return result;
+  if (failures[0] === undefined && lacks.length === 0) return { ...result, ...assessKnownDamage(target, held, known) };
   if (failures[0] === undefined && missing.length === 0)
     return {
       ...result,
       verdict: { verdict: 'WARN', reason: `${held}; older blocks are missing`, reasonCode: 'BACKFILL_SUSPENDED' },
       next: [advice('keep any store that has the older blocks, and back it up to this target too')],
     };
+  const lost = missing.every(({ snapshot }) => snapshot !== undefined) ? 'a snapshot is' : 'older blocks are';
   if (failures[0] === undefined)
     return {
       ...result,
-      verdict: { verdict: 'WARN', reason: `${held}; older blocks are missing`, reasonCode: 'BACKUP_DAMAGED' },
+      verdict: { verdict: 'WARN', reason: `${held}; ${lost} missing`, reasonCode: 'BACKUP_DAMAGED' },
       next: [seq('backup verify', target)],
     };
   return {
@@ -106,6 +120,28 @@ export function presentSaved(target: string, round: SavedRound): ResultOf<'backu
     verdict: { verdict: 'CRIT', reason: `${failures[0].why}; ${held}`, reasonCode: failures[0].code },
     next: [...round.failures[0]!.error.steps],
     exit: EXIT.no,
+  };
+}
+
+function assessKnownDamage(
+  target: string,
+  held: string,
+  { files, remembered }: KnownDamage,
+): Pick<Display, 'verdict' | 'next'> {
+  if (files.length === 0 && remembered === undefined) return { verdict: ok(held) };
+  const [why, step] =
+    files.length > 0
+      ? [
+          `it still has ${count(files.length, 'damaged file')}`,
+          'move the damaged files out of the backup, then verify it',
+        ]
+      : [
+          `it has not been found intact since a check reported this damage: ${remembered}`,
+          'verify it to confirm the cure',
+        ];
+  return {
+    verdict: { verdict: 'WARN', reason: `${held}; ${why}`, reasonCode: 'BACKUP_DAMAGED' },
+    next: [advice(step), seq('backup verify', target)],
   };
 }
 

@@ -65,7 +65,7 @@ interface Saved {
   asOf: string;
   lanes: { lane: string; height: string; addedBlocks: number }[];
   contents?: { lane: string; held: Heights[]; prunedBelow: string; begunAt: string | null }[];
-  missing?: (Heights & { lane: string })[];
+  missing?: (Heights & { lane: string; snapshotHeight?: string | null })[];
   failures?: { lane: string; code: string; why: string }[];
   hasPurgedData?: boolean;
 }
@@ -364,8 +364,10 @@ export class RunningBackup {
         one.heightFrom === null || without(rangesOf([one]), this.ranges.get(one.lane)?.accepted ?? []).length > 0,
     );
     const blocks = lost?.heightFrom ? `blocks ${lost.heightFrom} to ${lost.heightTo}` : 'all files';
+    const files = lost?.snapshotHeight ? `files of the snapshot at height ${lost.snapshotHeight}` : blocks;
+    const cure = lost?.snapshotHeight ? '; seq backup verify prints the cure' : '';
     this.lacks =
-      lost && `${blocks} of ${laneName(lost.lane)} are gone from the backup target, and are not in this store`;
+      lost && `${files} of ${laneName(lost.lane)} are gone from the backup target, and are not in this store${cure}`;
     // The target may hold the only copy of a chain that a recovery has left. This writer's age is not meant for it.
     const { lanes, hasPurgedData } = data;
     if (!this.isForeign)

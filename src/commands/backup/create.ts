@@ -15,11 +15,13 @@ import { peerSource } from '../../adapters/backup/peer-source.js';
 import { requireCatalog } from '../../core/backup/catalog/catalog.js';
 import { describeDamages, nothingToSave, outerTarget } from '../../core/backup/errors.js';
 import { planPrune, pruneBackup } from '../../core/backup/prune/prune.js';
+import { withoutDamagedFiles } from '../../core/backup/save/damaged-files.js';
 import { BackupWriter, type SavedRound } from '../../core/backup/save/save.js';
 import { ROOT_PREFIX } from '../../core/backup/layout/files.js';
 import { holdsAny, type BackupTarget } from '../../core/backup/target.js';
 import { SeqError } from '../../core/errors/errors.js';
-import { hasTombstones, markAbandoned, withoutChains } from '../../core/backup/source.js';
+import { hasTombstones, markAbandoned, withoutChains, type SourceChain } from '../../core/backup/source.js';
+import type { FoundDamage } from '../../core/format/node-records/copy-check.js';
 import type { ClusterIdentity } from '../../core/ports/ports.js';
 import { namesText } from '../../core/text/names-text.js';
 import { systemClock } from '../../core/base/system-clock.js';
@@ -34,6 +36,8 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
       'AWS_ACCESS_KEY_ID and the other standard sources of the AWS SDK.',
     'Exits with 1 once for each new hole, which is a range of blocks that neither the backup nor the source has ' +
       'any more. Everything else is saved all the same.',
+    'It does not read the whole backup. If the context names the cluster, it saves again what seq backup verify has ' +
+      'found damaged, and warns until that command finds the backup intact.',
     'For a continuous backup, use seq run --backup.',
   ].join('\n');
   static override examples = [
@@ -82,6 +86,9 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
     const chains = source.chains.filter(({ note }) => lane === undefined || note.lane === lane);
     if (chains.length === 0 && (lane !== undefined || !hasTombstones(source)))
       throw nothingToSave(flags.store ?? flags.http!, lane);
+    const remembered = flags['in-turns'] ? [] : await this.recallDamage(args.target, chains);
+    const suspects = remembered.flatMap(({ backup }) => backup?.files ?? []);
+    const filtered = withoutDamagedFiles(target, suspects);
     this.step('writing the backup');
     this.changing();
     this.writer ??= new BackupWriter(systemClock, {
@@ -94,7 +101,7 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
       ofSnapshot: this.watcher('saved', 'bytes of snapshots').progress,
     };
     const saved = await this.writer
-      .save(target, { ...source, chains: markAbandoned(chains, this.abandoned) }, watcher, asOfMs, {
+      .save(filtered.target, { ...source, chains: markAbandoned(chains, this.abandoned) }, watcher, asOfMs, {
         isLast: this.earlyRounds?.isLast ?? false,
       })
       .catch(reportFailedRound);
@@ -112,7 +119,13 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
     const outer = outerTarget(args.target);
     if (outer !== undefined)
       saved.warnings.push(`${args.target} looks like a directory inside a backup. Did you mean ${outer}?`);
-    return presentSaved(args.target, saved);
+    return presentSaved(args.target, saved, { files: [...filtered.damaged], remembered: remembered[0]?.why });
+  }
+
+  private async recallDamage(target: string, chains: readonly SourceChain[]): Promise<FoundDamage[]> {
+    const { recallBackup } = await import('../../cli/compose/remember-checks.js');
+    const notes = chains.map(({ note }) => note);
+    return recallBackup(target, notes, { surroundings: () => this.surroundings('_default'), signal: this.signal });
   }
 
   private async findAbandoned(dir: string): Promise<ClusterIdentity[]> {

@@ -1,6 +1,6 @@
 // Verifies a backup with the code of `seq backup verify`, and notes the hashes at which other copies end. A file may
 // hold blocks of many lanes, so the backup is read once for all of them.
-import { requireCatalog } from '../backup/catalog/catalog.js';
+import { requireCatalog, type Catalog } from '../backup/catalog/catalog.js';
 import { describeHole, heldOf, headOf, holesOf, missingOf, type BackedChain } from '../backup/catalog/holdings.js';
 import { backupCure, backupForeign, describeDamage, holeCure, type Damage } from '../backup/errors.js';
 import { hashIn } from '../backup/layout/segments.js';
@@ -68,7 +68,7 @@ export async function verifyBackupCopies(target: BackupTarget, request: BackupRe
     advice('list the damaged files', seq('backup verify', target.name, { output: 'wide' })),
     ...backupCure(target.name, damages),
   ];
-  for (const [lane, found] of Map.groupBy(damages, (damage) => (damage.of === 'round' ? null : damage.lane))) {
+  for (const [lane, found] of damagesByLane(damages)) {
     if (lane !== null && !coversAll && !covered.has(lane)) continue;
     copies.getOrInsertComputed(lane, () => emptyCopy(location, lane)).problems.unshift(problemOfDamages(found, cure));
   }
@@ -80,11 +80,30 @@ export async function verifyBackupCopies(target: BackupTarget, request: BackupRe
   return [emptyCopy(location, null, ...(lanes.some(({ committed }) => committed > 0) ? [holdsNone(target.name)] : []))];
 }
 
+/** What `seq backup verify` has found, by lane. It has compared the backup with no other copy. */
+export function copiesOfBackup({ target, chains }: Catalog, damages: readonly Damage[]): LaneCopy[] {
+  const location: Location = { kind: 'backup', name: target.name };
+  const copies = chains.map((chain) => ({
+    ...emptyCopy(location, chain.lane, ...problemsOfHoles(target.name, chain)),
+    ranges: heldOf(chain),
+  }));
+  const damaged = [...damagesByLane(damages)].map(([lane, own]) =>
+    emptyCopy(location, lane, problemOfDamages(own, [])),
+  );
+  return [...damaged, ...copies];
+}
+
+/** A round belongs to all lanes, for which the key is null. */
+function damagesByLane(damages: readonly Damage[]): Map<string | null, Damage[]> {
+  return Map.groupBy(damages, (damage) => (damage.of === 'round' ? null : damage.lane));
+}
+
 /** The backup is incomplete even while a store has those blocks. */
 export function problemsOfHoles(target: string, chain: BackedChain): Problem[] {
   return holesOf(chain).map((hole) => {
     const why = describeHole(chain.lane, hole);
-    return { result: 'damaged', code: 'CHAIN_GAP', height: hole.from, why, next: holeCure(target) };
+    const backup = { files: [], minHeight: 0 };
+    return { result: 'damaged', code: 'CHAIN_GAP', height: hole.from, why, next: holeCure(target), backup };
   });
 }
 
@@ -111,7 +130,8 @@ function requireSameCluster(
 function problemOfDamages(damages: readonly Damage[], next: readonly NextStep[]): Problem {
   const first = damages[0]!;
   const why = `${describeDamage(first)}${damages.length > 1 ? `; and ${damages.length - 1} more` : ''}`;
-  return { result: 'damaged', code: 'BACKUP_DAMAGED', height: first.range?.from ?? null, why, next };
+  const backup = { files: damages.flatMap(({ file }) => file ?? []), minHeight: 0 };
+  return { result: 'damaged', code: 'BACKUP_DAMAGED', height: first.range?.from ?? null, why, next, backup };
 }
 
 function mayEndEarly(target: string, head: Height, { committed, silentWriters: [id] }: ExpectedLane): Problem {
@@ -138,5 +158,6 @@ function endsEarly(target: string, head: Height, savedTo: Height): Problem {
     height: head + 1,
     why: `the sequencers have saved blocks up to height ${savedTo}, but the files end at height ${head}`,
     next: [advice('back up the missing blocks again', seq('backup create', target, { store: blank('DIR') }))],
+    backup: { files: [], minHeight: savedTo },
   };
 }

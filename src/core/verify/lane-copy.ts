@@ -2,6 +2,7 @@
 import type { Range } from '../backup/ranges.js';
 import type { SeqError } from '../errors/errors.js';
 import type { NextStep } from '../errors/steps.js';
+import type { BackupFault } from '../format/node-records/copy-check.js';
 import { StoreDamage } from '../ports/store-folder.js';
 import type { Hash, Height } from '../protocol/types.js';
 
@@ -19,6 +20,7 @@ export interface Problem {
   height: Height | null;
   why: string;
   next: readonly NextStep[];
+  backup?: BackupFault;
 }
 
 export interface LaneCopy {

@@ -72,8 +72,15 @@ function joinDamage(earlier: FoundDamage | undefined, found: FoundDamage | undef
   return { ...lower, heights: { from: lower.heights!.from, to: Math.max(earlier.heights!.to, found.heights!.to) } };
 }
 
-/** Records what a command has found in backups and in store directories. A running sequencer reports its own store. */
-export async function rememberCopies(copies: readonly LaneCopy[], context: CopiesContext): Promise<void> {
+/**
+ * Records what a command has found in backups and in store directories. A running sequencer reports its own store.
+ * `isCompared` is false if a backup was checked alone, which cannot withdraw what only a comparison shows.
+ */
+export async function rememberCopies(
+  copies: readonly LaneCopy[],
+  context: CopiesContext,
+  { isCompared = true } = {},
+): Promise<void> {
   const byLane = Map.groupBy(copies, ({ lane }) => lane);
   const backups = copies.filter(({ location }) => location.kind === 'backup');
   const targets = new Set(backups.map(({ location }) => location.name));
@@ -85,19 +92,49 @@ export async function rememberCopies(copies: readonly LaneCopy[], context: Copie
     // A backup may hold lanes that the nodes no longer have.
     if (views.length === 0) return;
     const own = [...byLane.get(lane)!, ...(byLane.get(null) ?? [])];
+    const earlier = checksIn(views);
     const ofBackups = [...targets].flatMap((target) => {
       const held = own.filter(({ location }) => location.kind === 'backup' && location.name === target);
-      return backupResults(context.absoluteTarget(target), held, read.has(target));
+      const name = context.absoluteTarget(target);
+      const results = backupResults(name, held, read.has(target));
+      return isCompared ? results : keepUncured(results, backupDamageIn(earlier, name), held);
     });
     const ids = new Set(views.flatMap(({ sequencers, absent = [] }) => [...sequencers, ...absent].map(({ id }) => id)));
     const ofStores = [...ids].flatMap((id) => {
       const held = own.filter(({ location }) => location.kind === 'store' && context.isStoreOf(location.name, id));
       return storeResults(id, held);
     });
-    const earlier = checksIn(views);
     const results = [...ofBackups, ...ofStores].filter((result) => isNews(result, earlier));
     await writeResults({ ...at, cluster: clusterIn(views) }, results, earlier);
   });
+}
+
+/** Limits the results of a backup that was checked alone to what such a check can know. */
+function keepUncured(results: Result[], earlier: FoundDamage | undefined, copies: readonly LaneCopy[]): Result[] {
+  if (earlier === undefined) return results;
+  if (earlier.backup === undefined) return [];
+  const { minHeight } = earlier.backup;
+  if (copies.some(({ ranges }) => (ranges.at(-1)?.to ?? 0) >= minHeight)) return results;
+  return results.flatMap(({ damage, ...result }) =>
+    damage?.backup ? { ...result, damage: { ...damage, backup: { ...damage.backup, minHeight } } } : [],
+  );
+}
+
+function backupDamageIn(checks: readonly CopyCheck[], name: string): FoundDamage | undefined {
+  return checks.find((one) => one.kind === 'backup' && one.name === name)?.damage;
+}
+
+/** The damage that the nodes remember of a backup, in any of these lanes. */
+export async function recallBackupDamage(
+  target: string,
+  lanes: readonly string[],
+  context: CopiesContext,
+): Promise<FoundDamage[]> {
+  const found = await mapConcurrently(lanes, LANES_AT_ONCE, async (lane) => {
+    const views = await readViews({ ...context, nodes: context.openLane(lane) });
+    return backupDamageIn(checksIn(views), context.absoluteTarget(target));
+  });
+  return found.filter((damage) => damage !== undefined);
 }
 
 /** A copy that has never been damaged gets no record, so that the records do not grow with every target. */
@@ -121,8 +158,15 @@ function storeResults(id: string, copies: readonly LaneCopy[]): Result[] {
 }
 
 function damageIn(copies: readonly LaneCopy[]): FoundDamage | undefined {
-  const problem = copies.flatMap(({ problems }) => problems).find(({ result }) => result === 'damaged');
-  return problem && { code: problem.code, why: problem.why };
+  const damaged = copies.flatMap(({ problems }) => problems).filter(({ result }) => result === 'damaged');
+  const problem = damaged.find(({ backup }) => backup === undefined) ?? damaged[0];
+  if (problem === undefined) return undefined;
+  const faults = damaged.flatMap(({ backup }) => backup ?? []);
+  const backup = problem.backup && {
+    files: [...new Set(faults.flatMap(({ files }) => files))],
+    minHeight: faults.reduce((max, { minHeight }) => Math.max(max, minHeight), 0),
+  };
+  return { code: problem.code, why: problem.why, backup };
 }
 
 async function writeResults(

@@ -1,4 +1,4 @@
-// Adds a lane's newest snapshot to a backup, unless the backup has one as new, and puts back the one that an age keeps.
+// Adds a lane's newest snapshot to a backup, unless the backup has one as new, and puts back those that were lost.
 import { heightOfSnapshot } from '../../format/chain/snapshot.js';
 import type { Height } from '../../protocol/types.js';
 import { contradicts, type Pair } from './compare.js';
@@ -13,16 +13,17 @@ export interface AddedSnapshot {
   bytes: number;
 }
 
-/** The chain's listing must be of this round. Progress is counted in bytes. */
-export async function putBackKeptSnapshot(
+/** Saves a lost snapshot again. Undefined if the source does not have it. Progress is counted in bytes. */
+export async function putBackSnapshot(
   { source, chain }: Pair,
-  target: BackupTarget,
+  { target, lostId }: { target: BackupTarget; lostId: string },
   progress: Watcher['progress'],
 ): Promise<AddedSnapshot | undefined> {
-  if (chain.floor?.snapshot === undefined) return undefined;
-  const height = heightOfSnapshot(chain.floor.snapshot);
-  if (chain.snapshots.hasAt(height)) return undefined;
-  const id = (await source.snapshots?.list())?.find((one) => heightOfSnapshot(one) === height);
+  const height = heightOfSnapshot(lostId);
+  // Any replica's snapshot of that height serves an age.
+  const takesAny = lostId === chain.floor?.snapshot && !chain.snapshots.hasAt(height);
+  const own = (await source.snapshots?.list()) ?? [];
+  const id = own.find((one) => (takesAny ? heightOfSnapshot(one) === height : one === lostId));
   if (id === undefined) return undefined;
   const bytes = await new BackedSnapshots(target, chain.folder).save(source.snapshots!, id, progress);
   chain.snapshots.add({ id, bytes });

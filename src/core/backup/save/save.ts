@@ -12,19 +12,30 @@ import type { Height } from '../../protocol/types.js';
 import { eachAhead } from '../ahead.js';
 import { floorOf, isNewerNote } from '../layout/chain-state.js';
 import { compareChains, type Pair } from './compare.js';
-import { copySnapshot, putBackKeptSnapshot, type AddedSnapshot } from './copy-snapshots.js';
+import { copySnapshot, putBackSnapshot, type AddedSnapshot } from './copy-snapshots.js';
 import { TombstoneCopier } from './copy-tombstones.js';
 import { copyBlocks, copyHistory, lackingOf, type Copying } from './copy.js';
 import type { Draft } from './draft.js';
 import { laneName, type Damage } from '../errors.js';
 import { chainFolder, type ChainNote } from '../layout/files.js';
-import { absencesOf, childUnserved, headOf, heldOf, holesOf, missingOf, trimmedGaps } from '../catalog/holdings.js';
+import {
+  absencesOf,
+  childUnserved,
+  headOf,
+  heldOf,
+  holesOf,
+  missingOf,
+  missingSnapshots,
+  snapshotMissing,
+  trimmedGaps,
+} from '../catalog/holdings.js';
 import { mayHoldPurgedData } from '../catalog/purged-data.js';
 import { CatalogTracker } from './catalog-tracker.js';
 import { gapsIn, sizeOf, within, type Range } from '../ranges.js';
 import type { BackupSource } from '../source.js';
 import type { BackupTarget, Watcher } from '../target.js';
-import { takeNewHoles, type Hole } from './reported-holes.js';
+import { forgetFilledHoles, takeNewHoles, type Hole } from './reported-holes.js';
+import { SnapshotAudit } from './snapshot-audit.js';
 
 interface SavedChain {
   lane: string;
@@ -90,6 +101,9 @@ interface Left {
 export class BackupWriter {
   private readonly lookout: CatalogTracker;
   private readonly tombstones = new TombstoneCopier();
+  private readonly audit = new SnapshotAudit();
+  /** As of the last survey. */
+  private lostSnapshots: Damage[] = [];
   /** By folder. */
   private left = new Map<string, Left>();
   private lookedAtMs = 0;
@@ -132,8 +146,11 @@ export class BackupWriter {
         { onlyGaps, nowMs: Math.floor(this.clock.wall()), mayUseOwnFiles: this.options.repeats !== true },
         this.left,
       );
-      await round.copySnapshots({ isShared, isSurveyed });
+      const lostSnapshots = await round.copySnapshots({ isShared, isSurveyed }, this.audit);
+      if (isSurveyed) this.lostSnapshots = lostSnapshots;
       const saved = round.result(onlyGaps ? this.lookedAtMs : sourceAtMs);
+      saved.missing.push(...this.lostSnapshots);
+      warnings.push(...(await forgetFilledHoles(target, round.withFilledGaps(), saved.holes)));
       const left = round.sound().map((pair) => [pair.chain.folder, leftOf(pair)] as const);
       this.left = new Map(left);
       this.lookedAtMs = sourceAtMs;
@@ -194,6 +211,9 @@ class Round {
   private readonly added = new Map<Pair, { addedBlocks: number; addedBytes: number }>();
   private readonly snapshots: AddedSnapshot[] = [];
   private readonly warnings: string[] = [];
+  private readonly hadGaps = new Set<Pair>();
+  /** The ids of the recorded snapshots that the listing does not show whole. */
+  private readonly lostAtSurvey: ReadonlySet<string>;
 
   constructor(
     private readonly draft: Draft,
@@ -203,6 +223,7 @@ class Round {
     this.pairs = source.chains
       .filter(({ note }) => !draft.catalog.tombstones.isPurged(chainFolder(note)))
       .map((one) => ({ source: one, chain: draft.chain(chainFolder(one.note)) }));
+    this.lostAtSurvey = new Set(this.pairs.flatMap(({ chain }) => missingSnapshots(chain)));
     this.group = groupOfStore(source.registry);
     const listed = this.group === undefined ? undefined : entriesOf(source.registry!.entries);
     this.oldCopies = new Set(
@@ -223,6 +244,11 @@ class Round {
   /** Without the lanes that have moved away. Their new group's writers do not save this store's other lanes. */
   current(): Pair[] {
     return this.sound().filter((pair) => !this.oldCopies.has(pair));
+  }
+
+  /** The folders of the chains in which this round has filled a gap. */
+  withFilledGaps(): string[] {
+    return this.sound().flatMap((pair) => (this.hadGaps.has(pair) ? pair.chain.folder : []));
   }
 
   /** A chain that is as an earlier round left it, and has no gap to fill, was compared then. */
@@ -254,6 +280,7 @@ class Round {
     let done = 0;
     for (const [at, pair] of this.sound().entries()) {
       this.warnOfLoss(pair, left.get(pair.chain.folder)?.last ?? 0);
+      if (lackingOf(pair, { onlyGaps: true }).length > 0) this.hadGaps.add(pair);
       if (mayContinue(pair)) draft.note(pair.source);
       noteChild(draft, pair, { addsBlocks: lacking[at]! > 0 });
       noteGroup(draft, pair, this.group);
@@ -282,8 +309,12 @@ class Round {
     this.mustSaveOne();
   }
 
-  async copySnapshots(how: { isShared: boolean; isSurveyed: boolean }): Promise<void> {
+  /** Returns the snapshots that a survey has found incomplete, and that the source cannot replace. */
+  async copySnapshots(how: { isShared: boolean; isSurveyed: boolean }, audit: SnapshotAudit): Promise<Damage[]> {
     const { draft, watcher } = this;
+    const { target } = draft.catalog;
+    const lost: Damage[] = [];
+    audit.beginSurvey();
     const counter = new ProgressCounter(watcher.ofSnapshot);
     const countSnapshot = (): Watcher['progress'] => {
       let counted: number | undefined;
@@ -296,11 +327,21 @@ class Round {
     };
     // The lanes of a fleet take their snapshots at about the same time, and no block is saved meanwhile.
     await eachAhead(this.sound(), Math.min(SNAPSHOTS_AT_ONCE, draft.catalog.target.atOnce), async (pair) => {
+      const { chain } = pair;
+      let lostIds: string[] = [];
       try {
         const added = await copySnapshot(pair, { ...how, draft }, countSnapshot());
         if (added) this.snapshots.push(added);
-        const kept = how.isSurveyed && (await putBackKeptSnapshot(pair, draft.catalog.target, countSnapshot()));
-        if (kept) this.snapshots.push(kept);
+        if (!how.isSurveyed) return;
+        // Another writer may have recorded a snapshot since the listing.
+        const unlisted = missingSnapshots(chain).filter((id) => !this.lostAtSurvey.has(id));
+        lostIds = (await audit.findIncomplete(target, chain)).filter((id) => !unlisted.includes(id));
+        for (const lostId of lostIds) {
+          const restored = await putBackSnapshot(pair, { target, lostId }, countSnapshot());
+          if (restored === undefined) continue;
+          this.snapshots.push(restored);
+          lostIds = lostIds.filter((id) => id !== lostId);
+        }
       } catch (error) {
         watcher.signal.throwIfAborted();
         const { code, message, why } = error as Partial<SeqError>;
@@ -310,8 +351,10 @@ class Round {
           `no snapshot of ${laneName(pair.chain.lane)} was backed up: ${message}${why ? `: ${why}` : ''}`,
         );
       }
+      lost.push(...lostIds.map((id) => snapshotMissing(chain.lane, id)));
     });
     await draft.publish();
+    return lost;
   }
 
   result(asOfMs: number): SavedRound {

@@ -7,6 +7,15 @@ import type { Height, NodeView } from '../../protocol/types.js';
 const KINDS = ['node', 'store', 'backup', 'backup-read'] as const;
 /** Keeps a record below the size that the nodes accept. */
 const MAX_TEXT_LENGTH = 400;
+const MAX_FILES = 10;
+
+/** Damage of a backup whose cure `seq backup verify` can confirm, without a comparison with the other copies. */
+export interface BackupFault {
+  /** The damaged files. A record keeps only the first few. */
+  files: string[];
+  /** The backup has lost its newest files while it ends below this height. */
+  minHeight: Height;
+}
 
 export interface FoundDamage {
   code: string;
@@ -15,6 +24,7 @@ export interface FoundDamage {
   heights?: { from: Height; to: Height } | undefined;
   /** By node id, the copies of the data in which it was found. A rebuilt node has another one. */
   incarnations?: Record<string, string> | undefined;
+  backup?: BackupFault | undefined;
 }
 
 export interface CopyCheck {
@@ -32,7 +42,8 @@ export function checkField({ kind, name }: Pick<CopyCheck, 'kind' | 'name'>): st
 }
 
 export function checkText({ kind, name, atMs, damage }: CopyCheck): string {
-  const bounded = damage && { ...damage, why: damage.why.slice(0, MAX_TEXT_LENGTH) };
+  const backup = damage?.backup && { ...damage.backup, files: damage.backup.files.slice(0, MAX_FILES) };
+  const bounded = damage && { ...damage, why: damage.why.slice(0, MAX_TEXT_LENGTH), backup };
   return `${atMs} ${JSON.stringify({ kind, name, damage: bounded })}`;
 }
 
@@ -53,12 +64,13 @@ function parseCheck(text: string): CopyCheck | undefined {
   return { kind, name, atMs: Number(version), damage: damage ? parseDamage(damage) : undefined };
 }
 
-function parseDamage({ code, why, heights, incarnations }: Partial<FoundDamage>): FoundDamage {
+function parseDamage({ code, why, heights, incarnations, backup }: Partial<FoundDamage>): FoundDamage {
   const { from = NaN, to = NaN } = heights ?? {};
   return {
     code: typeof code === 'string' ? code : '',
     why: typeof why === 'string' ? why : '',
     heights: Number.isSafeInteger(from) && Number.isSafeInteger(to) ? { from, to } : undefined,
     incarnations: incarnations ?? undefined,
+    backup: Array.isArray(backup?.files) && Number.isSafeInteger(backup.minHeight) ? backup : undefined,
   };
 }

@@ -161,6 +161,17 @@ test('backup create: exits with 1 once for each new hole, and not for the blocks
   expect([await created(41, 50), await created(41, 50)]).toEqual(['1 BACKUP_DAMAGED', '0 BACKUP_DAMAGED']);
 });
 
+test('backup create: a hole is filled in part and lost again → it is new again, and the rest is not', async () => {
+  await created(1, 10);
+  expect(await created(31, 40)).toBe('1 CHAIN_GAP');
+  const before = segments();
+  await hold(21, 40, { dir: 'b' });
+  await save({ dir: 'b' });
+  expect(await created(31, 40)).toBe('0 CHAIN_GAP');
+  for (const path of segments()) if (!before.includes(path)) rmSync(path);
+  expect((await created(31, 40))[0]).toBe('1');
+});
+
 test.each([
   [{}, 1],
   [{ fromHeight: 15 }, 1],

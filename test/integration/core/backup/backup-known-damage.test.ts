@@ -1,0 +1,70 @@
+// What a writer notices and repairs without reading the whole backup.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { snapshotFolder } from '../../../../src/adapters/snapshot/folder.js';
+import { presentSaved } from '../../../../src/cli/present/backup.js';
+import { withoutDamagedFiles } from '../../../../src/core/backup/save/damaged-files.js';
+import { BackupWriter } from '../../../../src/core/backup/save/save.js';
+import { Lanes, damagesIn, memoryTarget, rangesIn, watcher } from '../../../support/states/backups.js';
+
+const WITH_BLOCKS = /t-1\.\w+\/0.*gz$|^seq-backup-2\/.*\d-[1-9]\d*-\w+\.gz$/;
+const newWriter = () => new BackupWriter({ wall: Date.now }, { repeats: true });
+
+describe.each([2, 3])('level %i', (level) => {
+  test.each([
+    { at: 1, size: 40, isNamed: true },
+    { at: 2, size: 40, isNamed: true },
+    { at: 1, size: 0, isNamed: false },
+  ])('a truncated block file %j → its blocks are saved again', async ({ at, size, isNamed }) => {
+    const lanes = new Lanes(['t-1'], level);
+    const target = memoryTarget();
+    for (const _ of [1, 2, 3]) await newWriter().save(target, lanes.grow(10).source(), watcher);
+    const file = target.names(WITH_BLOCKS)[at]!;
+    target.files.set(file, target.files.get(file)!.subarray(0, size));
+    const filtered = withoutDamagedFiles(target, isNamed ? [file, '../elsewhere'] : []);
+    const round = await newWriter().save(filtered.target, lanes.source(), watcher);
+    expect([round.lanes[0]!.addedBlocks, await rangesIn(target, lanes)]).toEqual([10, ['1-30']]);
+    const files = [...filtered.damaged];
+    expect(presentSaved('memory', round, { files }).verdict!.verdict).toBe(files.length > 0 ? 'WARN' : 'OK');
+    for (const name of files) target.files.delete(name);
+    expect(await damagesIn(target)).toEqual([]);
+  });
+
+  async function withSnapshots() {
+    const dir = mkdtempSync(join(tmpdir(), 'seq-backup-'));
+    onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+    const lanes = new Lanes(['t-1'], level);
+    const target = memoryTarget();
+    const writer = newWriter();
+    const snapshots = snapshotFolder(dir, { cluster: 'c1', lane: 't-1' });
+    for (const height of [25, 45]) {
+      lanes.grow(30);
+      const draft = await snapshots.draft();
+      writeFileSync(join(draft.path, 'state'), String(height));
+      await draft.publish({ height, hash: lanes.blocks.get('t-1')![height - 1]!.hash, by: 'a' });
+      await writer.save(target, lanes.source({ snapshots, hasChild: true }), watcher);
+    }
+    await writer.save(target, lanes.source({ snapshots, hasChild: true }), watcher);
+    return { lanes, target, writer, snapshots };
+  }
+
+  test.each([
+    { height: 25, fate: 'deleted', isRestarted: false },
+    { height: 25, fate: 'deleted', isRestarted: true },
+    { height: 25, fate: 'truncated', isRestarted: false },
+    { height: 45, fate: 'deleted', isRestarted: false },
+  ])('a part of a snapshot %j → reported, until a source has it', async ({ height, fate, isRestarted }) => {
+    const { lanes, target, snapshots, ...first } = await withSnapshots();
+    const writer = isRestarted ? newWriter() : first.writer;
+    const [part] = target.names(new RegExp(`snapshots/0+${height}-.*gz$`));
+    if (fate === 'deleted') target.files.delete(part!);
+    else target.files.set(part!, target.files.get(part!)!.subarray(0, 20));
+    for (const _ of [1, 2])
+      expect((await writer.save(target, lanes.source(), watcher)).missing).toMatchObject([{ snapshot: height }]);
+    const { missing } = await writer.save(target, lanes.source({ snapshots }), watcher);
+    expect([missing, await damagesIn(target)]).toEqual([[], []]);
+    expect((await writer.save(target, lanes.source(), watcher)).missing).toEqual([]);
+  });
+});
