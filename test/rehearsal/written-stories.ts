@@ -148,7 +148,7 @@ export const WRITTEN_STORIES: Record<string, Story> = {
       { is: 'items', at: 10, count: 1 },
       { ...CUT, hitsSequencers: false, downMs: 0, apartMs: 30, againAfterMs: 812 },
     ),
-    seed: 33098166,
+    seed: 1,
   },
   'move-recovery-off': story({}, SWITCH, MOVE, SWITCH, CUT),
   'move-recovery-on-in-default-lane': moveAfterPartialSwitch(0),
