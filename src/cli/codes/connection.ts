@@ -22,6 +22,7 @@ const TLS_MEANINGS: Record<TlsCode, string> = {
   ERR_SSL_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE: 'The client certificate is not issued for use by a client.',
   ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED: 'The server rejected the client certificate as expired.',
   ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: 'The server does not trust the CA of the client certificate.',
+  ERR_OSSL_X509_KEY_VALUES_MISMATCH: 'The private key does not belong to the client certificate.',
   ERR_SSL_WRONG_VERSION_NUMBER: "The server's reply to the TLS handshake is not TLS.",
   ERR_SSL_PACKET_LENGTH_TOO_LONG: "The server's reply is too long for a TLS record, so it is probably plain text.",
   SERVER_WITHOUT_TLS: 'The settings ask for TLS, but the Redis server speaks plain text on this port.',

@@ -18,7 +18,9 @@ export type ContextSources = Pick<Sources, 'config' | 'configPath' | 'context'>;
 const COMMAND = '# Command: ';
 const DIGEST = '# Context: ';
 /** The variables that can change a service and hold no secret, besides the settings. */
-const ACCESS_VARIABLE = /^SEQ_(CLUSTER_ID|(USERNAME|PASSWORD_FILE|TLS_(CA|CERT|KEY|SERVER_NAME))(_\d+)?)$/;
+const ACCESS_VARIABLE =
+  /^SEQ_(CLUSTER_ID|((SENTINEL_)?(USERNAME|PASSWORD_FILE)|TLS_(CA|CERT|KEY|SERVER_NAME))(_\d+)?)$/;
+const TRUST_VARIABLE = /^(NODE_EXTRA_CA_CERTS|NODE_USE_SYSTEM_CA|SSL_CERT_FILE)$/;
 const PASSWORD_VARIABLE = /^SEQ_PASSWORD(?:_COMMAND)?(_\d+)?$/;
 const SERVICE_SETTINGS = SETTINGS.filter(
   ({ name, service, group }) => service || group in RUN_GROUPS || name === 'node' || name === 'lane',
@@ -57,10 +59,16 @@ export function recordComments(
     const file = match && service.secrets.find(({ variable }) => variable === `SEQ_PASSWORD_FILE${match[1] ?? ''}`);
     return file ? [[file.variable, file.path]] : [];
   });
+  // The service has variables of Node.js only where it needs them to trust a CA.
+  const trust = [
+    ...Object.entries(service.env),
+    ...service.secrets.map(({ variable, path }) => [variable, path] as const),
+  ];
   const assignments = Object.entries({
     ...(config && { SEQ_CONFIG: configPath }),
     ...(context && flags['context'] === undefined && { SEQ_CONTEXT: context.name }),
     ...Object.fromEntries(variables),
+    ...Object.fromEntries(trust.filter(([name]) => TRUST_VARIABLE.test(name))),
   }).map(([name, value]) => `${name}=${shellWord(value)}`);
   const words = [...assignments, 'seq service print', ...argv.map(shellWord)];
   if (directory !== undefined) words.unshift(`cd ${shellWord(directory)} &&`);

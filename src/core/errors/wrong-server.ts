@@ -55,7 +55,8 @@ export function correctAddressStep(url: string, cause: string): NextStep | undef
       return advice(`correct the name of the master in ${url}; ${listMasters}`);
     case 'SENTINEL_REFUSES_LOGIN':
       return advice(
-        "give the Sentinels' password in SEQ_SENTINEL_PASSWORD_FILE, or as sentinel.passwordFile in the context",
+        "give the Sentinels' password in SEQ_SENTINEL_PASSWORD_FILE, and any user in SEQ_SENTINEL_USERNAME " +
+          '(or as sentinel.passwordFile and sentinel.username in the context)',
       );
     default:
       return advice(`replace ${url} with the address of a Redis server, whose port is 6379 by default`);

@@ -8,7 +8,7 @@ const TLS_ONLY = 'it speaks only TLS on this port; use rediss://';
 
 /** In the codes and messages of OpenSSL and Node. */
 const CERTIFICATE =
-  /certificate|self[-_ ]signed|altname|CERT_|unable[_ ]to[_ ](verify|get)|UNKNOWN_CA|HANDSHAKE_FAILURE/i;
+  /certificate|self[-_ ]signed|altname|CERT_|unable[_ ]to[_ ](verify|get)|UNKNOWN_CA|KEY_VALUES|HANDSHAKE_FAILURE/i;
 
 export const TLS_CAUSES = {
   SELF_SIGNED_CERT_IN_CHAIN: AUTHORITY,
@@ -29,6 +29,8 @@ export const TLS_CAUSES = {
   ERR_SSL_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE: CLIENT,
   ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED: 'the client certificate has expired; renew tls.cert (SEQ_TLS_CERT)',
   ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: CLIENT,
+  ERR_OSSL_X509_KEY_VALUES_MISMATCH:
+    'tls.key (SEQ_TLS_KEY) is not the key of tls.cert (SEQ_TLS_CERT); give a matching pair',
   ERR_SSL_WRONG_VERSION_NUMBER: PLAIN,
   ERR_SSL_PACKET_LENGTH_TOO_LONG: PLAIN,
   // A Redis server reports neither mistake, so a second connection finds them (adapters/redis/tls-mismatch.ts).

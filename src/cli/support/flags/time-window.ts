@@ -15,7 +15,8 @@ const TIME_FORMS = 'a time with a zone like 2026-03-01T12:00:00Z, or Unix second
 /** Returns ms since 1970. */
 export function parseTime(text: string, flag: string, nowMs: number, note?: Note): number {
   const moment = tryParseTime(text, nowMs);
-  if (moment === undefined) throw badTime(flag, text, TIME_FORMS, []);
+  if (moment === undefined)
+    throw badTime(flag, text, TIME_FORMS, /^\d{4}-\d\d-\d\d$/.test(text) ? [`${text}T00:00:00Z`] : []);
   return noted(moment, flag, note);
 }
 
@@ -58,5 +59,5 @@ function noted({ ms, notice }: Moment, flag: string, note: Note | undefined): nu
 }
 
 function badTime(flag: string, text: string, wanted: string, meant: string[]): SeqError {
-  return badValue(flag, text, wanted, EXIT.usage, /^\d{4}-\d\d-\d\d$/.test(text) ? [`${text}T00:00:00Z`] : meant);
+  return badValue(flag, text, wanted, EXIT.usage, meant);
 }

@@ -4,28 +4,54 @@ import { commandLine, shellWord, type StepLine } from '../../../core/errors/step
 import type { RedisStep } from '../../../core/errors/steps.js';
 import { usesTls } from '../flags/node-url.js';
 
+const SENTINEL_URL = /^sentinel:\/\/([^:/,]+):(\d+)[^/]*\/([^/]+)(?:\/(\d+))?$/;
+
 /** How seq reaches a node. Passwords are references, never values. */
-export interface NodeAccess {
+export interface NodeAccess extends Login {
   url: string;
+  tls?: { ca?: string; cert?: string; key?: string; serverName?: string; verify?: boolean };
+  sentinel?: Login;
+  sentinelLogin?: Login;
+}
+
+interface Login {
   username?: string;
   passwordFile?: string;
   passwordCommand?: string;
   passwordEnv?: string;
-  tls?: { ca?: string; cert?: string; key?: string; serverName?: string; verify?: boolean };
 }
 
 /** `others`: what a node has that is not listed. */
 export function redisCliLine(step: RedisStep, nodes: readonly NodeAccess[], others: Omit<NodeAccess, 'url'>): StepLine {
   const url = withoutUser(step.url);
   const access = nodes.find((node) => withoutUser(node.url) === url) ?? { url, ...others };
-  const words = ['redis-cli', ...addressWords(url), ...tlsWords(url, access)];
+  const words = [...addressWords(url), ...tlsWords(url, access)];
   const { label, text } = commandLine(step.words);
   const { username } = access;
+  const lookup = masterLookup(url, access);
   if (step.denial !== undefined || (step.admin && username !== undefined && username !== 'default'))
-    return { label: 'advice', text: [...words, '--user ADMIN --askpass', text].join(' ') };
-  const secret = secretOf(access);
-  if (username !== undefined && secret !== null) words.push(`--user ${shellWord(username)}`);
-  return { label, text: [...(secret === null ? [] : [`REDISCLI_AUTH=${secret}`]), ...words, text].join(' ') };
+    return { label: 'advice', text: lookup + ['redis-cli', ...words, '--user ADMIN --askpass', text].join(' ') };
+  return { label, text: lookup + loggedIn(access, words, text) };
+}
+
+function loggedIn(login: Login, words: string[], command: string): string {
+  const secret = secretOf(login);
+  if (secret === null) return ['redis-cli', ...words, command].join(' ');
+  const user = login.username === undefined ? [] : [`--user ${shellWord(login.username)}`];
+  return [`REDISCLI_AUTH=${secret}`, 'redis-cli', ...words, ...user, command].join(' ');
+}
+
+/** Sets MASTER. Without an answer the line ends here, because redis-cli would otherwise log in to localhost. */
+function masterLookup(url: string, access: NodeAccess): string {
+  const [, host, port, master] = SENTINEL_URL.exec(url) ?? [];
+  if (master === undefined) return '';
+  const words = [`-h ${host} -p ${port}`, ...tlsWords(url, access)];
+  const ask = loggedIn(
+    access.sentinel ?? access.sentinelLogin ?? {},
+    words,
+    `sentinel get-master-addr-by-name ${master}`,
+  );
+  return `MASTER=$(${ask} | paste -sd: | grep ':[0-9]') && `;
 }
 
 /** redis-cli takes the word before @ for a password. */
@@ -36,11 +62,9 @@ function withoutUser(url: string): string {
 function addressWords(url: string): string[] {
   const socket = /^unix:([^?]+)(?:\?db=(\d+))?/.exec(url);
   if (socket !== null) return [`-s ${shellWord(socket[1] as string)}`, ...(socket[2] ? [`-n ${socket[2]}`] : [])];
-  const watched = /^sentinel:\/\/([^:/,]+):(\d+)[^/]*\/([^/]+)(?:\/(\d+))?$/.exec(url);
+  const watched = SENTINEL_URL.exec(url);
   if (watched === null) return [`-u ${shellWord(url)}`];
-  const [, host, port, master, db] = watched;
-  const ask = `redis-cli -h ${host} -p ${port} sentinel get-master-addr-by-name ${master}`;
-  return [`-u redis://"$(${ask} | paste -sd:)"${db ? `/${db}` : ''}`];
+  return [`-u "redis://$MASTER${watched[4] ? `/${watched[4]}` : ''}"`];
 }
 
 function tlsWords(url: string, access: NodeAccess): string[] {
@@ -60,7 +84,7 @@ function tlsWords(url: string, access: NodeAccess): string[] {
   ];
 }
 
-function secretOf({ passwordFile, passwordCommand, passwordEnv }: NodeAccess): string | null {
+function secretOf({ passwordFile, passwordCommand, passwordEnv }: Login): string | null {
   if (passwordFile !== undefined) return `"$(cat ${shellWord(passwordFile)})"`;
   if (passwordCommand !== undefined) return `"$(${passwordCommand})"`;
   return passwordEnv === undefined ? null : `"$${passwordEnv}"`;

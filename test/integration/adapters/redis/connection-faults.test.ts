@@ -130,12 +130,21 @@ describe('Sentinel', () => {
     await expectCured(init(`sentinel://${stopped},${hanging.address},${healthy.address}/main`, {}));
   });
 
+  test('the printed step reaches the master through a Sentinel that has a password', async () => {
+    const port = await freePort();
+    const { address } = await sentinelOf(port, 'requirepass watch');
+    const { stderr } = await init(`sentinel://${address}/main`, { SEQ_SENTINEL_PASSWORD_FILE: secretFile('watch') });
+    await server(plain, { port });
+    expect(execFileSync('sh', ['-c', /MASTER=.*/.exec(stderr)![0]], { encoding: 'utf8' })).toBe('PONG\n');
+  });
+
   test('a printed service gets its password file', async () => {
     const env = { SEQ_NODE: 'r1=sentinel://127.0.0.1:1/main', SEQ_SENTINEL_PASSWORD_FILE: secretFile('watch') };
     const print = ['service', 'print', 'systemd', '--id', 'a', '--http-anonymous'];
     const { code, stdout, stderr } = await runSeq(newHome(), print, { env });
     expect(code, stderr).toBe(0);
     expect(stdout).toMatch(/SEQ_SENTINEL_PASSWORD_FILE=\S+\/sentinel-password/);
+    expect(stdout).toMatch(/^# Command: .*SEQ_SENTINEL_PASSWORD_FILE=/m);
   });
 });
 
@@ -146,6 +155,13 @@ describe('TLS', () => {
     await expectFault(init(url, env), 'SEQ_TLS_SERVER_NAME');
     await expectFault(init(url, { ...env, SEQ_TLS_SERVER_NAME: '192.0.2.4' }), 'ALTNAME_INVALID');
     await expectCured(init(url, { ...env, SEQ_TLS_SERVER_NAME: '192.0.2.3' }));
+  });
+
+  test('the key does not belong to the client certificate', async () => {
+    const url = `rediss://${(await server(withTls)).address}`;
+    const env = { SEQ_TLS_CA: file('ca.crt'), SEQ_TLS_CERT: file('local.crt') };
+    await expectFault(init(url, { ...env, SEQ_TLS_KEY: file('ca.key') }), 'SEQ_TLS_KEY');
+    await expectCured(init(url, { ...env, SEQ_TLS_KEY: file('local.key') }));
   });
 
   test.each([
@@ -169,5 +185,6 @@ describe('TLS', () => {
     const env = { SEQ_NODE: 'r1=rediss://127.0.0.1:1', ...trust };
     const { stdout, stderr } = await runSeq(newHome(), ['service', 'print', 'systemd', '--id', 'a'], { env });
     expect(stdout, stderr).toMatch(line);
+    expect(stdout).toMatch(new RegExp(`^# Command: .*${Object.keys(trust)[0]}=`, 'm'));
   });
 });

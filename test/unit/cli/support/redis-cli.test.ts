@@ -45,7 +45,18 @@ test.each<[NodeAccess, command: string, line: string]>([
   [
     { url: 'sentinel://10.0.0.9:26379,10.0.0.8:26379/main/1' },
     'ping',
-    'redis-cli -u redis://"$(redis-cli -h 10.0.0.9 -p 26379 sentinel get-master-addr-by-name main | paste -sd:)"/1 ping',
+    `MASTER=$(redis-cli -h 10.0.0.9 -p 26379 sentinel get-master-addr-by-name main | paste -sd: | grep ':[0-9]') && ` +
+      'redis-cli -u "redis://$MASTER/1" ping',
+  ],
+  [
+    {
+      url: 'sentinel://10.0.0.9:26379/main',
+      tls: { ca: '/ca' },
+      sentinelLogin: { username: 'u', passwordFile: '/pw' },
+    },
+    'ping',
+    'MASTER=$(REDISCLI_AUTH="$(cat /pw)" redis-cli -h 10.0.0.9 -p 26379 --tls --cacert /ca --user u sentinel ' +
+      `get-master-addr-by-name main | paste -sd: | grep ':[0-9]') && redis-cli -u "redis://$MASTER" --tls --cacert /ca ping`,
   ],
 ])('redis-cli: %j, %s → %s', (node, command, line) => {
   const words = command.split(' ');

@@ -11,6 +11,8 @@ export function reachCommand(url: string, note: string): NextStep {
   if (correction) return correction;
   // Only the operator can decide to give up TLS, and a command with the wrong protocol could expose the password.
   const spoken = mismatchedProtocol(note);
+  if (spoken === 'tls' && url.startsWith('sentinel:'))
+    return advice(`keep the address ${url}, and turn on TLS for it by setting SEQ_TLS_CA to the file of its CA`);
   if (spoken === 'tls')
     return advice(`turn on TLS for ${url} with a rediss:// address, and with SEQ_TLS_CA if its CA is a private one`);
   if (spoken === 'plain')
