@@ -20,6 +20,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { readOffline } from '../../../../src/cli/compose/archives.js';
 import { restoreBackup } from '../../../../src/cli/compose/backup-restore.js';
 import { openTarget, storeSource } from '../../../../src/cli/compose/backups.js';
+import { snapshotFolder } from '../../../../src/adapters/snapshot/folder.js';
 import { BackupMark } from '../../../../src/cli/run/backup-mark.js';
 import { RunningBackup } from '../../../../src/cli/run/running-backup.js';
 import { toSeqError } from '../../../../src/cli/support/terminal/failure.js';
@@ -42,6 +43,7 @@ import { ChainMaker, keyed } from '../../../support/states/blocks.js';
 import { compileProgram } from '../../../support/compile.js';
 import { CONTAINER, mayContain } from '../../../support/network/namespaces.js';
 import { openStore } from '../../../support/store/open-store.js';
+import { eventually } from '../../../support/patience.js';
 import { schemaProblems } from '../../../support/schemas.js';
 import { bin, environment, newHome, runSeq } from '../../../support/spawn-seq.js';
 
@@ -364,6 +366,31 @@ test.each([
     expect.stringContaining('use a new backup target'),
   ]);
   expect(facts.backupBehind).toMatch(/Z: (.{1,199}|.{200}…)$/);
+});
+
+test('run --backup: an older snapshot loses a part → the heartbeat says so, until the printed cure', async () => {
+  await grow('a', { '': 10 });
+  const snapshots = snapshotFolder(at('snapshots'), { cluster: 'c1', lane: '' });
+  const bend = (source: BackupSource) => ({ ...source, chains: source.chains.map((one) => ({ ...one, snapshots })) });
+  const maker = new ChainMaker('c1', '');
+  for (const height of [1, 2]) {
+    const draft = await snapshots.draft();
+    writeFileSync(join(draft.path, 'state'), String(height));
+    await draft.publish({ height, hash: maker.block(keyed(`k${height}`), { epoch: 4 }).hash, by: 'a' });
+    await save('a', { bend });
+  }
+  const names = readdirSync(at('backup'), { recursive: true, encoding: 'utf8' });
+  const part = names.find((name) => /snapshots\/0+1-.*gz$/.test(name))!;
+  rmSync(at('backup', part));
+  const facts = {} as HostFacts;
+  const host = { dir: at('a'), facts, log: { line: () => {} }, openTarget };
+  const running = new RunningBackup({ target: at('backup'), everyMs: 1000 }, host);
+  onTestFinished(() => running.stop());
+  await eventually(async () => expect(facts.backupBehind).toContain('the snapshot at height 1 of the default lane'));
+  const verified = async () => verifyBackup(await requireCatalog(folderTarget(at('backup'))), watcher);
+  for (const { file } of await verified()) rmSync(at('backup', file!));
+  await eventually(async () => expect(facts.backupBehind).toBeUndefined());
+  expect(await verified()).toEqual([]);
 });
 
 test.each([
