@@ -4,7 +4,6 @@ import { resolveAsShown } from '../../core/base/working-directory.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { advice } from '../../core/errors/steps.js';
 import type { ClusterSettings } from '../cluster/settings.js';
-import type { SecretRefs } from '../config/config-types.js';
 import { shownSecretFile } from '../support/flags/secret-file.js';
 
 /** A file that only the sequencer may read. */
@@ -20,6 +19,7 @@ export interface SecretFile {
 }
 
 type Access = ClusterSettings['unlisted'];
+type SecretRefs = Pick<Access, 'passwordFile' | 'passwordCommand' | 'passwordEnv'>;
 
 interface Credentials {
   env: Record<string, string>;
