@@ -270,6 +270,9 @@ export class Operator {
       // It is not willing to give up a chain that a host has, so it has that host repaired.
       return holding(lanes).length === 0 ? this.command(line) : this.starting(holding(lanes), true);
     }
+    // It has decided to forget this store, and will not start it again. A store in memory cannot be marked.
+    if (command.command === 'store forget' && words.includes('--yes') && this.changes.ledger.displaced.size === 0)
+      return this.command(`${line} --never-runs-again`);
     // It finishes the switch that it has begun.
     if (command.command === 'cluster set')
       return value('--auto-recover') === this.changes.wantedRecovery ? this.command(line) : undefined;
