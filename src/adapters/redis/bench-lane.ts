@@ -72,8 +72,9 @@ function allOf({
   request,
   sequencers,
   audit,
+  witness,
 }: NodeKeys): string[] {
-  return [stream, lock, epoch, admission, orphans, hold, handover, request, sequencers, audit, bareOf(lock)];
+  return [stream, lock, epoch, admission, orphans, hold, handover, request, sequencers, audit, witness, bareOf(lock)];
 }
 
 function bareOf(lock: string): string {

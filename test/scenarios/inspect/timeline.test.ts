@@ -262,7 +262,7 @@ test.each([
   expect(parseTimeWindow(flags)?.(100_000)).toEqual(window);
 });
 
-test.each([{ since: '8' }, { since: '' }, { until: '2026-03-01 12:00' }, { since: '1h', until: '2h' }])(
+test.each([{ since: '8' }, { since: '' }, { until: '2026-02-30 12:00' }, { since: '1h', until: '2h' }])(
   'the flags %j are a usage error',
   (flags) => {
     expect(() => parseTimeWindow(flags)?.(0)).toThrow(expect.objectContaining({ exit: 64 }));
