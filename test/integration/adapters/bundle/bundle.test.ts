@@ -135,6 +135,8 @@ const VERBS: string[][] = [
 
 describe('bundle', () => {
   test('export, then every look verb live and from the file with the servers gone → the same answers', async () => {
+    // The nodes remember the damage that this finds, and the bundle must carry that record too.
+    expect((await live('stream', 'verify')).code).toBe(1);
     const made = await live('stream', 'export', '--file', bundle);
     expect([made.code, made.data]).toMatchObject([
       0,
