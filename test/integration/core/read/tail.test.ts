@@ -517,7 +517,7 @@ describe('tail: real servers, from the shell', () => {
       ['--until 1h --follow', 0, '3456', ''],
       [`--until ${at(2)}`, 0, '', at(3)],
       [`--since ${at(5)} --until ${at(4)}`, 64, '', '--until'],
-      ['--until yesterday', 64, '', '--until'],
+      ['--until someday', 64, '', '--until'],
     ];
     for (const [line, code, printed, mentions] of rows)
       expect(await tail(line), line).toEqual([code, printed, expect.stringContaining(mentions)]);
