@@ -100,7 +100,10 @@ test.skipIf(!mayHang())('run --lanes: its disk hangs → a lane that rests leave
 });
 
 test.skipIf(!mayMount).each(['--lane', '--lanes'])('run %s: room for the lock alone → 78, no crash', async (flag) => {
-  const one = startSequencer(home, [flag, 'busy', '--store', '/mnt', ...nodeFlags()], { before: onDisk('8k') });
+  const one = startSequencer(home, [flag, 'busy', '--store', '/mnt', ...nodeFlags()], {
+    before: onDisk('8k'),
+    env: { SEQ_VOLATILE_STORE: 'ignore' },
+  });
   running.push(one);
   expect(await one.ended).toBe(78);
   await eventually(async () => expect(one.stderr()).toContain('free up disk space for /mnt'));
