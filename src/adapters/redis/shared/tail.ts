@@ -246,7 +246,7 @@ async function readStreams(
       () =>
         [
           send(client, 'xread', ['COUNT', count, 'BLOCK', blockMs, 'STREAMS', ...streams]),
-          isLastRead ? recordsOf(asked) : undefined,
+          isLastRead ? recordsOf(asked) : Promise.resolve(undefined),
         ] as const,
     ),
   );

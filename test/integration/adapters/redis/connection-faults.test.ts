@@ -124,7 +124,8 @@ describe('Sentinel', () => {
   test('one is stopped, and one hangs', async () => {
     const master = await server(plain);
     const stopped = `127.0.0.1:${await freePort()}`;
-    const [hanging, healthy] = [await sentinelOf(master.port), await sentinelOf(master.port)];
+    const hanging = await sentinelOf(master.port);
+    const healthy = await sentinelOf(master.port);
     hanging.child.kill('SIGSTOP');
     await expectFault(init(`sentinel://${stopped}/main`, {}), `Sentinel ${stopped}`, 'ECONNREFUSED');
     await expectCured(init(`sentinel://${stopped},${hanging.address},${healthy.address}/main`, {}));
@@ -170,7 +171,8 @@ describe('TLS', () => {
     ['PKCS #7', 'openssl crl2pkcs7 -nocrl -certfile ca.crt -outform der'],
   ])('the CA file is %s: %s', async (format, exported) => {
     const url = `rediss://${(await server(withTls)).address}`;
-    const [foreign, converted] = [join(newHome(), 'ca.cer'), join(newHome(), 'ca.pem')];
+    const foreign = join(newHome(), 'ca.cer');
+    const converted = join(newHome(), 'ca.pem');
     writeFileSync(foreign, execFileSync('sh', ['-c', exported], { cwd: certificates }));
     const { stderr } = await init(url, { SEQ_TLS_CA: foreign });
     expect(stderr).toContain(`${format} format`);
