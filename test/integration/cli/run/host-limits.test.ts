@@ -94,7 +94,8 @@ async function openSite(host = '127.0.0.1') {
     start([program, ...args]: string[], variables: Record<string, string> = {}) {
       const own = { SEQ_ID: 'a', SEQ_STORE: join(dir, 'store'), SEQ_HTTP: `127.0.0.1:${port}`, SEQ_EAGER: 'true' };
       const files = ['out', 'err'].map((name) => openSync(join(dir, name), 'a'));
-      const env = environment(dir, { ...variables, ...nodes, ...own });
+      // The backup is on the store's device, and must still let the nodes trim.
+      const env = environment(dir, { SEQ_ACCEPT_SINGLE_COPY: 'true', ...variables, ...nodes, ...own });
       const child = spawn(program!, args, { cwd: dir, env, stdio: ['ignore', ...files] });
       files.forEach((fd) => closeSync(fd));
       const exited = once(child, 'exit');
