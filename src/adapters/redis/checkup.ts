@@ -3,7 +3,6 @@
 import { CONFIG_BLOCK_FIELD } from '../../core/errors/config-step.js';
 import type { NodeCheckup, RightsCheckup } from '../../core/ports/ports.js';
 import { send } from './connection.js';
-import { findExpiringKeys } from './expiring-keys.js';
 import { list, parseInfo, text } from './replies.js';
 import { deniedOf, grantCommand, missingRights, type RightsAsked } from './missing-rights.js';
 import { aclRule, transactionRights } from './rights.js';
@@ -51,7 +50,9 @@ export async function checkUp(client: Wire, asked: RightsAsked, purpose?: 'start
     info: writeBlock === undefined ? info : { ...info, [CONFIG_BLOCK_FIELD]: writeBlock },
     config: purpose === 'start' || readBlock !== undefined ? null : await settings(client),
     ...rights,
-    ...(purpose !== 'start' && { expiringKeys: await findExpiringKeys(client, asked.keys) }),
+    ...(purpose !== 'start' && {
+      expiringKeys: await (await import('./expiring-keys.js')).findExpiringKeys(client, asked.keys),
+    }),
     roundTripsMs,
     clockMs,
   };
