@@ -5,6 +5,7 @@
 import { startEtcdPeer } from './client/etcd.js';
 import { floor } from './client/floor.js';
 import { startJetStream } from './client/jetstream.js';
+import { overLanes } from './client/over-lanes.js';
 import { perBlock } from './client/per-block.js';
 import { fillWindows, using, type Log } from './client/product.js';
 import { crowd, live, reading, writing, type Writing } from './client/rows.js';
@@ -65,9 +66,10 @@ async function againstEtcd(on: Measuring): Promise<void> {
 export const bench: Bench = {
   title: 'through the client library, against JetStream, etcd and Redis Streams',
   limitS: 1000,
-  fullLimitS: 3000,
+  fullLimitS: 4500,
   async run(on) {
     const parts = [...separateRows(on), () => againstJetStream(on), () => againstEtcd(on)];
+    if (on.wants('over-lanes')) parts.push(() => overLanes(on));
     if (on.wants('per-block')) parts.push(() => perBlock(on));
     if (on.wants('crowd')) parts.push(() => using(startSeq('none'), (seq) => crowd(on, seq)));
     // Each part has its own servers, so the others can still be measured after a failure.

@@ -1,20 +1,23 @@
 // NATS JetStream as a peer: a stream with three replicas on files, and a message id on each message. Clients connect to
 // the server that leads the stream. It acknowledges what a majority has written, and syncs its files only now and then.
-import { connect, consumerOpts, headers, nanos, StorageType, type NatsConnection } from 'nats';
+import { DeliverPolicy, jetstream, jetstreamManager, StorageType } from '@nats-io/jetstream';
+import { connect, headers, nanos, type NatsConnection } from '@nats-io/transport-node';
 import { startMembers, type Member } from '../support/peer.js';
 import { DATA, nextKey, type Connectable, type Log } from './product.js';
 
 const STREAM = 'bench';
 const MESSAGE_ID = 'Nats-Msg-Id';
 const ANSWER_LIMIT_MS = 60_000;
+/** The client's default of 100 would make the reader wait for round trips. */
+const READ_AHEAD_MESSAGES = 4096;
 /** While filling, only the last message of this many asks for an acknowledgement. */
 const FILL_STEP = 5000;
 /** JetStream limits its window only by time. This outlasts a bench, so it has at least as many keys as seq. */
 const DUPLICATE_WINDOW_MS = 3_600_000;
 
 /**
- * Only `connect` uses the streams after the first. With `lanes`, the stream has a subject for each, which items and
- * callers take in turn, and a reader uses a wildcard.
+ * Callers take the streams in turn. With `lanes`, the one stream has a subject for each, which items and callers take in
+ * turn. A reader reads the first stream.
  */
 export async function startJetStream(
   program: string,
@@ -24,7 +27,8 @@ export async function startJetStream(
   const names = Array.from({ length: streamCount }, (_, at) => (at === 0 ? STREAM : `${STREAM}-${at}`));
   const filterOf = (name: string): string => (lanes ? `${name}.*` : name);
   let turn = 0;
-  const nextSubject = (): string => (lanes ? `${STREAM}.${lanes[(turn += 1) % lanes.length]}` : STREAM);
+  const nextSubject = (): string =>
+    lanes ? `${STREAM}.${lanes[turn++ % lanes.length]}` : names[turn++ % streamCount]!;
   const route = ({ peerPort }: Member) => `nats://127.0.0.1:${peerPort}`;
   const open = ({ clientPort }: Member) => connect({ servers: `127.0.0.1:${clientPort}`, reconnect: false });
   const {
@@ -55,7 +59,7 @@ export async function startJetStream(
     async ready(all) {
       const connection = await open(all[0]!);
       try {
-        const { streams } = await connection.jetstreamManager({ timeout: 2000 });
+        const { streams } = await jetstreamManager(connection, { timeout: 2000 });
         const found = await Promise.all(
           names.map(async (name) => {
             await streams.add({
@@ -77,7 +81,7 @@ export async function startJetStream(
   });
   const connections: NatsConnection[] = [await open(leaders[0]!), await open(leaders[0]!)];
   const [writer, reader] = connections as [NatsConnection, NatsConnection];
-  const stream = writer.jetstream({ timeout: ANSWER_LIMIT_MS });
+  const stream = jetstream(writer, { timeout: ANSWER_LIMIT_MS });
   const submit = (msgID: string, data: Buffer) => stream.publish(nextSubject(), data, { msgID });
   return {
     name: 'JetStream',
@@ -91,7 +95,7 @@ export async function startJetStream(
       Promise.all(
         Array.from({ length: callers }, async (_, at) => {
           const connection = await open(placement ? members[at % members.length]! : leaders[at % streamCount]!);
-          const own = connection.jetstream({ timeout: ANSWER_LIMIT_MS });
+          const own = jetstream(connection, { timeout: ANSWER_LIMIT_MS });
           const send = () => own.publish(names[at % streamCount]!, DATA, { msgID: nextKey() }).then(() => 1);
           return { send, close: () => void connection.close() };
         }),
@@ -111,15 +115,17 @@ export async function startJetStream(
         }
     },
     async read(from, onItem) {
-      let finish!: (error: Error | null) => void;
-      const done = new Promise<void>((resolve, reject) => (finish = (error) => (error ? reject(error) : resolve())));
-      const options = consumerOpts().orderedConsumer();
-      if (from === 'now') options.deliverNew();
-      options.callback((error, message) => {
-        if (!message || onItem(message.headers!.get(MESSAGE_ID), message.data)) finish(error);
+      const consumer = await jetstream(reader, { timeout: ANSWER_LIMIT_MS }).consumers.get(STREAM, {
+        deliver_policy: from === 'now' ? DeliverPolicy.New : DeliverPolicy.All,
       });
-      const subscription = await reader.jetstream({ timeout: ANSWER_LIMIT_MS }).subscribe(filterOf(STREAM), options);
-      return { done: done.finally(() => subscription.unsubscribe()) };
+      const { promise: done, resolve } = Promise.withResolvers<void>();
+      const messages = await consumer.consume({
+        max_messages: READ_AHEAD_MESSAGES,
+        callback(message) {
+          if (onItem(message.headers!.get(MESSAGE_ID), message.data)) resolve();
+        },
+      });
+      return { done: done.finally(() => messages.stop()) };
     },
     async stop() {
       await Promise.all(connections.map((connection) => connection.close()));

@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { interleave } from '../harness/rounds.js';
 import { ratioOfRounds, ratioOfTails, rowOf } from '../harness/statistics.js';
 import { atLeast, atMost, type Goal, type Measuring } from '../harness/words.js';
-import { load } from '../support/load.js';
+import { FULL_ROUNDS, load } from '../support/load.js';
 import { DATA, nextKey, sharingSide, warmUp, type Log, type Product } from './product.js';
 import type { Seq } from './seq.js';
 
@@ -22,7 +22,7 @@ export interface Writing {
 
 /** Ratios against other products depend on processor and disk more than inner ones do. */
 const TOLERANCE = 0.6;
-const LIVE_ITEMS_PER_S = 2000;
+export const LIVE_ITEMS_PER_S = 2000;
 const count = (value: number): string => value.toLocaleString('en-US');
 const idOf = ({ name }: Product): string => name.split(' ').at(-1)!.toLowerCase();
 
@@ -36,7 +36,7 @@ export async function warmAll(on: Measuring, products: Product[]): Promise<void>
 export async function writing(on: Measuring, row: Writing, [seq, ...peers]: [Product, ...Product[]]): Promise<void> {
   const sides = [seq, ...peers].map((product) => sharingSide(product, row.callers, row.items));
   await warmAll(on, [seq, ...peers]);
-  const measured = await load(sides, { rounds: on.pick(8, 4), windowMs: on.pick(2000, 700), warm: 2, say: on.say });
+  const measured = await load(sides, { ...on.pick(FULL_ROUNDS, { rounds: 4, windowMs: 700 }), warm: 2, say: on.say });
   on.table({ title: `${row.what}: ms a call, items a second`, unit: 'ms', rows: measured.rows });
   for (const [at, peer] of peers.entries())
     on.ratio({
@@ -86,7 +86,7 @@ export async function reading(on: Measuring, seq: Log, peer: Log): Promise<void>
 
 export async function live(on: Measuring, seq: Log, peer: Log): Promise<void> {
   const warm = 2;
-  const rounds = on.pick(8, 4);
+  const rounds = on.pick(10, 4);
   const seconds = on.pick(3, 1);
   await warmAll(on, [seq, peer]);
   const samples = new Map<Log, number[][]>([seq, peer].map((product) => [product, []]));
@@ -114,7 +114,7 @@ export async function live(on: Measuring, seq: Log, peer: Log): Promise<void> {
 }
 
 /** Items leave by the clock, whether or not earlier ones are answered. Returns the delay of each, in ms. */
-async function liveRound(product: Log, items: number): Promise<number[]> {
+export async function liveRound(product: Pick<Log, 'read' | 'submit'>, items: number): Promise<number[]> {
   const sentAt = new Map<string, number>();
   const delays: number[] = [];
   const { done } = await product.read('now', (key) => {

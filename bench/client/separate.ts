@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { atLeast, type Measuring } from '../harness/words.js';
 import { startBuild } from '../support/build.js';
 import { findEtcd } from '../support/etcd.js';
-import { load, type LoadSide } from '../support/load.js';
+import { FULL_ROUNDS, load, type LoadSide } from '../support/load.js';
 import { findProgram } from '../support/peer.js';
 import { SEQ } from '../support/program.js';
 import { DELAYS, isDelayed, runDelayed, verifyDelays } from './delays.js';
@@ -89,7 +89,7 @@ async function measure(on: Measuring, workload: Workload, sides: Sides): Promise
   const warmCalls = workload.lanes === undefined ? 2 * WARM_CALLS : WARM_CALLS;
   for (const { clients } of sides)
     for (let calls = 0; calls < warmCalls; calls += CALLERS) await Promise.all(clients.map((one) => one.send()));
-  const measured = await load(sides, { rounds: on.pick(8, 6), windowMs: on.pick(2000, 700), warm: 3, say: on.say });
+  const measured = await load(sides, { ...on.pick(FULL_ROUNDS, { rounds: 6, windowMs: 700 }), warm: 3, say: on.say });
   on.table({ title: `${what}: ms a call, items a second`, unit: 'ms', rows: measured.rows });
   const report = (name: string, side: LoadSide, goal: number): void =>
     on.ratio({

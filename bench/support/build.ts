@@ -1,7 +1,7 @@
 // Any build of seq as a product: three servers, two sequencers with --eager, and by default today's client.
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -11,6 +11,7 @@ import { placementOrder } from '../../src/core/fleet/placement.js';
 import * as currentLibrary from '../../src/index.js';
 import { freePorts } from '../../src/lab/free-port.js';
 import { waitUntil } from '../../src/lab/processes.js';
+import { makeAuthority, makeCertificate } from '../../test/support/network/certificates.js';
 import { DATA, newItems, nextKey, type Connectable } from '../client/product.js';
 import { Servers, type Persistence } from './servers.js';
 import { submitClient, type Client } from './load.js';
@@ -18,6 +19,8 @@ import { submitClient, type Client } from './load.js';
 export interface Build extends Connectable {
   /** As `connect`, with minimal HTTP on a socket instead of the client library. */
   connectRaw(callers: number): Client[];
+  /** A new client of this build's library, with the credentials of its sequencers. */
+  newClient(options?: Partial<currentLibrary.ClientOptions>): currentLibrary.SequencerClient;
   leaderPid: number;
   /** Of the sequencers, in the order of `urls`. */
   pids: number[];
@@ -44,7 +47,10 @@ export interface BuildOptions {
   library?: string;
   /** Of `seq run`, instead of `--eager` and a long lease. */
   flags?: string[];
-  blockTime?: string;
+  /** The default is 1s. With null, `seq run` gets no block time. */
+  blockTime?: string | null;
+  /** The sequencers use TLS, and need a token. */
+  isSecure?: boolean;
   /** Of `seq cluster init`. */
   initFlags?: string[];
 }
@@ -70,6 +76,17 @@ async function waitForPlacement(lanes: string[], urls: string[]): Promise<Target
   return targets;
 }
 
+/** Writes the files into `home`. Returns the flags of `seq run` for them, and what a caller needs. */
+function secureAccess(home: string): { flags: string[]; access: { token: string; ca: string } } {
+  const token = nextKey();
+  writeFileSync(join(home, 'token'), token, { mode: 0o600 });
+  makeAuthority(home, 'ca');
+  makeCertificate(home, 'server', { authority: 'ca' });
+  const files = { 'token-file': 'token', cert: 'server.crt', key: 'server.key', ca: 'ca.crt' };
+  const flags = Object.entries(files).flatMap(([name, file]) => [`--http-${name}`, join(home, file)]);
+  return { flags, access: { token, ca: readFileSync(join(home, 'ca.crt'), 'utf8') } };
+}
+
 export async function startBuild(options: BuildOptions): Promise<Build> {
   const { name, bin, lanes = 0, flags = ['--eager', '--ttl', '6s'] } = options;
   const { processes = lanes > 0 ? 1 : 2, persist = 'none', library, blockTime = '1s' } = options;
@@ -91,13 +108,17 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
   const names = Array.from({ length: lanes }, (_, at) => `lane-${at}`);
   await command('cluster', 'init', ...(options.initFlags ?? []));
   if (lanes > 0) await command('lane', 'add', ...names);
-  const urls = (await freePorts(processes)).map((port) => `http://127.0.0.1:${port}`);
-  const probe = { limitMs: 5000, connectMs: 5000, maxReplyBytes: 2 ** 20 };
+  const secure = options.isSecure ? secureAccess(home) : undefined;
+  const urls = (await freePorts(processes)).map((port) => `${secure ? 'https' : 'http'}://127.0.0.1:${port}`);
+  const probeAccess = secure && { token: secure.access.token, tls: { ca: secure.access.ca } };
+  const probe = { limitMs: 5000, connectMs: 5000, maxReplyBytes: 2 ** 20, ...probeAccess };
+  const newClient: Build['newClient'] = (own) => new SequencerClient({ urls, ...secure?.access, ...own });
   const storeOf = (at: number): string => join(home, `store-${at}`);
   const start = async (at: number, program: string, path: string): Promise<void> => {
     const url = urls[at]!;
     const own = ['--id', `seq-${at}`, '--store', storeOf(at), '--http', new URL(url).host];
-    own.push('--block-time', blockTime, ...(lanes > 0 ? ['--lanes', '*'] : []));
+    if (blockTime !== null) own.push('--block-time', blockTime);
+    own.push(...(lanes > 0 ? ['--lanes', '*'] : []), ...(secure?.flags ?? []));
     sequencers[at] = spawn(process.execPath, [program, 'run', ...own, ...flags], { env, stdio: 'ignore' });
     const isUp = async () => {
       const { exitCode } = sequencers[at]!;
@@ -113,11 +134,12 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
   const targetsOf = (count: number): Target[] =>
     Array.from({ length: count }, (_, at) => targets[at % targets.length]!);
 
-  const clients =
-    lanes > 0 ? names.map((lane) => new SequencerClient({ urls, lane })) : [new SequencerClient({ urls })];
+  const shared = newClient();
+  const clients = lanes > 0 ? names.map((lane) => shared.lane(lane)) : [shared];
   let callers = 0;
   return {
     name,
+    newClient,
     get leaderPid() {
       return sequencers[0]!.pid!;
     },
@@ -138,7 +160,7 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
     },
     connect: async (count, placement) =>
       targetsOf(count).map(({ url, ...lane }, at) => {
-        const client = new SequencerClient({ urls: [placement ? urls[at % urls.length]! : url], ...lane });
+        const client = newClient({ urls: [placement ? urls[at % urls.length]! : url], ...lane });
         return { send: () => client.submit({ key: nextKey(), data: DATA }).then(() => 1), close: () => client.close() };
       }),
     connectRaw(count) {
@@ -147,7 +169,7 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
       return targetsOf(count).map(({ url, lane }) => submitClient(Number(new URL(url).port), body, 1, lane));
     },
     async stop() {
-      for (const client of clients) client.close();
+      shared.close();
       const ended = sequencers
         .filter((one) => (one.exitCode ?? one.signalCode) === null)
         .map((one) => once(one, 'exit'));

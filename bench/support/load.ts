@@ -67,6 +67,9 @@ export async function load(
   };
 }
 
+/** A p99 needs at least 30 s of samples from each side, or one stall decides it. */
+export const FULL_ROUNDS = { rounds: 15, windowMs: 2000 };
+
 const ANSWER_LIMIT_MS = 20_000;
 
 /**
