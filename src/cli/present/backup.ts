@@ -52,6 +52,8 @@ interface KnownDamage {
   files: string[];
   /** What a check has found, unless a later one has found it cured. */
   remembered?: string | undefined;
+  /** The number of older files whose size proves nothing. */
+  unchecked?: number;
 }
 
 export function presentSaved(
@@ -126,9 +128,13 @@ export function presentSaved(
 function assessKnownDamage(
   target: string,
   held: string,
-  { files, remembered }: KnownDamage,
+  { files, remembered, unchecked = 0 }: KnownDamage,
 ): Pick<Display, 'verdict' | 'next'> {
-  if (files.length === 0 && remembered === undefined) return { verdict: ok(held) };
+  if (files.length === 0 && remembered === undefined) {
+    if (unchecked === 0) return { verdict: ok(held) };
+    const limit = `${count(unchecked, 'older file')} could be checked only by name, for lack of a recorded size`;
+    return { verdict: ok(`${held}; ${limit}`), next: [seq('backup verify', target)] };
+  }
   const [why, step] =
     files.length > 0
       ? [

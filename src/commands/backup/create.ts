@@ -15,7 +15,7 @@ import { peerSource } from '../../adapters/backup/peer-source.js';
 import { requireCatalog } from '../../core/backup/catalog/catalog.js';
 import { describeDamages, nothingToSave, outerTarget } from '../../core/backup/errors.js';
 import { planPrune, pruneBackup } from '../../core/backup/prune/prune.js';
-import { withoutDamagedFiles } from '../../core/backup/save/damaged-files.js';
+import { DamagedFileFilter } from '../../core/backup/save/damaged-files.js';
 import { BackupWriter, type SavedRound } from '../../core/backup/save/save.js';
 import { ROOT_PREFIX } from '../../core/backup/layout/files.js';
 import { holdsAny, type BackupTarget } from '../../core/backup/target.js';
@@ -36,8 +36,9 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
       'AWS_ACCESS_KEY_ID and the other standard sources of the AWS SDK.',
     'Exits with 1 once for each new hole, which is a range of blocks that neither the backup nor the source has ' +
       'any more. Everything else is saved all the same.',
-    'It does not read the whole backup. If the context names the cluster, it saves again what seq backup verify has ' +
-      'found damaged, and warns until that command finds the backup intact.',
+    'It checks the names and sizes of the older files, and saves again what is missing or truncated. Only seq backup ' +
+      'verify reads their content. If the context names the cluster, it also saves again what that command has found ' +
+      'damaged, and warns until it finds the backup intact.',
     'For a continuous backup, use seq run --backup.',
   ].join('\n');
   static override examples = [
@@ -58,6 +59,7 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
   };
   protected readonly kind = 'backup.create';
   private writer: BackupWriter | undefined;
+  private filter: DamagedFileFilter | undefined;
   private abandoned: ClusterIdentity[] | undefined;
   private earlyRounds: EarlyRounds | undefined;
 
@@ -88,7 +90,8 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
       throw nothingToSave(flags.store ?? flags.http!, lane);
     const remembered = flags['in-turns'] ? [] : await this.recallDamage(args.target, chains);
     const suspects = remembered.flatMap(({ backup }) => backup?.files ?? []);
-    const filtered = withoutDamagedFiles(target, suspects);
+    this.filter ??= new DamagedFileFilter(systemClock, { readsUnproven: !args.target.startsWith('s3://') });
+    const filtered = await this.filter.open(target, suspects);
     this.step('writing the backup');
     this.changing();
     this.writer ??= new BackupWriter(systemClock, {
@@ -108,6 +111,8 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
     // A sequencer prunes in another process, so that its rounds go on. A foreign source must delete nothing.
     const isForeign = saved.failures.some(({ error }) => error.code === 'BACKUP_FOREIGN');
     if (saved.hasPurgedData && !flags['in-turns'] && !isForeign) await this.deletePurgedData(target, saved);
+    const isLast = !flags.watch || this.earlyRounds?.isLast === true;
+    if (!isForeign) saved.warnings.push(...(await filtered.saveSizes({ isLast })));
     warnOfAcceptedLoss(flags.store, (text) => saved.warnings.push(text));
     const otherLanes = source.otherLanes?.filter((name) => lane === undefined || name === lane) ?? [];
     // With seq run --backup, each group has its own writers.
@@ -119,7 +124,11 @@ export default class BackupCreate extends BackupCommand<'backup.create'> {
     const outer = outerTarget(args.target);
     if (outer !== undefined)
       saved.warnings.push(`${args.target} looks like a directory inside a backup. Did you mean ${outer}?`);
-    return presentSaved(args.target, saved, { files: [...filtered.damaged], remembered: remembered[0]?.why });
+    return presentSaved(args.target, saved, {
+      files: [...filtered.damaged],
+      remembered: remembered[0]?.why,
+      unchecked: filtered.countUnchecked(),
+    });
   }
 
   private async recallDamage(target: string, chains: readonly SourceChain[]): Promise<FoundDamage[]> {

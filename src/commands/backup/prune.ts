@@ -9,6 +9,7 @@ import { ambiguousRetentionError, findAmbiguousRetention } from '../../cli/suppo
 import { ACT_FLAGS } from '../../cli/support/flags/flags.js';
 import { requireCatalog } from '../../core/backup/catalog/catalog.js';
 import { estimatePrune, planPrune, pruneBackup } from '../../core/backup/prune/prune.js';
+import { FileSizes } from '../../core/backup/save/file-sizes.js';
 import { systemClock } from '../../core/base/system-clock.js';
 import { withFlags } from '../../core/errors/given-step.js';
 
@@ -44,7 +45,9 @@ export default class BackupPrune extends BackupCommand<'backup.prune'> {
     const keepMs = asAge(flags.keep ?? 'all', '--keep');
     const ambiguous = findAmbiguousRetention('--keep', flags.keep);
     if (ambiguous) throw ambiguousRetentionError(ambiguous);
-    const catalog = await requireCatalog(await this.openTarget(args.target));
+    const target = await this.openTarget(args.target);
+    const sizes = new FileSizes(systemClock);
+    const catalog = await requireCatalog(sizes.recordingWrites(target));
     this.step('finding the blocks to keep');
     const plan = await planPrune(catalog, keepMs === Infinity ? undefined : systemClock.wall() - keepMs);
     const command = givenCommand(this.id ?? '', this.argv);
@@ -60,6 +63,9 @@ export default class BackupPrune extends BackupCommand<'backup.prune'> {
     });
     this.step('compacting and deleting files');
     const options = { ...this.watcher('read', 'files'), clock: systemClock, changing: () => this.changing() };
-    return presentPruned(plan, await pruneBackup(plan, options));
+    const pruned = await pruneBackup(plan, options);
+    await sizes.load(target);
+    for (const warning of await sizes.save(target, { hasVisitedAll: false })) this.warning(warning);
+    return presentPruned(plan, pruned);
   }
 }

@@ -5,12 +5,15 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { snapshotFolder } from '../../../../src/adapters/snapshot/folder.js';
 import { presentSaved } from '../../../../src/cli/present/backup.js';
-import { withoutDamagedFiles } from '../../../../src/core/backup/save/damaged-files.js';
+import { DamagedFileFilter } from '../../../../src/core/backup/save/damaged-files.js';
 import { BackupWriter } from '../../../../src/core/backup/save/save.js';
+import type { BackupSource } from '../../../../src/core/backup/source.js';
+import type { BackupTarget } from '../../../../src/core/backup/target.js';
 import { Lanes, damagesIn, memoryTarget, rangesIn, watcher } from '../../../support/states/backups.js';
 
 const WITH_BLOCKS = /t-1\.\w+\/0.*gz$|^seq-backup-2\/.*\d-[1-9]\d*-\w+\.gz$/;
 const newWriter = () => new BackupWriter({ wall: Date.now }, { repeats: true });
+const newFilter = (readsUnproven: boolean) => new DamagedFileFilter({ wall: Date.now }, { readsUnproven });
 
 describe.each([2, 3])('level %i', (level) => {
   test.each([
@@ -23,13 +26,59 @@ describe.each([2, 3])('level %i', (level) => {
     for (const _ of [1, 2, 3]) await newWriter().save(target, lanes.grow(10).source(), watcher);
     const file = target.names(WITH_BLOCKS)[at]!;
     target.files.set(file, target.files.get(file)!.subarray(0, size));
-    const filtered = withoutDamagedFiles(target, isNamed ? [file, '../elsewhere'] : []);
+    const filtered = await newFilter(false).open(target, isNamed ? [file, '../elsewhere'] : []);
     const round = await newWriter().save(filtered.target, lanes.source(), watcher);
     expect([round.lanes[0]!.addedBlocks, await rangesIn(target, lanes)]).toEqual([10, ['1-30']]);
     const files = [...filtered.damaged];
     expect(presentSaved('memory', round, { files }).verdict!.verdict).toBe(files.length > 0 ? 'WARN' : 'OK');
     for (const name of files) target.files.delete(name);
     expect(await damagesIn(target)).toEqual([]);
+  });
+
+  async function create(target: BackupTarget, source: BackupSource, filter: DamagedFileFilter) {
+    const filtered = await filter.open(target, []);
+    const round = await newWriter().save(filtered.target, source, watcher);
+    expect(await filtered.saveSizes({ isLast: true })).toEqual([]);
+    const known = { files: [...filtered.damaged], unchecked: filtered.countUnchecked() };
+    return { ...presentSaved('memory', round, known).verdict!, ...known, added: round.lanes[0]!.addedBlocks };
+  }
+
+  test.each([
+    { sizes: 'written', isBucket: true, at: 1, first: 1 },
+    { sizes: 'written', isBucket: true, at: 2, first: 1 },
+    { sizes: 'written', isBucket: true, at: 1, first: 25 },
+    { sizes: 'listed', isBucket: true, at: 1, first: 1 },
+    { sizes: 'absent', isBucket: false, at: 1, first: 1 },
+    { sizes: 'truncated', isBucket: false, at: 0, first: 25 },
+  ])('a truncated file that no check has named %j → noticed', async ({ sizes, isBucket, at, first }) => {
+    const lanes = new Lanes(['t-1'], level);
+    const target = memoryTarget();
+    const run = (source = lanes.source()) => create(target, source, newFilter(!isBucket));
+    for (const _ of [1, 2, 3]) await run(lanes.grow(10).source());
+    const tables = target.names(/sizes-/);
+    expect(tables).toHaveLength(1);
+    if (sizes === 'truncated') target.files.set(tables[0]!, Buffer.alloc(7));
+    else if (sizes !== 'written') target.files.delete(tables[0]!);
+    if (sizes === 'listed') expect((await run()).reason).toMatch(/older files could be checked only by name/);
+    const file = target.names(WITH_BLOCKS)[at]!;
+    target.files.set(file, target.files.get(file)!.subarray(0, 40));
+    const { added, verdict, files } = await run(lanes.source({ first }));
+    if (first > 1) return expect([added, verdict, (await run()).added]).toEqual([0, 'WARN', 10]);
+    expect([added, verdict]).toEqual([10, files.length > 0 ? 'WARN' : 'OK']);
+    for (const name of files) target.files.delete(name);
+    expect([await damagesIn(target), await rangesIn(target, lanes)]).toEqual([[], ['1-30']]);
+  });
+
+  test('an intact backup with recorded sizes → its older files are not read, and nothing is written', async () => {
+    const lanes = new Lanes(['t-1'], level);
+    const target = memoryTarget();
+    for (const _ of [1, 2, 3, 4]) await create(target, lanes.grow(10).source(), newFilter(true));
+    const before = [...target.files.keys()];
+    const read: string[] = [];
+    const watched = { ...target, read: (name: string) => (read.push(name), target.read(name)) };
+    expect(await create(watched, lanes.source(), newFilter(true))).toMatchObject({ verdict: 'OK', unchecked: 0 });
+    expect(read).not.toContain(target.names(WITH_BLOCKS)[0]);
+    expect([...target.files.keys()]).toEqual(before);
   });
 
   async function withSnapshots() {
