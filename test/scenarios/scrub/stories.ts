@@ -2,11 +2,13 @@
 // virtual time.
 import assert from 'node:assert/strict';
 import { OpenFiles } from '../../../src/adapters/store/integrity/open-files.js';
+import { NodeScrub } from '../../../src/core/host/scrub/node-scrub.js';
 import { wordsOf, type Answer } from '../../rehearsal/answer.js';
 import { CopiesSite, LAYOUTS } from '../../rehearsal/copies/site.js';
 import { editInMemory } from '../../rehearsal/damage/editors.js';
 import type { Commands } from '../../rehearsal/memory/commands.js';
 import { playStories, type ScriptedStory } from '../../rehearsal/scripted.js';
+import type { Service } from '../../rehearsal/site.js';
 
 const MINUTE_MS = 60_000;
 const DAMAGE_CODES = /NODE_BLOCK_DAMAGED|STORE_CHECK_FAILED|STORE_DAMAGED|BACKUP_CHECK_FAILED|SINGLE_COPY/;
@@ -32,6 +34,19 @@ class ScrubSite extends CopiesSite {
 
   corrupt(node: string, index: number): void {
     editInMemory(this.stateOf(node), { is: 'corrupt', index, field: 'data' });
+  }
+
+  async fillLarge(lane: string, blocks: number): Promise<void> {
+    for (let count = 0; count < blocks; count++)
+      await this.until(`a receipt in ${lane}`, async () => {
+        const leader = this.services.find(({ address }) => this.stage.roleOf(address, lane) === 'leader');
+        const item = { key: `large-${count}`, data: Buffer.alloc(50_000) };
+        return Boolean(leader && (await this.stage.submit(leader.address, lane, item)));
+      });
+  }
+
+  override groupOf(service: Service): string {
+    return this.deployment.sequencers.length > 4 ? service.id : super.groupOf(service);
   }
 
   async untilStatus(code: string, withinMs: number): Promise<Answer> {
@@ -135,6 +150,12 @@ async function raisesNoAlarm(site: ScrubSite): Promise<void> {
   await runUnderLoad();
   await site.stage.sleep(2 * MINUTE_MS);
   assert((await site.verifiedAgeMs()) < 3 * MINUTE_MS, 'a copy was not verified after the recovery');
+  if (site.deployment.lanes.length > 0) {
+    const { nodesAgeMs, storesAgeMs } = (await site.ask(['status', '--lanes', '*', '-o', 'json'])).data![
+      'verified'
+    ] as any;
+    assert(nodesAgeMs > 0 && storesAgeMs > 0, 'status --lanes does not say when the copies were verified');
+  }
   site.assertNothingRecorded();
 }
 
@@ -169,7 +190,52 @@ async function warnsOfSoleCopy(site: ScrubSite): Promise<void> {
   await site.untilStatus('OK', MINUTE_MS);
 }
 
+/** Calls `onSlice` with the first height of each slice that the scrub reads from the nodes. */
+function watchSlices(onSlice: (lane: string, from: number, bytes: number) => void): Disposable {
+  const scrub = NodeScrub.prototype as any;
+  const { verify } = scrub;
+  scrub.verify = function (lane: { name: string }, slice: { from: number; bytes: number }) {
+    onSlice(lane.name, slice.from, slice.bytes);
+    return verify.call(this, lane, slice);
+  };
+  return { [Symbol.dispose]: () => (scrub.verify = verify) };
+}
+
+/** A killed process has saved its position at the end of its last turn. */
+const resumesPass = (signal: 'SIGTERM' | 'SIGKILL') => async (site: ScrubSite) => {
+  const starts: number[] = [];
+  using _ = watchSlices((_lane, from) => starts.push(from));
+  const [lone] = site.services;
+  await site.fillLarge(site.lane, 60);
+  await site.stage.sleep(2 * MINUTE_MS);
+  await site.until('a part of the pass', () => starts.length > 12);
+  await site.end(lone!, signal);
+  const before = starts.splice(0);
+  site.start(lone!);
+  await site.stage.sleep(MINUTE_MS / 2);
+  await site.until('the next slice', () => starts.length > 0);
+  assert(starts[0]! >= (signal === 'SIGTERM' ? before.at(-1)! : before[5]!), `${before} went on at ${starts[0]}`);
+  assert.equal(await site.verifiedAgeMs(), Infinity);
+  await site.stage.sleep(6 * MINUTE_MS);
+  assert((await site.verifiedAgeMs()) < Infinity, 'the resumed pass has not ended');
+};
+
+async function sharesRate(site: ScrubSite): Promise<void> {
+  for (const lane of FIVE.filter((one) => !site.deployment.lanes.includes(one))) {
+    await site.succeed('cluster', 'init', '--lane', lane, '--no-auto-recover');
+    site.start(await site.add({ lane }));
+  }
+  for (const lane of FIVE) await site.fillLarge(lane, 40);
+  await site.stage.sleep(MINUTE_MS);
+  const read = new Map<string, number>();
+  using _ = watchSlices((lane, _from, bytes) => read.set(lane, (read.get(lane) ?? 0) + bytes));
+  await site.stage.sleep(MINUTE_MS);
+  const bytesPerMs = [...read.values()].reduce((a, b) => a + b, 0) / MINUTE_MS;
+  assert(read.size >= 4 && bytesPerMs <= 100, `${read.size} lanes read ${bytesPerMs} kB/s`);
+}
+
 const RESTS = ['--rest'];
+const FIVE = ['l1', 'l2', 'l3', 'l4', 'l5'];
 const TRIMS = ['--rest', '--retain-blocks', '10', '--retain-uncopied', '0'];
 
 const STORIES: ScriptedStory<ScrubSite>[] = [
@@ -188,6 +254,13 @@ const STORIES: ScriptedStory<ScrubSite>[] = [
   ['a node that is down is not verified', LAYOUTS['one lane'], countsOnlyReachedNodes],
   ['a lone sequencer', { sequencers: [{ lane: '' }], runFlags: TRIMS }, warnsOfSoleCopy],
   ['a lone process of a fleet', { sequencers: [{ lanes: '*' }], lanes: ['l1'], runFlags: TRIMS }, warnsOfSoleCopy],
+  ...(['SIGTERM', 'SIGKILL'] as const).map((signal): ScriptedStory<ScrubSite> => [
+    `pace: a pass resumes after ${signal}`,
+    { sequencers: [{ lane: '' }], runFlags: RESTS },
+    resumesPass(signal),
+  ]),
+  ['pace: five groups', { sequencers: FIVE.map(() => ({ lanes: '*' })), lanes: FIVE, runFlags: RESTS }, sharesRate],
+  ['pace: five separate lanes', { sequencers: [{ lane: '' }], runFlags: RESTS }, sharesRate],
 ];
 
 /** Returns the exit code. */

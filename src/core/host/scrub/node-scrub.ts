@@ -2,15 +2,18 @@
 // what it finds, so that `seq status` shows it with its cure.
 import { pause } from '../../base/pause.js';
 import { verifyStreams, type Verified } from '../../inspect/stream/verify.js';
-import { readViews, type LaneNodes } from '../../nodes/discovery/mistaken-init.js';
+import { readViews } from '../../nodes/discovery/mistaken-init.js';
 import type { ChainStore } from '../../ports/ports.js';
 import type { Height } from '../../protocol/types.js';
 import { rememberNodes } from '../../verify/remember.js';
 import type { HostedLane } from '../hosted-lane.js';
+import { countReaders, type ScrubbedNodes } from './readers.js';
 import type { CopyScrub, ScrubContext } from './scrub.js';
 
-/** What the sequencers of a lane read from each node together. */
-const BYTES_PER_MS = 40;
+/** What one process reads from each node, and what all processes read from it together. */
+const BYTES_PER_MS = { own: 40, total: 80 };
+/** Counting them scans the keys of the servers. */
+const RECOUNT_READERS_MS = 300_000;
 const SLICE_BYTES = 128 * 1024;
 /** Estimates of what a node sends besides the payloads. */
 const ENTRY_BYTES = 400;
@@ -28,6 +31,7 @@ interface Slice {
 
 export class NodeScrub implements CopyScrub {
   readonly copy = 'nodes';
+  private readers = { count: 1, at: -Infinity };
 
   constructor(private readonly context: ScrubContext) {}
 
@@ -37,6 +41,9 @@ export class NodeScrub implements CopyScrub {
 
   async step(lane: HostedLane): Promise<boolean> {
     const { scrub } = lane.sequencer;
+    const now = this.context.clock.now();
+    if (now - this.readers.at >= RECOUNT_READERS_MS)
+      this.readers = { count: await countReaders(this.nodesOf(lane)), at: now };
     if (scrub.passOver('nodes') === undefined) {
       const floors = (await readViews(this.nodesOf(lane))).map(({ floor }) => floor);
       scrub.beginPass('nodes', Math.min(lane.store.head().height, ...floors) + 1, lane.store.head().height);
@@ -76,7 +83,7 @@ export class NodeScrub implements CopyScrub {
     return verifyStreams({ ...options, progress: () => undefined });
   }
 
-  private nodesOf({ sequencer }: HostedLane): Pick<LaneNodes, 'nodes' | 'limitMs' | 'clock'> {
+  private nodesOf({ sequencer }: HostedLane): ScrubbedNodes {
     return { nodes: sequencer.members, limitMs: TIMEOUT_MS, clock: this.context.clock };
   }
 
@@ -90,11 +97,11 @@ export class NodeScrub implements CopyScrub {
     this.context.log.line('warn', `${text}; run seq repair`, { event: 'scrub', code: 'NODE_BLOCK_DAMAGED', lane });
   }
 
-  /** Every process of a fleet leads some lanes on the same nodes, so they share the rate. */
   private async rest({ bytes }: Slice, { view }: Verified): Promise<void> {
     const { clock, signal } = this.context;
-    const readers = Math.max(1, view.sequencers.filter(({ lanes }) => lanes === 'many').length);
-    await pause(clock, Math.max(MIN_REST_MS, ((bytes + PROBES_BYTES) * readers) / BYTES_PER_MS), signal);
+    const readers = Math.max(this.readers.count, view.sequencers.filter(({ lanes }) => lanes === 'many').length);
+    const bytesPerMs = Math.min(BYTES_PER_MS.own, BYTES_PER_MS.total / readers);
+    await pause(clock, Math.max(MIN_REST_MS, (bytes + PROBES_BYTES) / bytesPerMs), signal);
     signal.throwIfAborted();
   }
 }
