@@ -47,7 +47,7 @@ export default class HistoryCommand extends SeqCommand<'history'> {
   protected async perform(): Promise<ResultOf<'history'>> {
     const { flags, metadata } = await this.parse(HistoryCommand);
     const windowAt = parseTimeWindow(flags, (text) => this.note(text));
-    const listed = flags.lanes === undefined ? null : await this.fleet(flags.lanes);
+    const listed = flags.lanes === undefined ? null : await this.fleet(flags.lanes, { withUnlisted: false });
     const cluster = listed?.cluster ?? (await this.cluster());
     const window = windowAt?.(cluster.clock.wall());
     // The default lane's timeline includes the other lanes.

@@ -246,6 +246,14 @@ export const STATUS_OUTPUTS = {
             'now, and all that runs now came back; null: unknown',
         ),
         locksPausedMs: count,
+        verified: fields({
+          nodesAgeMs: number.nullable(),
+          storesAgeMs: number.nullable(),
+          backupAgeMs: number.nullable(),
+        }).describe(
+          'Of `seq status --lanes`: how long ago each kind of copy was last found intact, in the lane where that is ' +
+            'longest ago. Null if one of them has not been verified, or if there is none',
+        ),
         next: derived(steps),
         counts: verdictCounts,
         troubles: list(laneTrouble),

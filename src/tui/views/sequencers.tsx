@@ -1,6 +1,8 @@
 // The `seq run` processes, by group.
 import { useMemo, type ReactNode } from 'react';
 import { describeCordon } from '../../core/format/heartbeat/cordon.js';
+import { verifiedText } from '../../core/inspect/view/sequencers/checks.js';
+import { laneCopies, type LaneCopies } from '../../core/inspect/view/sequencers/copies.js';
 import { latencyText } from '../../core/inspect/view/sequencers/lane-load.js';
 import type { SequencerRow } from '../../core/inspect/view/sequencers/presence.js';
 import type { Column } from '../components/columns.js';
@@ -111,12 +113,22 @@ export function SequencerDetails(): ReactNode {
         ['heartbeat', `${age((running ?? absent)?.seenMs ?? null)} ago`],
         ['failure', absent?.lastWord ?? ''],
         ...(running ? processFacts(running) : []),
+        ['copies', verifiedIn(reading.fleet?.copies ?? [laneCopies(reading.cluster)], id)],
         ...listEvents(reading)
           .filter(({ subject, also }) => subject === id || also === id)
           .map(eventFact),
       ]}
     />
   );
+}
+
+/** When its store was last verified, and the nodes and the backup of its lanes. The overview may cut that off. */
+function verifiedIn(lanes: readonly LaneCopies[], id: string): string {
+  const ages = lanes.flatMap(({ verified }) => {
+    const stores = verified?.stores.filter((store) => store.id === id) ?? [];
+    return verified && stores.length > 0 ? { ...verified, stores } : [];
+  });
+  return verifiedText(ages);
 }
 
 function processFacts(row: SequencerRow): Fact[] {

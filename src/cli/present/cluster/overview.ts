@@ -78,6 +78,7 @@ export function fleetDetails(
       findings: withLaneCounts(allKeys(report.findings)).map((one) => ({ ...one, reasonCode: one.code })),
       notices: withLaneCounts(allKeys(report.notices)),
       powerCut,
+      verified: verifiedData(survey),
     },
     wideFacts: [...fleetSettingsFacts(survey.lanes), windowFact(survey.lanes)],
     tables: [
@@ -85,6 +86,17 @@ export function fleetDetails(
       shares,
       ...(!brief && whole.troubles.length > 1 ? [troubleTable(whole, lanes)] : []),
     ],
+  };
+}
+
+function verifiedData({ copies = [] }: Overview): Data<'lane.ls'>['verified'] {
+  const lanes = copies.flatMap(({ verified }) => verified ?? []);
+  const oldest = (ages: (number | null)[]): number | null =>
+    ages.length === 0 ? null : ages.reduce((a, b) => (a === null || b === null ? null : Math.max(a, b)));
+  return {
+    nodesAgeMs: oldest(lanes.map(({ nodesMs }) => nodesMs)),
+    storesAgeMs: oldest(lanes.flatMap(({ stores }) => stores.map(({ ageMs }) => ageMs))),
+    backupAgeMs: oldest(lanes.map(({ backupMs }) => backupMs).filter((ageMs) => ageMs !== undefined)),
   };
 }
 
@@ -113,6 +125,7 @@ const ONLY_IN_STATUS = {
   findings: undefined,
   notices: undefined,
   powerCut: undefined,
+  verified: undefined,
   callers: undefined,
   consumers: undefined,
   groups: undefined,

@@ -86,7 +86,9 @@ export async function readHistory(options: HistoryOptions): Promise<History> {
     async (lane, total) => {
       const reading = { isOneOfMany: true, recordsOnly: !pattern, progress: () => undefined };
       const history = await historyOf(lane, { ...options, ...reading });
-      addLane(all, lane.name, pattern ? history : incidentsOf(history), limit);
+      // `all` has the rest of the default lane already.
+      const added = lane.name === own.name ? { ...history, changes: [], timeline: [], ongoing: [] } : history;
+      addLane(all, lane.name, pattern ? added : incidentsOf(added), limit);
       if (pattern) progress((done += 1), total);
       return { ...laneVerdict(lane.name, history.view), source: laneFindings(lane.name, lane.view) };
     },
