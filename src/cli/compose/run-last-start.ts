@@ -19,7 +19,13 @@ import { readConfig } from '../config/file.js';
 import { setting, type Sources } from '../config/settings.js';
 import { repeatStart, type RepeatedStart } from '../run/again.js';
 import { detectLaunch, readProcessContext } from '../run/launch.js';
-import { parseRunRecord, REMEMBERED_SETTINGS, RUN_RECORD_FORMAT, type RunRecord } from '../run/run-record.js';
+import {
+  parseRunRecord,
+  REMEMBERED_SETTINGS,
+  RUN_RECORD_FORMAT,
+  serializeRunRecord,
+  type RunRecord,
+} from '../run/run-record.js';
 import { runIdentity, type RunSettings } from '../run/settings.js';
 import { usageError } from '../support/terminal/failure.js';
 import type { SettingName } from '../support/flags/settings-table.js';
@@ -90,7 +96,7 @@ export function rememberStart(
       const named = lost.map(({ name, value }) => (name === 'child' ? 'a child process' : `--${name} ${value}`));
       if (named.length > 0) warn(`this start lacks what an earlier one had: ${[...new Set(named)].join(', ')}`);
       try {
-        records?.write(dir, { format: RUN_RECORD_FORMAT, history, launch, ...description } satisfies RunRecord);
+        records?.write(dir, serializeRunRecord({ format: RUN_RECORD_FORMAT, history, launch, ...description }));
         isSaved = true;
       } catch (error) {
         warn(`cannot record this start, so --again will not repeat it: ${(error as Error).message}`);

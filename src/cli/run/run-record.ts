@@ -53,6 +53,12 @@ export const REMEMBERED_SETTINGS: readonly SettingName[] = [
   ...RUN_SETTINGS.filter((name) => name !== 'store' && !declarationOf(name).once),
 ];
 
+/**
+ * A release refuses to repeat a start with a setting that it does not know, because that may be a guard. These settings
+ * only relax checks that 1.0.0 does not have. They are stored apart, in `optOuts`, where a release may ignore them.
+ */
+const OPT_OUTS: readonly string[] = ['volatile-store', 'accept-single-copy'] satisfies SettingName[];
+
 export const S3_VARIABLES: readonly string[] = [
   'AWS_ENDPOINT_URL',
   'AWS_ENDPOINT_URL_S3',
@@ -207,6 +213,7 @@ const SCHEMA = z.object({
   }),
   launch: z.optional(z.unknown()),
   origins: z.optional(texts),
+  optOuts: z.optional(texts),
   cluster: z.looseObject({
     nodes: z.array(z.looseObject({ url: z.string() })).check(z.minLength(1)),
     unlisted: z.looseObject({}),
@@ -220,8 +227,25 @@ const SCHEMA = z.object({
   s3SecretVariables: z.array(z.string()),
 });
 
+/** The stored form of a record, which `parseRunRecord` reads. */
+export function serializeRunRecord({ history, ...record }: RunRecord): unknown {
+  const settings = Object.fromEntries(Object.entries(history.settings).filter(([name]) => !OPT_OUTS.includes(name)));
+  return { ...record, history: { ...history, settings }, optOuts: pickOptOuts(history.settings) };
+}
+
+function pickOptOuts(settings: GivenSettings): GivenSettings {
+  return Object.fromEntries(Object.entries(settings).filter(([name]) => OPT_OUTS.includes(name)));
+}
+
 /** Undefined if it is damaged, or has a later format. */
 export function parseRunRecord(content: unknown): RunRecord | undefined {
   const { data } = SCHEMA.safeParse(content);
-  return data && { ...data, cluster: data.cluster as unknown as ClusterSettings, launch: readLaunch(data.launch) };
+  if (data === undefined) return undefined;
+  const { history, optOuts = {}, cluster, launch, ...record } = data;
+  return {
+    ...record,
+    history: { ...history, settings: { ...history.settings, ...pickOptOuts(optOuts) } },
+    cluster: cluster as unknown as ClusterSettings,
+    launch: readLaunch(launch),
+  };
 }

@@ -222,20 +222,18 @@ test(
 test(
   'the previous release → _default runs beside its sequencer of one lane, and rolls back',
   async () => {
-    const { home, env, start, listen, own } = await newCluster();
+    const { home, start, listen, own } = await newCluster();
     const old = { bin: releasedBin(PREVIOUS) };
-    // The previous release cannot repeat a start with a setting that it does not know.
-    const current = { env: { ...env, SEQ_ACCEPT_SINGLE_COPY: undefined } };
     const a = await listen(own('a'), old);
     await submit(a.url);
 
-    const b = await listen([...own('b'), '--lanes', BOTH], current);
+    const b = await listen([...own('b'), '--lanes', BOTH, '--volatile-store', 'ignore', '--accept-single-copy']);
     await untilOk(`${b.url}/readyz`);
     await a.process.stop();
     await submit(b.url);
     await b.process.stop();
     const again = ['--again', '--store', join(home, 'b')];
-    const alone = start([...again, '--lanes='], current);
+    const alone = start([...again, '--lanes=']);
     await submit(b.url);
     await alone.stop();
     start(again, old);

@@ -2,7 +2,9 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 import { afterAll, expect, test } from 'vitest';
+import { PREVIOUS } from '../../../../scripts/releases.mjs';
 import { surroundings, type Surroundings } from '../../../../src/cli/cluster/settings.js';
 import {
   isLateRefusal,
@@ -19,6 +21,7 @@ import { agreedBy, agreedForNow, outdatedWarnings } from '../../../../src/core/h
 import { fatalError } from '../../../../src/core/lane/fatal-error.js';
 import { configurationText, DEFAULT_AGREED, firstConfiguration } from '../../../../src/core/protocol/configuration.js';
 import { nextHistory, type GivenSettings, type RunHistory } from '../../../../src/core/base/run-history.js';
+import { root } from '../../../support/spawn-seq.js';
 
 const home = fs.mkdtempSync(join(tmpdir(), 'seq-run-again-'));
 afterAll(() => fs.rmSync(home, { recursive: true }));
@@ -88,6 +91,17 @@ test.each(REMEMBERED_SETTINGS)('--%s from a flag or a variable → --again has t
     for (const around of [await shell({ [name]: value }, NODE), await shell({}, { ...NODE, [variable]: text })])
       expect(setting((await again(remember(around).store)).sources, name).value).toEqual(value);
   }
+});
+
+test('a start with every setting → the previous release knows all that it must repeat', async () => {
+  const env = Object.fromEntries(REMEMBERED_SETTINGS.map((name) => [declarationOf(name).variable, samplesOf(name)[0]]));
+  const { store } = remember(await shell({}, { ...NODE, ...env }));
+  const { settings } = JSON.parse(fs.readFileSync(recordOf(store), 'utf8')).run.history;
+  const released = gunzipSync(fs.readFileSync(join(root, 'test/released', PREVIOUS, 'surface.json.gz'))).toString();
+  expect(Object.keys(settings)).toContain('backup');
+  expect(
+    Object.keys(settings).filter((name) => !released.includes(declarationOf(name as SettingName).variable)),
+  ).toEqual([]);
 });
 
 test('one-time flags are not repeated, also when the shell has them', async () => {
