@@ -32,7 +32,7 @@ export default class Lock extends SeqCommand<'lock'> {
       'CMD`, or use setsid. To queue a successor from inside a job, detach it with `setsid -f`.',
     'On Linux, the command inherits all open file descriptors, and its soft limit on open files is raised. It is ' +
       'not run if an argument or a variable is not UTF-8. seq itself writes only to stderr.',
-    "The lock is held until the command's process group has ended, so start a daemon with setsid. After an " +
+    "The lock is held until the command's background processes have ended, so start a daemon with setsid. After an " +
       'interruption, everything that the command started gets SIGTERM, and SIGKILL 2 s later. If any process ' +
       'had to be stopped, the exit code is not 0. A command counts as interrupted ' +
       'if a signal kills it, if it exits with 124 or 129 to 192, if it exits after SIGTERM, SIGINT, SIGHUP or ' +

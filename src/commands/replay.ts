@@ -6,6 +6,7 @@ import { warnOfAcceptedLoss } from '../cli/compose/stores.js';
 import { allowUncompared, presentReplay } from '../cli/present/replay.js';
 import { presentFleetReplay } from '../cli/present/replay-fleet.js';
 import type { ResultOf } from '../cli/present/result.js';
+import { requireUtf8Environment } from '../cli/support/process/invalid-bytes.js';
 import { usageError } from '../cli/support/terminal/failure.js';
 import { heightFlag } from '../cli/support/flags/flags.js';
 import { settingFlag } from '../cli/support/flags/setting-flags.js';
@@ -90,6 +91,7 @@ export default class Replay extends SeqCommand<'replay'> {
     if (!store && !backup) throw usageError('specify the source of the blocks with --store or --backup', [FORM]);
     warnOfAcceptedLoss(store, (text) => this.warning(text));
     this.step('replaying the chain');
+    requireUtf8Environment(process.env);
     const progress = this.longReading('replayed', lanes === undefined ? 'blocks' : 'lanes');
     const request: ReplayRequest = {
       store,

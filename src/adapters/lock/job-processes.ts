@@ -18,10 +18,10 @@ export interface Deadlines {
   killAt: number;
 }
 
-type Member = Pick<ProcessStat, 'pid' | 'group'>;
+type Member = Pick<ProcessStat, 'pid' | 'session'>;
 
 const CHECK_MS = 10;
-const GROUP_CHECK_MS = 25;
+const SESSION_CHECK_MS = 25;
 /** A process in an uninterruptible wait dies when that wait ends. It runs no more code of its own. */
 const DYING_MS = 1000;
 
@@ -44,27 +44,28 @@ export class JobProcesses {
     this.targets();
   }
 
-  /** Waits until the command's process group is empty, or `givesUp()`. Returns the ids of those that are left. */
-  async waitForGroup(givesUp: () => boolean): Promise<number[]> {
+  /** Waits until the job has no process in its session, or `givesUp()`. Returns the ids of those that are left. */
+  async waitForSession(givesUp: () => boolean): Promise<number[]> {
     for (;;) {
       // A scan misses a process that is forked during it by a parent that then exits, so an empty one is repeated.
-      const scanned = this.groupMembers();
-      const members = scanned.length > 0 ? scanned : this.groupMembers();
+      const scanned = this.sessionMembers();
+      const members = scanned.length > 0 ? scanned : this.sessionMembers();
       if (members.length === 0 || givesUp()) return members.map(({ pid }) => pid);
       // The wait may take hours, so only one member is polled, instead of all of /proc.
-      do await new Promise((done) => setTimeout(done, GROUP_CHECK_MS));
+      do await new Promise((done) => setTimeout(done, SESSION_CHECK_MS));
       while (isStillMember(members[0]!) && !givesUp());
     }
   }
 
-  private groupMembers(): Member[] {
+  /** The process group is not enough, because a step such as timeout(1) makes its own. Without /proc, it must do. */
+  private sessionMembers(): Member[] {
     const { pid, hasGroup } = this.identity;
-    if (hasGroup && !kill(-pid, 0)) return [];
     const all = livingProcesses();
-    if (all.length === 0) return hasGroup ? [{ pid, group: pid }] : [];
-    // On a terminal, the group of `seq` also has strangers, and a command such as timeout(1) makes a group of its own.
-    const shared = hasGroup ? [] : this.familyAmong(all).filter(({ group }) => group === statOf(process.pid)?.group);
-    return [...shared, ...all.filter(({ group }) => group === pid)];
+    if (all.length === 0) return hasGroup && kill(-pid, 0) ? [{ pid, session: pid }] : [];
+    // On a terminal, the job shares the session of `seq` with strangers.
+    const ownSession = statOf(process.pid)?.session;
+    const shared = hasGroup ? [] : this.familyAmong(all).filter(({ session }) => session === ownSession);
+    return [...new Set([...shared, ...all.filter(({ session, group }) => session === pid || group === pid)])];
   }
 
   /**
@@ -127,9 +128,9 @@ function livingProcesses(): ProcessStat[] {
     .filter(({ isDead }) => !isDead);
 }
 
-function isStillMember({ pid, group }: Member): boolean {
+function isStillMember({ pid, session }: Member): boolean {
   const now = statOf(pid);
-  return now !== null && !now.isDead && now.group === group;
+  return now !== null && !now.isDead && now.session === session;
 }
 
 /** True when keys such as Ctrl-C reach this process's group. Without /proc, that is assumed. */

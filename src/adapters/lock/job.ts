@@ -29,7 +29,7 @@ export interface JobCommand {
   descriptors: readonly number[];
   /** The owner token of the lease. */
   owner: string;
-  /** Called once, if the command has exited and its process group takes a while to end. */
+  /** Called once, if the command has exited and its other processes take a while to end. */
   onWait(processes: string[]): void;
 }
 
@@ -123,15 +123,15 @@ export class Job {
     return this.finish(exit, onWait);
   }
 
-  /** The job is done when its process group has ended. An interrupted job is stopped with all that it has started. */
+  /** Waits for the job's processes, except for those under setsid. An interrupted job is stopped with all of them. */
   private async finish(exit: Exit, onWait: JobCommand['onWait']): Promise<JobEnd> {
     const isCutOff = wasCutOff(exit.code, this.received);
     const endingSignal = (): NodeJS.Signals | undefined => ENDING.find((signal) => this.received.has(signal));
-    if (!isCutOff) await this.waitForGroup(() => this.hasLostLease() || endingSignal() !== undefined, onWait);
+    if (!isCutOff) await this.waitForSession(() => this.hasLostLease() || endingSignal() !== undefined, onWait);
     else if (exit.code === 0) {
       // The command has handled the signal, and its group has got that signal too, so it may still end by itself.
       const until = systemTime() + LEFTOVER_MS;
-      await this.processes.waitForGroup(() => this.hasLostLease() || systemTime() >= until);
+      await this.processes.waitForSession(() => this.hasLostLease() || systemTime() >= until);
     }
     const isLost = this.hasLostLease();
     const signal = endingSignal();
@@ -144,14 +144,14 @@ export class Job {
     return { ...(isUnfinished ? deathBy(signal) : exit), hasStoppedLeftovers };
   }
 
-  private async waitForGroup(givesUp: () => boolean, onWait: JobCommand['onWait']): Promise<void> {
+  private async waitForSession(givesUp: () => boolean, onWait: JobCommand['onWait']): Promise<void> {
     const silentUntil = systemTime() + SILENT_WAIT_MS;
-    const left = await this.processes.waitForGroup(() => givesUp() || systemTime() >= silentUntil);
+    const left = await this.processes.waitForSession(() => givesUp() || systemTime() >= silentUntil);
     if (left.length > 0 && !givesUp()) {
       onWait(left.map((pid) => `${readProc(`${pid}/comm`).trim() || 'process'} (${pid})`));
-      await this.processes.waitForGroup(givesUp);
+      await this.processes.waitForSession(givesUp);
     }
-    // The group may have ended because of the guard or a signal, of which this process has not read yet.
+    // The processes may have ended because of the guard or a signal, of which this process has not read yet.
     await readSignals();
   }
 

@@ -36,7 +36,7 @@ export async function runLocked(
   const env = { ...givenEnvironment(), SEQUENCER_LOCK: name, SEQUENCER_FENCE: lease.fence };
   const onWait = (processes: string[]): void =>
     note(
-      `waiting: the command has exited, but lock ${name} is held until its process group has ended: ` +
+      `waiting: the command has exited, but lock ${name} is held until its other processes have ended: ` +
         `${namesText(processes)}. Start a daemon with setsid, so that it is not waited for`,
     );
   const command = { words, env, descriptors: givenDescriptors(), owner: lease.owner, onWait };

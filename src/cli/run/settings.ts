@@ -29,6 +29,7 @@ import { checkAdvertised } from '../../adapters/http-server/listener/advertised-
 import { readGivenAgreedSettings } from './given-agreed-settings.js';
 import { describeStart, REMEMBERED_SETTINGS, type ChildCommand, type StartDescription } from './run-record.js';
 import { checkTarget } from '../support/flags/backup-target.js';
+import { requireUtf8Environment } from '../support/process/invalid-bytes.js';
 import { usageError } from '../support/terminal/failure.js';
 import { parseBound } from '../support/flags/units.js';
 import { asAge, asChoice, asList } from '../support/flags/setting-types.js';
@@ -95,6 +96,7 @@ export async function runSettings(
   const words = lastChild ? [lastChild.command, ...lastChild.args] : child;
   const producer = words && !applies ? 'exec' : 'batch';
   const exec = execOf(get('producer') ?? producer, applies, words);
+  if (exec) requireUtf8Environment(sources.env);
   if (exec && lastChild?.cwd !== undefined) exec.cwd = requireDirectory(lastChild.cwd);
   const timing: Timing = {
     ...DEFAULT_TIMING,

@@ -122,7 +122,7 @@ describe('the command', () => {
     ['SIGUSR1, the command succeeds',            `trap 'exit 0' USR1; setsid ${STEP} & wait`,          'SIGUSR1', 0,   true],
     ['a failure of its own',                     `setsid ${STEP} & read -r a; exit 255`,               'input',   255, true],
     ['a normal exit',                            `setsid ${STEP} & read -r a; exit 0`,                 'input',   0,   true],
-  ] as const)('lock: %s → what has left the process group survives only a normal exit', async (_, script, end, code, survives) => {
+  ] as const)('lock: %s → what has left the session survives only a normal exit', async (_, script, end, code, survives) => {
     const run = lock(await cluster(), script);
     const [, step] = await run.says(/step (\d+)\n/);
     afterTest(() => void (isAlive(step!) && process.kill(Number(step), 'SIGKILL')));
@@ -138,12 +138,14 @@ describe('the command', () => {
   });
 
   test.each([
-    ['it ends by itself', 'input', 0, 'rest\n'],
-    ['SIGTERM', 'SIGTERM', 143, ''],
-  ] as const)('lock: a writer outlives the command, then %s → held until then', async (_, end, code, written) => {
+    ['sh', 'input', 0, 'rest\n'],
+    ['sh', 'SIGTERM', 143, ''],
+    ['timeout 600 sh', 'input', 0, 'rest\n'],
+    ['timeout 600 sh', 'SIGTERM', 143, ''],
+  ] as const)('lock: `%s &` outlives the command, until %s → held until then', async (shell, end, code, written) => {
     const nodes = await cluster();
-    const run = lock(nodes, 'exec 3<&0; (read -r a <&3; echo rest) &');
-    await run.says(/held until its process group has ended: sh \(\d+\)/, 'stderr');
+    const run = lock(nodes, `exec 3<&0; ${shell} -c 'read -r a <&3; echo rest' &`);
+    await run.says(/held until its other processes have ended: .*sh \(\d+\)/, 'stderr');
     run.kill('SIGUSR1');
     expect(await lock(nodes, 'true', ['--no-wait']).closed).toBe(75);
     if (end === 'input') run.child.stdin.end('\n');
@@ -160,6 +162,16 @@ describe('the command', () => {
     const { status, stdout } = spawnSync('bash', ['-c', script, 'bash', ...words], { env: environment(newHome()) });
     expect([status, String(stdout)]).toEqual(expected);
   });
+
+  test.each([[['run', '--apply']], [['replay', '--store', 'none']]])(
+    '%j: a variable is not UTF-8 → its child does not run',
+    async (command) => {
+      const words = [process.execPath, bin, ...command, '--', 'true'];
+      const env = environment(newHome(), { SEQ_NODE: 'redis://127.0.0.1:1' });
+      const { status, stderr } = spawnSync('bash', ['-c', String.raw`NAME=$'caf\xe9' "$@"`, 'bash', ...words], { env });
+      expect([status, String(stderr)]).toEqual([64, expect.stringContaining('variable NAME')]);
+    },
+  );
 
   test('lock: SIGUSR1 while it waits → no debugger, and it goes on', async () => {
     const nodes = await cluster();
