@@ -180,13 +180,10 @@ export class ChildHost {
     const { run } = this;
     if (run?.sessions.has(lane) !== true) return { cause: 'own' };
     const own = run.pending.hasStale(lane) ? 'previous session' : 'own';
-    const { stderrTail } = run.child;
-    const isAlone = run.sessions.size === 1;
-    if (!run.ending) return { cause: own, stderrTail: isAlone ? stderrTail : undefined };
-    const { culprit = isAlone ? lane : undefined } = run;
-    if (culprit === lane) return { cause: own, stderrTail };
-    if (culprit !== undefined) return { cause: { otherLane: culprit } };
-    return { cause: 'unknown', stderrTail: run.pending.head === undefined ? stderrTail : undefined };
+    const stderrTail = hasOpenedOthers(run, lane) ? undefined : run.child.stderrTail;
+    const { culprit = run.sessions.size === 1 ? lane : undefined } = run;
+    if (!run.ending || culprit === lane) return { cause: own, stderrTail };
+    return culprit === undefined ? { cause: 'unknown', stderrTail } : { cause: { otherLane: culprit } };
   }
 
   /** Whether the lane may send a block now. If not, its session is resumed when it may. */
@@ -458,9 +455,17 @@ export class ChildHost {
     for (const lane of request === undefined ? lanes : others) this.quarantine.suspect(lane);
     if (request !== undefined && [...run.sessions.keys()].some((lane) => lane !== request.lane))
       this.quarantine.strike(request, kind === 'timeout' ? 'hang' : 'crash', run.reloadMs);
-    // The reason may quote a stray line with an item of any lane that this child has opened.
-    const shared = run.opening.size > 1 ? withoutChildText(why) : why;
-    if (shared !== why && run.culprit === undefined) this.options.warn?.(`the child process failed: ${why}`);
-    for (const session of run.sessions.values()) session.broken(session.lane === run.culprit ? why : shared, kind);
+    const reasonFor = (lane: string): string => (hasOpenedOthers(run, lane) ? withoutChildText(why) : why);
+    if ([...run.sessions.keys()].every((lane) => reasonFor(lane) !== why))
+      this.options.warn?.(`the child process failed: ${why}`);
+    for (const session of run.sessions.values()) session.broken(reasonFor(session.lane), kind);
   }
+}
+
+/**
+ * Lines on stderr and stray lines on stdout name no lane. They may quote an item of any lane that the child has opened,
+ * even one that it has closed since, and whichever lane it was serving when it failed.
+ */
+function hasOpenedOthers({ opening }: Run, lane: string): boolean {
+  return opening.size > (opening.has(lane) ? 1 : 0);
 }

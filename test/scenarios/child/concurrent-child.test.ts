@@ -11,10 +11,11 @@ import { ChainMaker, text } from '../../support/states/blocks.js';
 
 const REPLIES: Record<string, string> = { open: 'opened', committed: 'ack', snapshot: 'snapshotted' };
 
-/** The item `slow` takes 7 s in the background, `block` hangs the process, and `print me` is printed. Lane `a` opens last. */
-function fleet(openMs = 600) {
+/** The item `slow` takes 7 s in the background, `block` hangs the process, `print me` is printed, and `crash` ends it. Lane `a` opens last. */
+function fleet(openMs = 600, names = ['a', 'b', 'c']) {
   const clock = new SimClock();
   const ends: number[] = [];
+  const logged: string[] = [];
   const spawn = (_: unknown, events: ChildEvents) => {
     const freeAt = new Map<string, number>();
     let isBlocked = false;
@@ -26,15 +27,22 @@ function fleet(openMs = 600) {
       const item = items && atob(items[0].data);
       isBlocked ||= item === 'block';
       if (item === 'print me') clock.after(0, () => runToCompletion(events.line(item)));
+      if (item === 'crash') clock.after(0, () => events.ended('ended with exit code 1', null));
       const ms = item === 'slow' ? 7000 : type === 'open' && lane === 'a' ? openMs : 1;
       freeAt.set(lane, Math.max(freeAt.get(lane) ?? 0, clock.now()) + ms);
       if (type in REPLIES) say(freeAt.get(lane)! - clock.now(), { type: REPLIES[type], lane, height: 0 });
       return true;
     };
-    return { send, stderrTail: undefined, allowMore() {}, onDrain() {}, end: async () => void ends.push(clock.now()) };
+    return {
+      send,
+      stderrTail: 'an item on stderr',
+      allowMore() {},
+      onDrain() {},
+      end: async () => void ends.push(clock.now()),
+    };
   };
   const shared = { clock, maxBlockBytes: 4096 };
-  const host = new ChildHost({ ...shared, spawn, id: 'a', manyLanes: true });
+  const host = new ChildHost({ ...shared, spawn, id: 'a', manyLanes: true, warn: (line) => logged.push(line) });
   const open = (lane: string) => {
     const maker = new ChainMaker();
     const blocks: ReturnType<ChainMaker['block']>[] = [];
@@ -48,7 +56,8 @@ function fleet(openMs = 600) {
     const snapshot = () => replica.snapshot('draft').catch(() => undefined);
     return { add, snapshot, report: () => readChildReport(JSON.stringify(replica.report()))! };
   };
-  return { clock, ends, lanes: { a: open('a'), b: open('b'), c: open('c') } };
+  const lanes = Object.fromEntries(names.map((name) => [name, open(name)]));
+  return { clock, ends, logged, lanes: lanes as Record<'a' | 'b' | 'c', ReturnType<typeof open>> };
 }
 
 test.each([
@@ -67,13 +76,27 @@ test.each([
   },
 );
 
-test('the child prints an item → only the failure of its own lane quotes it', async () => {
-  const { clock, lanes } = fleet();
+test.each([
+  ['print me', ['b'], 'print me', ['b']],
+  ['print me', ['a', 'b'], 'print me', []],
+  ['crash', ['b'], 'an item on stderr', ['b']],
+  ['crash', ['a', 'b'], 'an item on stderr', []],
+])('%s, in a child of the lanes %j → "%s" is in the reports of %j', async (item, names, quoted, expected) => {
+  const { clock, lanes } = fleet(600, names);
+  await clock.runUntil(1000);
+  lanes.b.add(item);
+  await clock.runUntil(1010);
+  const failures = Object.entries(lanes).map(([name, lane]) => ({ name, ...lane.report().failure }));
+  expect(failures.filter(({ why }) => why === undefined)).toEqual([]);
+  expect(failures.filter((one) => JSON.stringify(one).includes(quoted)).map(({ name }) => name)).toEqual(expected);
+});
+
+test('a shared child prints a stray line → the log of the process quotes it', async () => {
+  const { clock, lanes, logged } = fleet();
   await clock.runUntil(1000);
   lanes.b.add('print me');
   await clock.runUntil(1010);
-  expect(lanes.b.report().failure?.why).toContain('"print me"');
-  expect(lanes.a.report().failure?.why).toContain('a line that is not JSON: (withheld)');
+  expect(logged).toContainEqual(expect.stringContaining('"print me"'));
 });
 
 test('a snapshot is due while the child is silent → it is taken after the next reply', async () => {
