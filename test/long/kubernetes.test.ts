@@ -182,7 +182,7 @@ async function recoverSeparateLane(site: Site): Promise<void> {
   site.useToken('secrets');
   await site.underLoad('install', () => site.run(block('Run commands')));
   await site.underLoad('recover beside running sequencers', async () => {
-    await site.run('kubectl delete pod seq-prod-nodes-0 seq-prod-nodes-1');
+    await site.run('kubectl delete pod seq-prod-nodes-0 seq-prod-nodes-1 --wait=false');
     await eventually(async () =>
       expect(await site.seqctl('node list || true')).toMatch(/r1.*restarted.*\nr2.*restarted/),
     );

@@ -1,16 +1,17 @@
 // What `seq service print compose|kubernetes` prints, judged by Compose itself and by a real Kubernetes API server. No
-// kubelet can run here. So the last test does its work: each pod is a host, with the manifest's command, variables,
-// secrets, user and probes.
+// kubelet or container engine can run here. So the last tests do their work: each container is a host, with the printed
+// command, variables, secrets, user, volumes and probes.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { appendFileSync, cpSync, existsSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { parseAllDocuments } from 'yaml';
+import { parse, parseAllDocuments } from 'yaml';
+import { disposableStoreVariables } from '../../src/lab/environment.js';
 import { freePorts } from '../../src/lab/free-port.js';
 import { makeCertificate, makeCertificates } from '../support/network/certificates.js';
 import { condaTool } from '../../scripts/conda-tools.mjs';
 import { PREVIOUS, releasedBin } from '../../scripts/releases.mjs';
-import { DebianHosts, mayDeploy, output, PACKAGE } from '../support/network/debian-hosts.js';
+import { DebianHosts, DISK, mayDeploy, output, PACKAGE } from '../support/network/debian-hosts.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { runSeq } from '../support/spawn-seq.js';
 
@@ -182,6 +183,28 @@ interface Manifest {
   };
 }
 
+/** Gives the host an empty volume that the container's user owns. */
+const mountVolume = (hosts: DebianHosts, name: string, path: string) =>
+  hosts.run(name, `install -d -o 65532 ${DISK}${path} ${path}; mount --bind ${DISK}${path} ${path}`);
+
+/** Runs commands as the container's user. The checks of a store's disk have their defaults, if this machine has one. */
+async function containerOn(hosts: DebianHosts, name: string, variables: Record<string, string>) {
+  await hosts.run(name, `ln -sf ${PACKAGE}/bin/run.js /usr/local/bin/seqctl`);
+  const env = { HOME: '/', SEQ_VOLATILE_STORE: '', ...disposableStoreVariables(hosts.folder), ...variables };
+  const exec = (words: string[], before = 'cd /') => {
+    const quoted = words.map((one) => `'${one.replaceAll("'", "'\\''")}'`).join(' ');
+    return hosts.run(name, `${before}; exec setpriv --reuid 65532 --regid 65532 --clear-groups ${quoted}`, env);
+  };
+  /** true, or what it said. */
+  const passes = (words: string[], before?: string) =>
+    exec(words, before).then(
+      () => true,
+      (error: Error) => error.message,
+    );
+  const start = (words: string[]) => passes(words, 'cd /; echo $$ > /run/main.pid');
+  return { exec, passes, start, stop: () => hosts.run(name, 'kill $(cat /run/main.pid)') };
+}
+
 /** Makes a host for each pod of the manifests. Returns, by pod, how its command and its readiness probe are run. */
 async function podsOn(hosts: DebianHosts, manifests: Manifest[]) {
   const config = manifests.find(({ kind }) => kind === 'ConfigMap')!.data;
@@ -198,26 +221,20 @@ async function podsOn(hosts: DebianHosts, manifests: Manifest[]) {
     const { containers, volumes } = spec.template!.spec;
     const [{ command, envFrom, env = [], volumeMounts, readinessProbe }] = containers;
     for (const mount of volumeMounts) {
-      await hosts.run(name, `install -d -o 65532 ${mount.mountPath}`);
+      await mountVolume(hosts, name, mount.mountPath);
       const secret = volumes.find((one) => one.name === mount.name)?.secret;
       for (const { key } of secret && !secret.optional ? secret.items : [])
         await hosts.run(name, `install -g 65532 -m 0440 ${key} ${mount.mountPath}`);
     }
-    await hosts.run(name, `ln -sf ${PACKAGE}/bin/run.js /usr/local/bin/seqctl`);
     const own = env.map((one) => [one.name, (one.value ?? name).replace('$(SEQ_ID)', name)] as const);
-    const exec = (words: string[]) =>
-      hosts.run(name, `cd /; chpst -u :65532:65532 '${words.map((one) => one.replaceAll("'", "'\\''")).join("' '")}'`, {
-        HOME: '/',
-        ...(envFrom && config),
-        ...Object.fromEntries(own),
-      });
-    /** true, or what it said. */
-    const passes = (words: string[]) =>
-      exec(words).then(
-        () => true,
-        (error: Error) => error.message,
-      );
-    return [name, { exec, run: () => passes(command), isReady: () => passes(readinessProbe.exec.command) }] as const;
+    const { exec, passes, start, stop } = await containerOn(hosts, name, {
+      ...(envFrom && config),
+      ...Object.fromEntries(own),
+    });
+    return [
+      name,
+      { exec, stop, run: () => start(command), isReady: () => passes(readinessProbe.exec.command) },
+    ] as const;
   });
   return Object.fromEntries(await Promise.all(pods));
 }
@@ -242,10 +259,9 @@ test.skipIf(!mayDeploy)(
     for (const { exec } of sequencers)
       expect(await exec(['sh', '-c', 'hostname | seqctl submit --http http://127.0.0.1:7070'])).toMatch(/SEQUENCED/);
 
-    // Each host has its own processes: pkill sees those of the pod alone.
-    for (const { exec } of sequencers) await exec(['pkill', '-x', 'node']);
+    for (const { stop } of sequencers) await stop();
     expect(await Promise.all(running)).toEqual([true, true]);
-    await nodes[0]!.exec(['pkill', '-x', 'redis-server']);
+    await nodes[0]!.stop();
     await firstRun;
     void nodes[0]!.run();
     await eventually(() => sequencers[0]!.exec(['sh', '-c', 'seqctl node list || true'])).toMatch(/restarted/i);
@@ -256,3 +272,41 @@ test.skipIf(!mayDeploy)(
     await eventually(nodes[0]!.isReady).toBe(true);
   },
 );
+
+interface ComposeService {
+  command: string[];
+  environment: Record<string, string>;
+  volumes: string[];
+  secrets: string[];
+  healthcheck: { test: string[] };
+}
+
+test.skipIf(!mayDeploy)('a Compose service starts on an empty volume, and is refused without one', async () => {
+  const hosts = new DebianHosts();
+  onTestFinished(() => hosts.close());
+  await Promise.all([hosts.add('redis', 1), hosts.add('seq-a', 2)]);
+  hosts.copy(home, 'redis');
+  hosts.copy(home, 'seq-a');
+  await hosts.run('redis', 'redis-server --daemonize yes --save "" --requirepass "$(cat redis-password)"');
+  await seq(
+    hosts.located(`context set compose --node r1=redis://10.0.0.1:6379 --password-file ${home}/redis-password
+    --setting httpTokenFile=${home}/http-token --setting nodeTimeout=2s --setting ttl=8s`),
+  );
+  await seq('cluster init -c compose');
+  const { services } = parse(await seq('service print compose -c compose --sequencers 1'));
+  const { command, environment, volumes, secrets, healthcheck }: ComposeService = services['seq-a'];
+  for (const secret of secrets)
+    await hosts.run('seq-a', `install -D -g 65532 -m 0440 ${secret} /run/secrets/${secret}`);
+  const store = volumes[0]!.split(':')[1]!;
+  await hosts.run('seq-a', `install -d -o 65532 ${store}`);
+  const refusing = await containerOn(hosts, 'seq-a', { ...environment, SEQ_VOLATILE_STORE: '' });
+  expect(await refusing.start(command)).toContain('STORE_VOLATILE');
+
+  await mountVolume(hosts, 'seq-a', store);
+  const { exec, passes, start, stop } = await containerOn(hosts, 'seq-a', environment);
+  const running = start(command);
+  await expect.poll(() => Promise.race([running, passes(healthcheck.test.slice(1))]), { interval: 500 }).toBe(true);
+  expect(await exec(['sh', '-c', 'hostname | seqctl submit --http http://127.0.0.1:7070'])).toMatch(/SEQUENCED/);
+  await stop();
+  expect(await running).toBe(true);
+});

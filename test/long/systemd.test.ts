@@ -3,7 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { root } from '../support/spawn-seq.js';
+import { disposableStoreVariables } from '../../src/lab/environment.js';
+import { newHome, root } from '../support/spawn-seq.js';
 import { PACKAGE } from '../support/network/debian-hosts.js';
 import { mayBoot, SystemdHost } from '../support/network/systemd-host.js';
 
@@ -43,9 +44,12 @@ describe.skipIf(!mayBoot)('the unit under systemd', () => {
   const slowly = { interval: 500 };
 
   beforeAll(async () => {
-    host = new SystemdHost();
+    // These folders are on a disk, so that the unit meets the default checks of its store and its backup.
+    const disks = ['/var/lib', '/srv', '/mnt'].map((path) => `--bind=${newHome()}:${path}`);
+    host = new SystemdHost('host', undefined, disks);
+    host.variables = disposableStoreVariables(newHome());
     await host.booted();
-    await host.run(CLUSTER);
+    await host.run(`chmod 755 /var/lib /srv /mnt${CLUSTER}`);
     await host.run(INSTALL).catch(async (cause: unknown) => {
       throw new Error(await journal(), { cause });
     });
@@ -145,7 +149,7 @@ describe.skipIf(!mayBoot)('the unit under systemd', () => {
     await takes('unmounted');
     await expect.poll(() => host.run('journalctl -u seq-prod -p warning'), slowly).toContain('is its disk mounted?');
     expect(await host.run('ls -A /mnt/disk')).toBe('');
-    await host.run('mount -t tmpfs -o mode=755 tmpfs /mnt/disk; systemctl restart seq-prod');
+    await host.run('mkdir -m 755 /srv/disk; mount --bind /srv/disk /mnt/disk; systemctl restart seq-prod');
     await expect.poll(advice, slowly).toMatch(/backup: blocks 1 to/);
     await host.run('mv /mnt/disk/seq /mnt/disk/old');
     await expect.poll(advice, slowly).toMatch(/seq backup create \/mnt\/disk\/seq[^]*systemctl restart seq-prod/);

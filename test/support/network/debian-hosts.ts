@@ -8,6 +8,8 @@ import { root } from '../spawn-seq.js';
 
 /** Where each host sees this folder, the package that it installs. */
 export const PACKAGE = '/opt/seqctl';
+/** A folder of each host that is on the disk of this machine, for a volume. */
+export const DISK = '/disk';
 export const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** The page's hosts are in this network. In a test they are in one that this machine does not have. */
@@ -41,6 +43,7 @@ export class DebianHosts {
       `mount -t proc proc ${tree}/proc && mount --rbind /dev ${tree}/dev`,
       `mount -t tmpfs tmpfs ${tree}/run && mount -t tmpfs tmpfs ${tree}/root && mount -t tmpfs tmpfs ${tree}/tmp`,
       `mkdir -p ${tree}${PACKAGE} && mount --bind ${root} ${tree}${PACKAGE}`,
+      `mkdir ${folder}-disk ${tree}${DISK} && mount --bind ${folder}-disk ${tree}${DISK}`,
       // This machine may run services of its own, and have users that the page makes.
       `rm -rf ${tree}/etc/service/* ${tree}/etc/sv/seq ${tree}/etc/seq ${tree}/var/lib/redis/*`,
       `hostname ${name} && ip link set lo up && echo ready && exec chroot ${tree} sleep infinity`,

@@ -29,6 +29,8 @@ export class SystemdHost {
   private readonly groups: string[];
   private readonly container: ChildProcess;
   private said = '';
+  /** By default a store is in the host's root, which is an overlay in memory. A printed unit copies the setting. */
+  variables: Record<string, string> = { SEQ_VOLATILE_STORE: 'ignore' };
 
   /**
    * With `neighbour`, which must have booted, both hosts share that host's private network. `mounts` are options of
@@ -61,8 +63,7 @@ export class SystemdHost {
   /** Runs lines there as root, and returns what they wrote. Rejects at the first one that fails. */
   run(lines: string): Promise<string> {
     const inside = ['-t', String(this.firstPid()), '-m', '-u', '-i', '-n', '-p', '-r', '-w'];
-    // The host's root is an overlay in memory. A printed unit copies the setting.
-    const variables = [`PATH=${PATH}`, 'HOME=/run/home', 'SEQ_VOLATILE_STORE=ignore'];
+    const variables = Object.entries({ PATH, HOME: '/run/home', ...this.variables }).map((pair) => pair.join('='));
     return output('nsenter', [...inside, 'env', '-i', ...variables, 'bash', '-ec', lines]);
   }
 
