@@ -12,7 +12,7 @@ import type { LocalStoreFolder } from '../../core/change/recovery/read-store.js'
 import { recoveryLines } from '../present/cluster/recover.js';
 import { confirmChange, type Asking } from '../support/terminal/confirm.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
-import { withForgottenMark } from './forgotten-stores.js';
+import { storeMarksFor, withForgottenMark } from './forgotten-stores.js';
 import { checkNode, type Cluster } from './open-cluster.js';
 
 /** A checkup makes some dozens of round trips. */
@@ -33,7 +33,17 @@ export async function recoveryOf(
 ): Promise<
   Pick<
     RecoveryRequest,
-    'access' | 'home' | 'cluster' | 'listed' | 'stores' | 'known' | 'readHere' | 'random' | 'roster' | 'durableUrls'
+    | 'access'
+    | 'home'
+    | 'cluster'
+    | 'listed'
+    | 'stores'
+    | 'known'
+    | 'readHere'
+    | 'random'
+    | 'roster'
+    | 'marks'
+    | 'durableUrls'
   >
 > {
   const { lane } = cluster.identity;
@@ -56,6 +66,7 @@ export async function recoveryOf(
   return {
     access,
     roster,
+    marks: storeMarksFor(access.nodes),
     known,
     readHere,
     home: lane,

@@ -5,6 +5,7 @@ import { seq } from '../../core/errors/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { readGivenAgreedSettings, laneSettingFlags } from '../../cli/run/given-agreed-settings.js';
 import { changeInLanes } from '../../cli/command/change-lanes.js';
+import { storeMarksFor } from '../../cli/compose/forgotten-stores.js';
 import { switchAutoRecover } from '../../core/change/roster/auto-recover.js';
 import { changeText, membersChange } from '../../cli/present/cluster/members.js';
 import { KindedResult, type ResultOf } from '../../cli/present/result.js';
@@ -83,7 +84,8 @@ export default class ClusterSet extends ChangeCommand<'cluster.set'> {
     const options = { ...(await this.lanesOptions(flags, cluster)), leavesLanes: true };
     if (on === undefined) return changeInLanes(cluster, change, options);
     const inAllLanes = { ...options, leavesLanes: false, confirm: async () => undefined };
-    const { result, effect, warnings } = await switchAutoRecover(cluster, on, options, (dryRun) =>
+    const request = { ...options, marks: storeMarksFor(cluster.nodes) };
+    const { result, effect, warnings } = await switchAutoRecover(cluster, on, request, (dryRun) =>
       changeInLanes(cluster, change, { ...inAllLanes, dryRun }),
     );
     // The parser does not accept --lanes together with --auto-recover.

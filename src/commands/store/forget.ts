@@ -21,6 +21,7 @@ import {
   type RosterAt,
 } from '../../core/change/roster/edit-roster.js';
 import { onlyCopyWarnings, readLaneCopies } from '../../core/change/roster/only-copies.js';
+import { describeMark } from '../../core/change/roster/store-marks.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
 import { unlistedLanes } from '../../core/fleet/lanes-held.js';
@@ -102,7 +103,7 @@ export default class StoreForget extends ChangeCommand<'store.forget'> {
       const what = `forget ${described.join(', ')}`;
       const effect = [
         ...(gone.length > 0 ? ['automatic recovery will no longer wait for this store'] : []),
-        ...markable.map(({ dir }) => `${dir} will be marked, so that it never recovers alone`),
+        ...markable.map(describeMark),
         ...(lost.length > 0 ? ['readers of blocks that only this store has will get BLOCK_TRIMMED'] : []),
         ...(unregistered.length > 0 ? [`the nodes will no longer hold blocks for ${namesText(unregistered)}`] : []),
         ...warnings,

@@ -2,7 +2,7 @@
 // The runbooks about backups, disks and forks, line by line. They start sequencers of their own, so they have no lab.
 import { execFileSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePort } from '../../../src/lab/free-port.js';
@@ -258,12 +258,16 @@ test('a store that a restore has left out returns → it is refused, and does no
   expect(stores).toMatchObject([{ sequencer: 'seq-new' }]);
 });
 
-test('the only store is moved, and the original starts first after a power cut → it waits for the copy', async () => {
-  const { home, old, seq, run, kill, cutPower } = await withOldStore();
+test.each(['store forget seq-old', 'cluster set --auto-recover on', 'cluster recover'])('the only store is moved with %s, and the original starts first after a power cut → it waits for the copy', async (command) => {
+  const { home, old, seq, run, kill, cutPower, recoverFrom } = await withOldStore();
   await kill(old);
   cpSync(join(home, 'stores/old'), join(home, 'stores/new'), { recursive: true });
+  if (command === 'cluster recover') await cutPower().then(() => recoverFrom('new'));
   const moved = await run('new');
-  await until('the mark', async () => (await seq('store', 'forget', 'seq-old', '--yes')).code === 0 || undefined);
+  if (command !== 'cluster recover') {
+    await until('the old store to be absent', async () => (await seq('store', 'forget', 'seq-old', '-n')).code === 0 || undefined);
+    await until('the mark', async () => (await seq(...command.split(' '), '--yes')).code === 0 || undefined);
+  }
   const receipt = await until('a receipt', () => moved.submit('order-1'));
 
   await kill(moved);
@@ -279,6 +283,18 @@ test('the only store is moved, and the original starts first after a power cut �
   await until('its new identity', async () => rejoined.log.some((line) => /is registered for/.test(line)) || undefined);
 });
 
+test("a drill on production's host → its recovery leaves no mark in production's store", async () => {
+  const { home, old, kill } = await withOldStore();
+  await kill(old);
+  cpSync(join(home, 'stores/old'), join(home, 'stores/drill'), { recursive: true });
+  const words = ['cluster', 'recover', '--store', join(home, 'stores/drill'), '--old-server-is-gone', 'r1,r2,r3'];
+  words.push(...flagsOf(await threeServers()), '--node-timeout', '1s');
+  const { digest } = JSON.parse((await runSeq(home, [...words, '--dry-run', '--json'])).stdout).data;
+  const recovered = await runSeq(home, [...words, '--accept-possible-loss', '--confirm', digest]);
+  expect(recovered).toMatchObject({ code: 0, stderr: expect.stringContaining('no longer waits for') });
+  expect(readdirSync(join(home, 'stores/old')).filter((name) => name.startsWith('forgotten-'))).toEqual([]);
+});
+
 test.each(['automatic', 'manual'])('runbook: a forked chain, after a recovery that is %s', async (recovery) => {
   const { home, nodes, old, seq, run, kill, cutPower, recoverFrom } = await withOldStore();
   await kill(old);
@@ -289,6 +305,8 @@ test.each(['automatic', 'manual'])('runbook: a forked chain, after a recovery th
   renameSync(join(home, 'stores/old'), join(home, 'stores/away'));
   const forget = ['store', 'forget', 'seq-old', '--yes'];
   await until('the refusal of --yes alone', async () => (await seq(...forget)).code === 81 || undefined);
+  const turnOn = ['cluster', 'set', '--auto-recover', 'on', '--yes'];
+  await until('the refusal of the other command', async () => (await seq(...turnOn)).code === 81 || undefined);
   expect((await seq(...forget, '--never-runs-again')).code).toBe(0);
   renameSync(join(home, 'stores/away'), join(home, 'stores/old'));
   const receipt = await until('a receipt', () => moved.submit('order-1'));

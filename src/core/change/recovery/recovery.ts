@@ -29,7 +29,8 @@ import { auditChange, type Operator } from '../../nodes/records/audit-record.js'
 import type { NodePort, Random } from '../../ports/ports.js';
 import type { BeginPhase } from '../../text/progress.js';
 import { settingsText } from '../../protocol/configuration.js';
-import { forgettingWarnings, resolveForks, rosterAfterRecovery } from '../roster/edit-roster.js';
+import { forgettingWarnings, markOrWarn, resolveForks, rosterAfterRecovery } from '../roster/edit-roster.js';
+import type { RosterSeat, StoreMarks } from '../roster/store-marks.js';
 import { dataLossOf, type DataLoss } from './data-loss.js';
 import { digestOfLanes } from './digest.js';
 import { riskOf } from './doubts.js';
@@ -59,6 +60,8 @@ export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> 
   isFleet?: boolean;
   /** In a cluster with automatic recovery. `others`: its stores that are not among `stores`. */
   roster?: KnownRoster | undefined;
+  /** Absent in an automatic recovery, which forgets no store. */
+  marks?: StoreMarks;
   /** The addresses of the nodes that run with `appendfsync always`. */
   durableUrls?(): Promise<string[]>;
   /** Only `seq cluster recover --abandon-gap` sets this. */
@@ -96,6 +99,8 @@ export interface Recovery extends EveryLaneDone<LaneDecision> {
   /** The nodes have forgotten the lane registry, and get it back. */
   relists: boolean;
   knownLanes: KnownLanes;
+  /** The stores that the recovery forgets, and can mark on this host. */
+  markable: RosterSeat[];
   /** The members of the default lane, where its dumps name earlier ones. A lane that no node has gets them too. */
   laterMembers?: readonly NodeAt[] | undefined;
 }
@@ -127,6 +132,8 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
   const recovers = planned.filter(({ digest }) => digest !== undefined);
   const plans = plansOf(recovers);
   const forgets = updatesRoster(lanes, request) && usesRoster(recovers, request);
+  const forgotten = forgets && request.roster ? storesToForget(request.roster) : [];
+  const markable = (await request.marks?.findMarkable(forgotten)) ?? [];
   const covered = lanes.filter(({ lane }) => lane === home || request.wanted(lane));
   const dataLoss = dataLossOf(plans, await readLaneGaps(covered, request));
   const mayBeDurable = dataLoss.risk === 'possible' && plans.every(({ doubts }) => doubts.length === 0);
@@ -139,6 +146,7 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
     recovers,
     relists,
     knownLanes,
+    markable,
     laterMembers,
     digest: digestOfLanes(recovers),
     doubts: recovers.flatMap(({ lane, doubts = [] }) =>
@@ -148,7 +156,7 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
       ...knownLanes.warnings,
       ...notAbandonedWarnings(covered, dataLoss.gaps ?? [], request),
       ...new Set(plans.flatMap(({ moves }) => moves)),
-      ...(forgets ? forgettingWarnings(request.roster) : []),
+      ...(forgets ? forgettingWarnings(request.roster, markable) : []),
       ...plans.flatMap(({ lane, damage }) => damage.map((text) => (lane === home ? text : `lane ${lane}: ${text}`))),
       ...cautions(plans, knownLanes, request),
     ],
@@ -175,11 +183,13 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
   if (!request.vouched) await resolveForks(options.access, request.roster, changed);
   // The operator repeats a recovery in which a planned lane has failed, and that plan must still name every store.
   const hasFailed = lanes.some(({ state }, at) => state === 'refused' && plan.lanes[at]!.state !== 'refused');
-  if (plan.recovers.length > 0 && updatesRoster(lanes, request) && !(hasFailed && request.roster))
+  if (plan.recovers.length > 0 && updatesRoster(lanes, request) && !(hasFailed && request.roster)) {
+    warnings.push(...markOrWarn(request.marks, plan.markable));
     await rosterAfterRecovery(options.access, request.roster, {
       confirms: plan.dataLoss.risk !== 'none',
       isRosterUsed: usesRoster(plan.recovers, request),
     });
+  }
   requireRecovered(lanes, request);
   return { ...plan, lanes, dataLoss: { ...plan.dataLoss, gaps }, warnings: [...plan.warnings, ...warnings] };
 }

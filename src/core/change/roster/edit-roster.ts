@@ -37,6 +37,7 @@ import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 import type { LaneSequencers, LostSequencer } from '../../fleet/lost-sequencers.js';
 import { storesToForget, type KnownRoster } from '../recovery/roster-evidence.js';
 import type { LocalStoreFolder } from '../recovery/read-store.js';
+import { describeMark, type RosterSeat, type StoreMarks } from './store-marks.js';
 
 const POLL_MS = 50;
 /** A store takes a turn twice a second. While a node is silent, its turns take several node timeouts each. */
@@ -179,8 +180,11 @@ export function storesThatMayRecoverAlone<Store extends { id: string }>(
 export function forkWarnings(
   forgotten: readonly (Seat & { id: string })[],
   { roster, posts }: { roster: Roster; posts: readonly Membership[] },
+  marked: readonly RosterSeat[] = [],
 ): string[] {
-  const isolated = storesThatMayRecoverAlone(forgotten, { roster, posts });
+  const isolated = storesThatMayRecoverAlone(forgotten, { roster, posts }).filter(
+    ({ id }) => !marked.some((one) => one.id === id),
+  );
   if (isolated.length === 0) return [];
   const isCertain = isolated.every(({ id }) => posts.some((post) => post.id === id));
   const knows = !isCertain ? 'may know' : isolated.length === 1 ? 'knows' : 'know';
@@ -192,6 +196,13 @@ export const FORK_REMEDIES =
   'outdated chain and cause a fork. To prevent that, ' +
   'delete the old stores afterwards or move them to an archive, and run SAVE on every Redis node';
 
+/** Returns a warning for each store that could not be marked. */
+export function markOrWarn(marks: StoreMarks | undefined, stores: readonly RosterSeat[]): string[] {
+  return (marks?.mark(stores) ?? []).map(
+    (store) => `${describeRosterStore(store)} could not be marked as forgotten. ${FORK_REMEDIES}`,
+  );
+}
+
 /** A copy of a store remembers production's stores, and a recovery on other servers forgets those too. */
 const IF_DRILL = "In a restore drill, leave production's stores and nodes as they are";
 
@@ -201,7 +212,7 @@ const IF_COPIES =
   'which then registers as a new store. Keep that directory, even if the next warning names its path';
 
 /** For a recovery of every lane, which forgets each store that neither runs nor is passed as the original. */
-export function forgettingWarnings(known: KnownRoster | undefined): string[] {
+export function forgettingWarnings(known: KnownRoster | undefined, markable: readonly RosterSeat[]): string[] {
   if (known === undefined)
     return [
       'this recovery resets the list of stores that automatic recovery waits for (the roster), so ' +
@@ -209,12 +220,13 @@ export function forgettingWarnings(known: KnownRoster | undefined): string[] {
     ];
   const forgotten = storesToForget(known);
   if (forgotten.length === 0) return [];
-  const [risk] = forkWarnings(forgotten, { roster: known, posts: known.posts ?? [] });
+  const [risk] = forkWarnings(forgotten, { roster: known, posts: known.posts ?? [] }, markable);
   const names = namesText(forgotten.map(describeRosterStore));
   const forgets = `after this recovery, automatic recovery no longer waits for ${names}`;
   return [
     ...(known.originals?.length ? [IF_COPIES] : []),
     risk === undefined ? forgets : `${forgets}; ${risk}. ${IF_DRILL}`,
+    ...markable.map(describeMark),
   ];
 }
 

@@ -47,7 +47,7 @@ import { NO_MEMBER, NO_ROSTER, RecoveryRounds } from './recovery-rounds.js';
 const KEEP_STORE = advice('keep this store unchanged, because it may hold the only copy of acknowledged items');
 
 const FORGOTTEN_WARNING =
-  "this sequencer's store was retired with seq store forget, so it joins as a new store and never recovers alone; " +
+  "this sequencer's store was forgotten, so it joins as a new store and never recovers alone; " +
   'after a power cut, start the store that has replaced it';
 
 export class RosterSync {
