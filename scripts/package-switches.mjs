@@ -15,9 +15,13 @@ const UNSET = [
   '__MINIMATCH_TESTING_PLATFORM__',
 ];
 
+/** Otherwise `ws` would load native add-ons that happen to be installed beside the package. */
+export const WS_CONSTANTS = { 'process.env.WS_NO_BUFFER_UTIL': '"1"', 'process.env.WS_NO_UTF_8_VALIDATE': '"1"' };
+
 /** For esbuild's `define`. It also leaves React's development build out of the bundle. */
 export const SWITCH_CONSTANTS = {
   'process.env.NODE_ENV': '"production"',
+  ...WS_CONSTANTS,
   ...Object.fromEntries(UNSET.map((name) => [`process.env.${name}`, 'undefined'])),
 };
 

@@ -59,6 +59,7 @@ export class SequencerClient {
       tls,
       readProofs: readCredentials,
       headers: headerSourceOf(options.headers),
+      needsPost: typeof options.headers === 'function',
     });
     const parts: ClientParts = {
       giveUpMs,

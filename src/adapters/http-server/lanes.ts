@@ -1,7 +1,6 @@
 // A process that runs many lanes answers for each of them under `/v1/lanes/LANE/…` (docs/HTTP.md). A lane's address is
 // `http://HOST:PORT/lanes/LANE`: a caller appends `/v1/submit` to it, as to the address of any sequencer. So clients,
 // other sequencers and feeds need no other code for it.
-import type { FastifyRequest } from 'fastify';
 import type { Body } from '../../core/format/http/bodies.js';
 import type { LaneDirectory } from '../../core/host/directory.js';
 import { withoutChildText } from '../../core/text/child-text.js';
@@ -15,11 +14,12 @@ import { HttpError, unavailable } from '../../core/routing/envelope.js';
 import { RELAY_HEADER } from '../../core/routing/leader-port.js';
 import { refuseMoved } from './moved.js';
 import { presentProvenance } from './routes/status-body.js';
+import type { ApiRequest } from './api-request.js';
 
 const ADDRESS = /^\/lanes\/([^/?]+)\/v1(?=[/?]|$)/;
 
 /** The lanes that a request's token may read. Undefined: all. */
-export type ReadableLanes = (request: FastifyRequest) => ((lane: string) => boolean) | undefined;
+export type ReadableLanes = (request: ApiRequest) => ((lane: string) => boolean) | undefined;
 
 /** `/lanes/LANE/v1/submit` is `/v1/lanes/LANE/submit`. */
 export function laneUrl(url: string): string {
@@ -27,14 +27,14 @@ export function laneUrl(url: string): string {
 }
 
 /** Undefined: the path names no lane. */
-export function laneInPath({ params }: FastifyRequest): string | undefined {
+export function laneInPath({ params }: ApiRequest): string | undefined {
   const lane = (params as { lane?: string } | null)?.lane;
   return lane === HELD_LANE ? '' : lane;
 }
 
 /** The lane of a request whose path names one. Throws 404 for one that does not run here. */
 export function laneOf(directory: LaneDirectory) {
-  return (request: FastifyRequest): SequencerApi => {
+  return (request: ApiRequest): SequencerApi => {
     const { lane } = request.params as { lane: string };
     const name = laneInPath(request)!;
     // First, because `seq lane rm` does not wait for a sequencer that is stopping, and its STOPPING invites a retry.

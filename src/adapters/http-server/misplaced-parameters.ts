@@ -5,7 +5,6 @@ import type { RouteId } from '../../core/format/http/routes.js';
 import type { LaneDirectory } from '../../core/host/directory.js';
 import { malformed } from '../../core/routing/envelope.js';
 import { laneInPath, unnamedLaneName } from './lanes.js';
-import { routeOf } from './route-lookup.js';
 
 interface MisplacedParameter {
   name: RegExp;
@@ -40,7 +39,7 @@ export function rejectMisplacedParameters(app: FastifyInstance, directory: LaneD
     for (const [given, value] of Object.entries(request.query as object)) {
       if (given === 'lane' && value === (laneInPath(request) ?? unnamedLaneName(directory))) continue;
       const found = MISPLACED.find(({ name }) => name.test(given));
-      const route = found && routeOf(request);
+      const route = found && request.route;
       if (found && route?.ofLane && (found.routes?.includes(route.id) ?? true))
         return done(malformed(`the parameter "${given}" is not supported here`, found.risk, [found.next]));
     }

@@ -1,13 +1,12 @@
 // A process that is being drained tells its callers where each lane has gone (docs/HTTP.md). New requests get 503,
 // and a live feed gets a last line with `moved`. A redirect would pass for a success with clients such as `curl -f`.
 import { setMaxListeners } from 'node:events';
-import type { FastifyRequest } from 'fastify';
 import type { SequencerApi, SequencerStatus } from '../../core/ports/ports.js';
 import { REPLICATION_HEADER } from '../../core/sequencer-api/peer-feed.js';
 import { envelope, HttpError, type HttpFailure } from '../../core/routing/envelope.js';
 import { HOP_HEADER } from '../../core/routing/leader-port.js';
 import { RequestParameters } from './request-parameters.js';
-import { routeOf } from './route-lookup.js';
+import type { ApiRequest } from './api-request.js';
 
 /** False while the lane is led here, or by nobody that this process knows. */
 function hasMoved({ id, role, leader }: SequencerStatus): boolean {
@@ -36,8 +35,8 @@ export function movedFailure(
 }
 
 /** The request's path below `/v1` of its lane, if a draining process refers it to the new leader. */
-export function referredPath(request: FastifyRequest): string | undefined {
-  const route = routeOf(request);
+export function referredPath(request: ApiRequest): string | undefined {
+  const { route } = request;
   return route?.movesWithLane && new RequestParameters(request, route.id).toTarget();
 }
 
@@ -45,7 +44,7 @@ export function referredPath(request: FastifyRequest): string | undefined {
  * Throws for a lane that has moved. A sequencer that forwards finds the leader by itself, and one that copies blocks
  * may be that leader.
  */
-export function refuseMoved(request: FastifyRequest, api: SequencerApi): void {
+export function refuseMoved(request: ApiRequest, api: SequencerApi): void {
   const path = referredPath(request);
   if (path === undefined || HOP_HEADER in request.headers || REPLICATION_HEADER in request.headers) return;
   const status = api.status();

@@ -1,7 +1,6 @@
 // Reads a request's parameters by their rows in the route table. A value is parsed when the handler asks for it,
 // because released routes ignore an invalid value that they do not need, and report a missing lane before a malformed
 // query.
-import type { FastifyRequest } from 'fastify';
 import { InvalidValue, type Parameter } from '../../core/format/http/parameters.js';
 import {
   formatQuery,
@@ -13,6 +12,7 @@ import {
   type RouteQuery,
 } from '../../core/format/http/routes.js';
 import { malformed } from '../../core/routing/envelope.js';
+import type { ApiRequest } from './api-request.js';
 
 type Texts = Partial<Record<string, string | string[]>>;
 
@@ -22,7 +22,7 @@ export class RequestParameters<Id extends RouteId = RouteId> {
   readonly #query: Texts;
 
   constructor(
-    readonly request: FastifyRequest,
+    readonly request: ApiRequest,
     readonly id: Id,
   ) {
     this.#route = ROUTES[id];

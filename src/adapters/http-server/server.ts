@@ -27,13 +27,12 @@ import { LargeBlocks } from './feed/large-blocks.js';
 import { paceCostlyRoutes, paceUnreadBodies } from './limits/request-throttling.js';
 import { TimeSlicer, EventLoopCooldown } from './limits/time-slicer.js';
 import { readIndexes } from '../../core/routing/read-index.js';
-import { routeAt } from './route-lookup.js';
 import { TokenAccess } from './auth/token-access.js';
 import { withholdChildText } from './auth/withhold-child-text.js';
 import { laneAdminRoutes } from './routes/lane-admin-routes.js';
 import { laneListRoute } from './routes/lane-list-route.js';
 import { laneFeedRoute } from './lane-feed/route.js';
-import { findUnnamedLane, heldAddress, laneOf, unnamedLane, unnamedLaneName } from './lanes.js';
+import { findUnnamedLane, heldAddress, laneInPath, laneOf, unnamedLane, unnamedLaneName } from './lanes.js';
 import { FleetMetrics } from './metrics/fleet-metrics.js';
 import { Metrics } from './metrics/metrics.js';
 import type { MetricsOptions, ProcessMetrics } from './metrics/process-metrics.js';
@@ -46,7 +45,9 @@ import { healthRoutes } from './routes/health-routes.js';
 import type { HttpToken } from './auth/tokens.js';
 import { Shares } from './limits/shares.js';
 import { snapshotRoutes } from './routes/snapshot-routes.js';
-import { submitRoute } from './submit/submit-route.js';
+import { streamRoute } from './submit/stream-route.js';
+import { submitRoutes } from './submit/submit-route.js';
+import { createSubmissionTaker } from './submit/take-submission.js';
 import { termsRoute } from './routes/terms-route.js';
 import { traceRoute } from './routes/trace-route.js';
 import { verifyRoute } from './routes/verify-route.js';
@@ -147,7 +148,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const metrics: ProcessMetrics = only ? new Metrics(only, shown) : new FleetMetrics(directory, shown);
   metrics.setFeedLimit(options.limits?.maxFeeds ?? maxConsumers);
   const closing = new AbortController();
-  const app = createApp({ ...appOptions, listen: options.listen }, access, bounds, 'main');
+  const app = createApp({ ...appOptions, listen: options.listen, takesStreams: true }, access, bounds, 'main');
   const followers = new FollowerConnections(app.server);
   closing.signal.addEventListener('abort', () => followers.closeAll());
   const rest = new EventLoopCooldown();
@@ -184,7 +185,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   });
   // Every feed listens to these.
   setMaxListeners(0, closing.signal);
-  relayOtherGroups(app, {
+  const relay = relayOtherGroups(app, {
     directory,
     leaders,
     authorize,
@@ -199,13 +200,14 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     feeds,
     closing: closing.signal,
   });
+  const namedLane = laneOf(directory);
   for (const one of [
     { prefix: '/v1', apiOf: () => unnamedLane(directory) },
-    { prefix: LANE_PREFIX, apiOf: laneOf(directory) },
+    { prefix: LANE_PREFIX, apiOf: namedLane },
   ]) {
     const shared = { ...one, limitsOf, metrics, callers, authorize, closing: closing.signal };
     const { headMs, stallMs, heartbeatMs } = bounds;
-    readRoutes(app, { ...shared, headMs });
+    readRoutes(app, { ...shared, headMs, takesStreams: !allowsAnonymous });
     feedRoutes(app, {
       ...shared,
       ...consumers,
@@ -224,18 +226,38 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     verifyRoute(app, one);
     traceRoute(app, { ...one, recent, readable });
     snapshotRoutes(app, { ...shared, directory, stallMs });
-    submitRoute(app, {
-      ...shared,
-      bodies,
-      bodyPace,
-      resultPace,
-      submissions,
-      recent,
-      submitMs: bounds.submitMs,
-      holdMs: bounds.holdMs,
-      ...outgoing,
-    });
   }
+  const take = createSubmissionTaker({
+    ...outgoing,
+    apiOf: (request) => (laneInPath(request) === undefined ? unnamedLane(directory) : namedLane(request)),
+    relay,
+    authorize,
+    limitsOf,
+    metrics,
+    callers,
+    bodies,
+    bodyPace,
+    resultPace,
+    submissions,
+    recent,
+    submitMs: bounds.submitMs,
+    holdMs: bounds.holdMs,
+  });
+  submitRoutes(app, take);
+  streamRoute(app, {
+    id: appOptions.id,
+    isAllowed: !allowsAnonymous,
+    take,
+    access,
+    pendingTokens,
+    directory,
+    callers,
+    metrics,
+    pace: bodyPace,
+    idleMs: bounds.idleMs,
+    closeMs: bounds.closeMs,
+    closing: closing.signal,
+  });
   laneListRoute(app, directory, readable);
   laneAdminRoutes(app, directory, access, queryBodies);
   laneFeedRoute(app, {
@@ -312,7 +334,7 @@ function countAnswers(app: FastifyInstance, metrics: ProcessMetrics): void {
       route,
       method: route === 'none' ? '' : method,
       status: reply.raw.statusCode,
-      ms: method !== 'HEAD' && routeAt(method, route)?.kind === 'feed' ? null : reply.elapsedTime,
+      ms: method !== 'HEAD' && request.route?.kind === 'feed' ? null : reply.elapsedTime,
     });
     done();
   });

@@ -49,6 +49,11 @@ export class Gateway {
     return { outcome: 'answered', status: TOO_MANY_REQUESTS, headers: {}, body };
   }
 
+  /** The host's latest response was a 429 with Retry-After. */
+  isThrottling(host: string): boolean {
+    return this.#retryAt.has(host);
+  }
+
   /** The wait has just ended. The host may allow only one request now, which a status probe should not use up. */
   isRetryDue(host: string): boolean {
     return (this.#retryAt.get(host) ?? Infinity) <= performance.now();

@@ -17,7 +17,7 @@ export interface ClientRoute<Value = unknown> {
 }
 
 /** The reply of `/v1/status`. */
-export type RemoteStatus = Omit<Received<'Status'>, 'features'>;
+export type RemoteStatus = Omit<Received<'Status'>, 'features'> & { features?: unknown };
 
 interface LaneList {
   /** With `scope=cluster`, the lanes that have a group. */

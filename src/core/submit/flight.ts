@@ -4,6 +4,7 @@ import type { RouteQuery } from '../format/http/routes.js';
 import type { Batch } from './batch.js';
 import type { Sequencers } from './sequencers.js';
 import { MonitoredRequest, type RequestTiming } from './monitored-request.js';
+import type { LaneStream } from './submission-streams.js';
 
 export interface FlightOptions {
   url: string;
@@ -13,6 +14,7 @@ export interface FlightOptions {
   /** It is taken only behind the batch before it. */
   isConditional: boolean;
   timing: RequestTiming;
+  stream: LaneStream | undefined;
 }
 
 export class Flight extends MonitoredRequest {
@@ -24,10 +26,11 @@ export class Flight extends MonitoredRequest {
     readonly batch: Batch,
     readonly options: FlightOptions,
   ) {
-    const { url, query, isConditional, timing } = options;
+    const { url, query, isConditional, timing, stream } = options;
     const route = isConditional ? 'submitAfter' : 'submit';
     const contentType = 'application/x-ndjson';
-    super(sequencers, { url, route, query, body: batch.body, contentType, timing, firstAttempt: batch.firstAttempt });
+    const { body, firstAttempt } = batch;
+    super(sequencers, { url, route, query, body, contentType, timing, firstAttempt, stream });
   }
 
   /** True when every call with items in it has ended. */

@@ -1,15 +1,20 @@
-// One POST to a sequencer, and the watch beside it. The request may take as long as the line needs. It ends early when
-// the sequencer is silent, when it no longer leads, or when a firewall has forgotten the request's connection.
+// One request to a sequencer, on a stream or by POST, and the watch beside it. The request may take as long as the line
+// needs. It ends early when the sequencer is silent, when it no longer leads, or when a firewall has forgotten the
+// request's connection.
 // Silence proves nothing while the probes may be queued behind this caller's own uploads. Another sequencer that
 // answers in time rules that out.
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { HttpExchange, transferMs, type CallStep, type HttpAnswer } from '../net/http-call.js';
 import { formatTarget, RETRY_AGE_HEADER, ROUTES, type RouteQuery } from '../format/http/routes.js';
-import type { SequencerProbeResult } from '../sequencer-api/sequencer-probes.js';
+import { hostOf, type SequencerProbeResult } from '../sequencer-api/sequencer-probes.js';
 import type { RemoteStatus } from '../sequencer-api/sequencer-client.js';
 import { CLIENT_ROUTES } from '../sequencer-api/sequencer-routes.js';
 import { ageMsOf, type SendTime } from './attempts.js';
 import { STATUS_MS, type Credentials, type Sequencers } from './sequencers.js';
 import { isRequestLost } from './balancer-rotation.js';
+import { StreamedExchange, type StreamRequest } from './client-stream.js';
+import type { LaneStream } from './submission-streams.js';
+import type { Watched } from './watch-timer.js';
 
 export interface RequestTiming {
   /** The least limit on each step of a probe. */
@@ -31,6 +36,8 @@ export interface SequencerRequest {
   timing: RequestTiming;
   /** Present if the request repeats items that may be committed. */
   firstAttempt?: SendTime | undefined;
+  /** For a batch. It is tried before POST. */
+  stream?: LaneStream | undefined;
 }
 
 export interface LivenessPolicy {
@@ -46,13 +53,16 @@ export const REQUEST_TIMING: RequestTiming = { statusMs: STATUS_MS, connectMs: 1
 const MAX_TIMEOUT_FACTOR = 16;
 const EXPECTATION_FAILED = 417;
 
-export class MonitoredRequest {
+export class MonitoredRequest implements Watched {
   readonly sentAt = performance.now();
   readonly sentAtWallMs = Date.now();
   /** Those with which the request was sent. */
   credentials!: Credentials;
   readonly #answer: Promise<HttpAnswer>;
-  #exchange!: HttpExchange;
+  #exchange!: HttpExchange | StreamedExchange;
+  #watch!: LivenessPolicy;
+  #missedProbes = 0;
+  #isOver = false;
   #isCancelled = false;
   #movedAt = this.sentAt;
   /** When the request left on a kept connection that has not confirmed it yet. */
@@ -62,7 +72,8 @@ export class MonitoredRequest {
     private readonly sequencers: Sequencers,
     private readonly post: SequencerRequest,
   ) {
-    this.#answer = this.#send();
+    const streamed = post.stream?.send(post as StreamRequest);
+    this.#answer = streamed ? this.#awaitStreamed(streamed) : this.#send();
   }
 
   cancel(why?: string): void {
@@ -71,35 +82,95 @@ export class MonitoredRequest {
   }
 
   async answer(watch: LivenessPolicy): Promise<HttpAnswer> {
-    const { sequencers } = this;
+    const { uplink, turns } = this.sequencers;
     const { url, timing } = this.post;
     // Behind a balancer, the probes may meet all the other sequencers before the one that has the request.
-    const misses = Math.max(watch.misses, sequencers.turns.extraProbeCount(url) + 1);
-    let isOver = false;
-    let missed = 0;
-    const aliveAt = (): number => Math.max(this.#movedAt, sequencers.probes.answeredAt(url));
-    const isExcused = (): boolean =>
-      performance.now() - aliveAt() < Math.min(watch.patienceMs, transferMs(sequencers.uplink.bytes));
-    const look = async (): Promise<void> => {
-      const beganAt = performance.now();
-      const isLast = missed + 1 >= misses;
-      const others = isLast && isExcused() ? sequencers.anotherAnswers(url) : undefined;
-      const said = await sequencers.check(url);
-      const isSlow = !said.answered && said.timedOut === true;
-      const mayBeQueued = isSlow && isExcused() && !(await others);
-      if (isOver) return;
-      missed = said.answered || said.throttled || (isSlow && aliveAt() > beganAt) ? 0 : missed + 1;
-      if (said.answered) this.#judge(said, watch.leader);
-      else if (missed >= misses && !mayBeQueued) this.#leave(`${url} stopped responding: ${said.why}`);
-      timer.refresh();
-    };
-    const timer = setTimeout(() => void look(), timing.watchMs);
+    const extraProbes = turns.extraProbeCount(url);
+    this.#watch = extraProbes < watch.misses ? watch : { ...watch, misses: extraProbes + 1 };
+    uplink.watches.add(this, timing.watchMs);
     const answer = await this.#answer;
-    isOver = true;
-    clearTimeout(timer);
-    if (isRequestLost(answer)) sequencers.turns.recordLost(url);
-    else sequencers.turns.recordDelivered();
+    this.#isOver = true;
+    uplink.watches.delete(this);
+    if (isRequestLost(answer)) turns.recordLost(url);
+    else turns.recordDelivered();
     return answer;
+  }
+
+  onWatchDue(): void {
+    this.#limitStreamedAttempt();
+    void this.#look();
+  }
+
+  async #look(): Promise<void> {
+    const { sequencers } = this;
+    const { url, timing } = this.post;
+    const { misses, patienceMs, leader } = this.#watch;
+    const aliveAt = (): number => Math.max(this.#lastMovedAt, sequencers.probes.answeredAt(url));
+    const isExcused = (): boolean =>
+      performance.now() - aliveAt() < Math.min(patienceMs, transferMs(sequencers.uplink.bytes));
+    const beganAt = performance.now();
+    const isLast = this.#missedProbes + 1 >= misses;
+    const others = isLast && isExcused() ? sequencers.anotherAnswers(url) : undefined;
+    const said = await sequencers.check(url);
+    const isSlow = !said.answered && said.timedOut === true;
+    const mayBeQueued = isSlow && isExcused() && !(await others);
+    // After this process was busy, the heartbeats that have arrived meanwhile are read first.
+    if (this.#exchange instanceof StreamedExchange) await nextTurn();
+    if (this.#isOver) return;
+    const isAlive = said.answered || said.throttled || (isSlow && aliveAt() > beganAt);
+    this.#missedProbes = isAlive ? 0 : this.#missedProbes + 1;
+    if (said.answered) this.#judge(said, leader);
+    else if (this.#missedProbes >= misses && !mayBeQueued) this.#leave(`${url} stopped responding: ${said.why}`);
+    sequencers.uplink.watches.add(this, timing.watchMs);
+  }
+
+  /** On a stream, anything that arrives shows that the sequencer lives. */
+  get #lastMovedAt(): number {
+    const heardAt = this.#exchange instanceof StreamedExchange ? this.#exchange.stream.silentSince : Infinity;
+    return heardAt === Infinity ? this.#movedAt : heardAt;
+  }
+
+  get #attemptLimitMs(): number {
+    const { timeoutFactor, bytes } = this.sequencers.uplink;
+    return timeoutFactor * (this.post.timing.attemptMs + transferMs(bytes));
+  }
+
+  /** A streamed batch has no timer of its own. */
+  #limitStreamedAttempt(): void {
+    const limitMs = this.#attemptLimitMs;
+    if (this.#exchange instanceof StreamedExchange && performance.now() - this.sentAt >= limitMs)
+      this.#exchange.cancel(`${hostOf(this.post.url)} did not answer within ${limitMs} ms`, true);
+  }
+
+  async #awaitStreamed(exchange: StreamedExchange): Promise<HttpAnswer> {
+    const { uplink, credentials } = this.sequencers;
+    const { timeoutFactor } = uplink;
+    const { length } = this.post.body;
+    this.credentials = credentials;
+    this.#exchange = exchange;
+    uplink.bytes += length;
+    const answer = await exchange.answer;
+    uplink.bytes -= length;
+    if (answer === undefined) return this.#sendAgain();
+    this.#adaptTimeouts(answer, timeoutFactor);
+    return answer;
+  }
+
+  /** After a refusal that had no effect. */
+  #sendAgain(): HttpAnswer | Promise<HttpAnswer> {
+    return this.#isCancelled ? { outcome: 'not-sent', why: 'cancelled by the caller' } : this.#send();
+  }
+
+  /** `timeoutFactor`: the one with which the request was sent. */
+  #adaptTimeouts(answer: HttpAnswer, timeoutFactor: number): void {
+    const { uplink, probes } = this.sequencers;
+    if (answer.outcome !== 'answered') {
+      if (answer.timedOut) uplink.timeoutFactor = Math.min(MAX_TIMEOUT_FACTOR, 2 * timeoutFactor);
+      return;
+    }
+    const tookMs = performance.now() - this.sentAt;
+    probes.noteRoundTrip(this.post.url, tookMs);
+    if (tookMs < this.post.timing.attemptMs) uplink.timeoutFactor = 1;
   }
 
   async #send(): Promise<HttpAnswer> {
@@ -120,7 +191,7 @@ export class MonitoredRequest {
     };
     this.credentials = access;
     uplink.bytes += body.length;
-    this.#exchange = new HttpExchange({
+    const exchange = new HttpExchange({
       token: access.token,
       tls: access.tls,
       agents: access.agents,
@@ -130,24 +201,20 @@ export class MonitoredRequest {
       method,
       body,
       headers,
-      limitMs: timeoutFactor * (timing.attemptMs + transferMs(uplink.bytes)),
+      limitMs: this.#attemptLimitMs,
       connectMs: timeoutFactor * probes.timeoutMsFor(url, timing.connectMs),
       sliding: true,
       onStep,
       maxReplyBytes,
     });
-    const answer = await this.#exchange.answer;
+    this.#exchange = exchange;
+    const answer = await exchange.answer;
     uplink.bytes -= body.length;
-    if (answer.outcome !== 'answered') {
-      if (answer.timedOut) uplink.timeoutFactor = Math.min(MAX_TIMEOUT_FACTOR, 2 * timeoutFactor);
+    this.#adaptTimeouts(answer, timeoutFactor);
+    if (answer.outcome !== 'answered' || answer.status !== EXPECTATION_FAILED || confirmations === 'refused')
       return answer;
-    }
-    const tookMs = performance.now() - this.sentAt;
-    probes.noteRoundTrip(url, tookMs);
-    if (tookMs < timing.attemptMs) uplink.timeoutFactor = 1;
-    if (answer.status !== EXPECTATION_FAILED || confirmations === 'refused') return answer;
     uplink.confirmations = 'refused';
-    return this.#isCancelled ? { outcome: 'not-sent', why: 'cancelled by the caller' } : this.#send();
+    return this.#sendAgain();
   }
 
   #judge({ status, askedAt }: SequencerProbeResult & { answered: true }, leader: string | undefined): void {
@@ -156,13 +223,22 @@ export class MonitoredRequest {
       return this.cancel(`${leader} no longer leads`);
     // A probe that left later has been answered, so a slow line does not explain that no confirmation has come.
     const limitMs = this.sequencers.probes.timeoutMsFor(url, timing.statusMs);
-    if (askedAt < this.#unconfirmedAt || performance.now() - this.#unconfirmedAt < limitMs) return;
-    this.sequencers.uplink.confirmations = 'doubtful';
+    const exchange = this.#exchange;
+    const unconfirmedAt = exchange instanceof StreamedExchange ? exchange.stream.silentSince : this.#unconfirmedAt;
+    if (askedAt < unconfirmedAt || performance.now() - unconfirmedAt < limitMs) return;
+    if (exchange instanceof HttpExchange) this.sequencers.uplink.confirmations = 'doubtful';
     this.#leave(`${url} is reachable, but the existing keep-alive connection has stalled`);
   }
 
   #leave(why: string): void {
+    const exchange = this.#exchange;
     this.sequencers.access.agents?.dropIdle();
+    // A stream that still has heartbeats serves other lanes.
+    if (
+      exchange instanceof StreamedExchange &&
+      performance.now() - exchange.stream.silentSince >= this.post.timing.statusMs
+    )
+      exchange.stream.end(why);
     this.cancel(why);
   }
 }

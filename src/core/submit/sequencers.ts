@@ -5,6 +5,7 @@ import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { seq, type NextStep } from '../errors/steps.js';
 import { clusterIdOf, continues, familyOf, generationOf } from '../format/chain/generation.js';
+import { STREAM_FEATURE } from '../format/http/frames.js';
 import type { Gateway } from '../net/gateway.js';
 import { ForwardingAddresses } from '../sequencer-api/forwarding-addresses.js';
 import { hostOf, SequencerProbes, type SequencerProbeResult } from '../sequencer-api/sequencer-probes.js';
@@ -24,6 +25,7 @@ import {
 } from './faults.js';
 import { Transport, type Credentials, type Pools, type TransportOptions } from './transport.js';
 import { BalancerRotation } from './balancer-rotation.js';
+import type { LaneStream } from './submission-streams.js';
 import type { Uplink } from './uplink.js';
 
 export type { Credentials };
@@ -83,7 +85,7 @@ export class Sequencers {
   }
 
   get access(): SequencerAccess {
-    const { token, tls } = this.#credentials;
+    const { token, tls } = this.credentials;
     const { wanted, isHandle } = this.options;
     // A lane that has answered once exists, even while the nodes have lost its entry.
     const checksRegistry = isHandle && !this.#pinned;
@@ -98,10 +100,6 @@ export class Sequencers {
   /** The lane that the caller has named, if the last search found only processes that do not run it. */
   get missingLane(): string | undefined {
     return this.#isLaneMissing ? this.options.wanted?.lane : undefined;
-  }
-
-  get #credentials(): Credentials {
-    return this.#transport.credentials;
   }
 
   get #pools(): Pools {
@@ -122,6 +120,17 @@ export class Sequencers {
     return this.options.wanted?.cluster === undefined ? [] : [seq('status')];
   }
 
+  /** Undefined if this sequencer or this caller submits only by POST. */
+  streamTo({ url, status: { features } }: Target): LaneStream | undefined {
+    const isOffered = Array.isArray(features) && features.includes(STREAM_FEATURE);
+    return isOffered ? this.#transport.streams?.forAddress(url, () => this.access) : undefined;
+  }
+
+  /** Those with which a request is sent now. */
+  get credentials(): Credentials {
+    return this.#transport.credentials;
+  }
+
   /** Ends all connections. A later request opens a new one. */
   close(): void {
     this.#transport.close();
@@ -133,7 +142,7 @@ export class Sequencers {
     setMaxListeners(0, signal);
     this.#lastUrls = this.forwarding.besides(given);
     const probeAll = () => Promise.all(this.#lastUrls.map((url) => this.#probeBeforeRequest(url, signal)));
-    const used = this.#credentials;
+    const used = this.credentials;
     let raw = await probeAll();
     if (raw.some(({ answered }) => !answered) && this.hasNewerCredentials(used)) raw = await probeAll();
     const answers = raw.map((answer) => this.#admit(answer));
@@ -189,7 +198,7 @@ export class Sequencers {
   /** Reads the credentials again. True when they differ from `used`, also if another call has read them first. */
   hasNewerCredentials({ token, tls }: Credentials): boolean {
     this.#transport.readCredentialsAgain();
-    return !isDeepStrictEqual({ token, tls }, this.#credentials);
+    return !isDeepStrictEqual({ token, tls }, this.credentials);
   }
 
   #noteAnswers(answers: readonly StatusAnswer[]): void {
@@ -223,8 +232,8 @@ export class Sequencers {
     const { code, why } = silent[0]!;
     if (!silent.every((answer) => answer.code === code)) return undefined;
     if (code === 'TOKEN_SCOPE') return otherLanesFault(silent, this.#wanted.lane);
-    if (code === 'CERTIFICATE_NEEDED' && this.#credentials.tls?.cert) return accessFault(code, silent, why);
-    const isRefused = code === 'TOKEN_NEEDED' && this.#credentials.token !== undefined;
+    if (code === 'CERTIFICATE_NEEDED' && this.credentials.tls?.cert) return accessFault(code, silent, why);
+    const isRefused = code === 'TOKEN_NEEDED' && this.credentials.token !== undefined;
     return accessFault(code, silent, isRefused ? "the token is not in the sequencers' --http-token-file" : undefined);
   }
 

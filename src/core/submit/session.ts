@@ -7,7 +7,7 @@
 // A call fails alone: for an item that is refused, by its signal, or after `giveUpMs` without progress.
 import { AsyncResource } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { MAX_STREAMED_BODY_BYTES } from '../format/http/frames.js';
 import type { RouteQuery } from '../format/http/routes.js';
 import { backoffMs, jittered } from '../protocol/backoff.js';
 import { isBeyondWindow } from '../net/http-answer.js';
@@ -25,6 +25,7 @@ import { unwatchAbort, watchAbort } from './on-abort.js';
 import { whyNobody, type Sequencers, type Target } from './sequencers.js';
 import { faultOf, isReceipt, verdictsOf, type Miss, type Verdict } from './verdicts.js';
 import { REQUEST_TIMING, type RequestTiming } from './monitored-request.js';
+import type { LaneStream } from './submission-streams.js';
 
 export interface SessionTiming extends RequestTiming {
   /** The first retry comes at once. Then the pause doubles, up to this. */
@@ -49,6 +50,7 @@ interface Link extends Target {
   overlaps: boolean;
   /** Makes a sequencer of another chain refuse the batch. */
   chain: string;
+  stream: LaneStream | undefined;
   searchedAt: number;
   answeredAt: number;
 }
@@ -150,7 +152,7 @@ export class Session {
     try {
       while (this.#calls.size > 0 || this.#flights.length > 0) {
         // The calls of this turn of the event loop share a batch. Callers that have just got a receipt are among them.
-        if (this.#flights.length === 0) await nextTurn();
+        if (this.#flights.length === 0) await this.sequencers.uplink.endOfTurn();
         await this.#step();
       }
     } catch (error) {
@@ -257,6 +259,7 @@ export class Session {
       id,
       overlaps: true,
       chain: `${cluster}/${lane}`,
+      stream: this.sequencers.streamTo(target),
       searchedAt: now,
       answeredAt: now,
     });
@@ -270,12 +273,21 @@ export class Session {
     const before = this.#flights.at(-1)?.options.id;
     const query = queryOf(link, batch, id, before);
     const isConditional = before !== undefined;
+    const stream = this.#mayStream() ? link.stream : undefined;
     const send = (): Flight =>
-      new Flight(this.sequencers, batch, { url: link.url, query, id, isConditional, timing: this.#timing });
+      new Flight(this.sequencers, batch, { url: link.url, query, id, isConditional, timing: this.#timing, stream });
     this.#flights.push(batch.parts[0]!.call.context?.runInAsyncScope(send) ?? send());
     const { call, to } = batch.parts.at(-1)!;
     if (to < call.items.length || batch.parts.length < this.#calls.size) this.#overlapLater();
     return true;
+  }
+
+  /**
+   * A retry is a POST, because a balancer binds a stream to one sequencer, which may have caused the failure. So is a
+   * batch behind a large POST, which it would overtake.
+   */
+  #mayStream(): boolean {
+    return this.#failures === 0 && (this.#flights.at(-1)?.batch.body.length ?? 0) <= MAX_STREAMED_BODY_BYTES;
   }
 
   #overlapLater(): void {
@@ -377,12 +389,14 @@ export class Session {
 
   /** Every item of a batch is settled. */
   #answered(answer: HttpAnswer): void {
+    const wasRetry = this.#failures > 0;
     this.#failures = 0;
     const link = this.#link;
     if (link === undefined || answer.outcome !== 'answered') return;
     link.answeredAt = performance.now();
     link.leads = answer.headers['seq-leader'] === undefined;
     link.id = String(answer.headers['seq-id'] ?? link.id);
+    if (wasRetry) link.stream?.leaveUnlessAt(link.id);
     if (link.leads || link.answeredAt - link.searchedAt < STATUS_AGE_MS) return;
     // It forwards. The search for the leader runs beside the batches, because a silent address would delay them.
     link.searchedAt = link.answeredAt;

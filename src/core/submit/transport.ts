@@ -5,6 +5,7 @@ import { Gateway, type HeaderSource } from '../net/gateway.js';
 import type { ClientTls } from '../net/http-call.js';
 import { ConnectionPool, type Lender } from '../net/http-pool.js';
 import { SharedConnections } from '../net/shared-connections.js';
+import { SubmissionStreams } from './submission-streams.js';
 import { Uplink } from './uplink.js';
 
 export interface Credentials {
@@ -19,6 +20,8 @@ export interface TransportOptions extends Credentials {
    */
   readProofs?(): Credentials;
   headers?: HeaderSource | undefined;
+  /** The headers may differ between requests, so no stream can carry the batches. */
+  needsPost?: boolean;
 }
 
 export interface Pools {
@@ -36,6 +39,7 @@ const MAX_SHARED_SOCKETS = 1024;
 export class Transport {
   readonly uplink = new Uplink();
   readonly gateway: Gateway;
+  readonly streams: SubmissionStreams | undefined;
   /** The cluster of the first sequencer that was admitted, without its generation. */
   clusterId: string | undefined;
   #credentials: Credentials;
@@ -44,10 +48,11 @@ export class Transport {
   readonly #sharedProbes = new SharedConnections(() => this.#pools.shared, MAX_PROBE_SOCKETS);
 
   constructor(private readonly options: TransportOptions) {
-    const { token, tls, headers } = options;
+    const { token, tls, headers, needsPost } = options;
     this.gateway = new Gateway(headers);
     this.#credentials = { token, tls };
     this.#pools = createPools(tls);
+    if (!needsPost) this.streams = new SubmissionStreams();
   }
 
   get credentials(): Credentials {
@@ -67,6 +72,7 @@ export class Transport {
   /** Ends all connections. A later request opens a new one. */
   close(): void {
     for (const pool of Object.values(this.#pools)) pool.close();
+    this.streams?.close();
   }
 
   /** Files that cannot be used change nothing. */

@@ -1,9 +1,11 @@
 // The clients, which submit during the whole run. A keyed client sends each item under the same key to any sequencer
 // that answers, until it is committed. The unkeyed client sends each item once and accepts the answer. Each client has
-// one request at a time, so its items have an order.
+// one request at a time, so its items have an order. Batches use the submission stream, as the client library does,
+// and single items use POST.
 import { itemDigest } from '../../core/format/chain/items.js';
 import type { HttpAnswer } from '../../core/net/http-call.js';
 import { sendToRoute } from '../../core/sequencer-api/call-route.js';
+import { SubmissionStreams } from '../../core/submit/submission-streams.js';
 import type { Prng } from './prng.js';
 import type { ItemFate } from './history.js';
 import type { Recorder } from './recorder.js';
@@ -42,8 +44,11 @@ export class Client {
   private at = 0;
   private readonly asked: number[] = [];
   private readonly committedBatches: Pending[][] = [];
+  private readonly streams = new SubmissionStreams();
 
-  constructor(private readonly options: ClientOptions) {}
+  constructor(private readonly options: ClientOptions) {
+    options.giveUp.addEventListener('abort', () => this.streams.close(), { once: true });
+  }
 
   /** Adds big items, by size in bytes, that the client sends next. */
   sendBig(sizes: readonly number[]): void {
@@ -89,8 +94,9 @@ export class Client {
     const { prng, finish } = this.options;
     while (!finish.aborted) {
       const item = this.make(false, prng.int(0, 200));
+      item.attempts++;
       this.at = prng.int(0, this.options.urls.length - 1);
-      const answer = await this.post([item], item.data, { 'content-type': 'application/octet-stream' });
+      const answer = await this.post(item.data, 'application/octet-stream');
       if (answer.outcome === 'answered' && answer.status === 200) this.committed(item, answer.body.toString('utf8'));
       else if (answer.outcome === 'not-sent' || (answer.outcome === 'answered' && isRefusal(answer)))
         item.outcome = 'refused';
@@ -144,7 +150,8 @@ export class Client {
       open = open.filter(({ outcome }) => outcome !== 'committed')
     ) {
       const body = Buffer.from(open.map(({ line }) => line).join('\n'));
-      const answer = await this.post(open, body, { 'content-type': 'application/x-ndjson' });
+      for (const item of open) item.attempts++;
+      const answer = (await this.stream(body)) ?? (await this.post(body, 'application/x-ndjson'));
       if (answer.outcome === 'answered' && (answer.status === 200 || answer.status === 207)) {
         const lines = answer.body.toString('utf8').trim().split('\n');
         if (lines.length !== open.length)
@@ -165,14 +172,23 @@ export class Client {
     }
   }
 
-  private async post(items: Pending[], body: Buffer, headers: { [name: string]: string }): Promise<HttpAnswer> {
+  /** Undefined if the stream has not carried the batch. */
+  private async stream(body: Buffer): Promise<HttpAnswer | undefined> {
+    const { urls, limitMs, results } = this.options;
+    const query = results ? ({ wait: 'result' } as const) : undefined;
+    const exchange = this.streams.forAddress(urls[this.at]!, () => ({}))?.send({ query, body });
+    if (exchange === undefined) return undefined;
+    using _timeout = setTimeout(() => exchange.stream.end(`no answer within ${limitMs} ms`), limitMs);
+    return await exchange.answer;
+  }
+
+  private async post(body: Buffer, contentType: string): Promise<HttpAnswer> {
     const { urls, limitMs, giveUp } = this.options;
-    for (const item of items) item.attempts++;
     return sendToRoute('submit', {
       url: urls[this.at]!,
       query: { wait: this.options.results ? 'result' : undefined },
       body,
-      headers,
+      headers: { 'content-type': contentType },
       timeoutMs: limitMs,
       connectMs: 1000,
       signal: giveUp,

@@ -51,13 +51,22 @@ function followerOf(id: string, url = ''): FakeSequencer {
 const items = (count: number, bytes = 1) =>
   Array.from({ length: count }, (_, at) => ({ key: `k${at}`, data: 'x'.repeat(bytes) }));
 
-test('network: the probes wait behind the upload for longer than a dead leader gets → it is sent once', async () => {
-  const api = new FakeSequencer();
-  const line = lineOf({ bytesPerSecond: 50_000, queueMs: 10_000 });
-  const urls = [await line.to(await serve(api)), await line.to(await serve(followerOf('seq-b')))];
-  expect(await clientOf(urls).submit(items(25, 10_000))).toHaveLength(25);
-  expect(line.bytesUp).toBeLessThan(2 * 250_000);
-});
+/** A client with a function for its headers uses no stream. */
+const TRANSPORTS = [
+  ['stream', {}],
+  ['POST', { headers: () => ({}) }],
+] as const;
+
+test.each(TRANSPORTS)(
+  'network, %s: the probes wait behind the upload for longer than a dead leader gets → it is sent once',
+  async (_, options) => {
+    const api = new FakeSequencer();
+    const line = lineOf({ bytesPerSecond: 50_000, queueMs: 10_000 });
+    const urls = [await line.to(await serve(api)), await line.to(await serve(followerOf('seq-b')))];
+    expect(await clientOf(urls, options).submit(items(25, 10_000))).toHaveLength(25);
+    expect(line.bytesUp).toBeLessThan(2 * 250_000);
+  },
+);
 
 test('network: a round trip above the first limit → submit, head and follow get through', async () => {
   const url = await lineOf({ roundTripMs: 1100 }).to(await serve(new FakeSequencer()));
@@ -100,9 +109,9 @@ test('status: no address answers in time → the next call waits twice as long, 
   expect(seconds).toEqual([5, 10, 20, 20, 1, 5]);
 });
 
-test('network: an attempt stands still beyond its limit → the limit doubles until the answer fits', async () => {
+test('network: a POST stands still beyond its limit → the limit doubles until the answer fits', async () => {
   const url = await lineOf({ roundTripMs: 200 }).to(await serve(new FakeSequencer()));
-  const sequencers = new Sequencers({ urls: async () => [url] });
+  const sequencers = new Sequencers({ urls: async () => [url], needsPost: true });
   closers.push(() => sequencers.close());
   const session = new Session(sequencers, { giveUpMs: Infinity, timing: { attemptMs: 100 } });
   const { retries } = await session.submit([{ number: 1, key: 'a', data: 'x', bytes: 1 }], {});
@@ -123,12 +132,16 @@ test('network: a leader falls silent under a large batch → it is left for one 
   expect([receipt?.height, next.items.length]).toEqual([1, 1]);
 });
 
-test.each([1, 8])(
-  'network: a firewall forgets %i kept connections → no limit of an attempt is awaited',
-  async (kept) => {
+test.each([
+  [1, false],
+  [1, true],
+  [8, true],
+])(
+  'network: a firewall forgets %i kept connections, needsPost %s → no limit of an attempt is awaited',
+  async (kept, needsPost) => {
     const line = lineOf();
     const url = await line.to(await serve(new FakeSequencer()));
-    const sequencers = new Sequencers({ urls: async () => [url] }, 200);
+    const sequencers = new Sequencers({ urls: async () => [url], needsPost }, 200);
     closers.push(() => sequencers.close());
     const session = new Session(sequencers, { giveUpMs: Infinity, timing: { attemptMs: 3_600_000, watchMs: 50 } });
     const submit = (key: string) => session.submit([{ number: 1, key, data: 'x', bytes: 1 }], {});
@@ -198,17 +211,20 @@ test('balancer: every second request hangs → the items get through', async () 
   expect(onReceipts).toHaveBeenCalledTimes(2);
 });
 
-test('balancer: a follower answers the probes while the leader has the batch → it is not sent again', async () => {
-  const leader = new FakeSequencer();
-  const follower = followerOf('seq-b');
-  const url = await lineOf().to(await serve(leader), await serve(follower));
-  const status = follower.status.bind(follower);
-  let asked = 0;
-  follower.status = () => ((asked += 1), status());
-  leader.intercept = (sent) => until('some probes', () => asked >= 6).then(() => leader.commit(sent));
-  await clientOf([url]).submit(items(1));
-  expect(leader.calls).toHaveLength(1);
-});
+test.each(TRANSPORTS)(
+  'balancer, %s: a follower answers the probes while the leader has the batch → it is not sent again',
+  async (_, options) => {
+    const leader = new FakeSequencer();
+    const follower = followerOf('seq-b');
+    const url = await lineOf().to(await serve(leader), await serve(follower));
+    const status = follower.status.bind(follower);
+    let asked = 0;
+    follower.status = () => ((asked += 1), status());
+    leader.intercept = (sent) => until('some probes', () => asked >= 6).then(() => leader.commit(sent));
+    await clientOf([url], options).submit(items(1));
+    expect(leader.calls).toHaveLength(1);
+  },
+);
 
 test('http: a sliding limit → a silent host is still given up, and that is marked', async () => {
   const url = await lineOf({ roundTripMs: 3_600_000 }).to(await serve(new FakeSequencer()));

@@ -32,6 +32,10 @@ export interface HttpProxy {
 export async function startHttpProxy(target: string): Promise<HttpProxy> {
   // Either side may go away in the middle of a message. A proxy then ends the other connection.
   const server = createServer((incoming, outgoing) => void serve(incoming, outgoing).catch(() => outgoing.destroy()));
+  // Clients then use POST, which is what a test can see and change.
+  server.on('upgrade', (_request, socket) =>
+    socket.on('error', () => undefined).end('HTTP/1.1 501 Not Implemented\r\nContent-Length: 0\r\n\r\n'),
+  );
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   const proxy: HttpProxy = {

@@ -2,6 +2,7 @@
 import type { FastifyRequest } from 'fastify';
 import { isLoopback } from '../../../core/net/loopback.js';
 import { HttpError } from '../../../core/routing/envelope.js';
+import type { ApiRequest } from '../api-request.js';
 
 export const HEALTH_PROBES: ReadonlySet<string> = new Set(['/livez', '/readyz', '/leader']);
 
@@ -22,13 +23,13 @@ export function refuseBrowsers(request: FastifyRequest): void {
 }
 
 /** Returns true if the request's Host header is not accepted. */
-export type HostCheck = (request: FastifyRequest) => boolean;
+export type HostCheck = (request: ApiRequest) => boolean;
 
 /**
  * Without a token the port is open to this machine alone. A web page can give its own name this machine's address, and
  * then read what the port answers. So only the names of loopback are accepted, and `gatewayName`.
  */
-export function namesForeignHost({ headers: { host } }: FastifyRequest, gatewayName: string | undefined): boolean {
+export function namesForeignHost({ headers: { host } }: ApiRequest, gatewayName: string | undefined): boolean {
   if (host === undefined || /^127\.0\.0\.1:\d+$/.test(host)) return false;
   const name = host.replace(/:\d*$/, '').toLowerCase();
   return name !== gatewayName && !isLoopback(name.replace(/^\[(.*)\]$/, '$1'));

@@ -2,11 +2,13 @@
 // in a full handshake, but the certificate or one of its issuers may expire later, and its CA may be removed.
 import { randomBytes, X509Certificate } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { certificatesIn, pathOf, presentedBy, validityOf } from '../../../core/net/certificates.js';
 import { HttpError, unavailable } from '../../../core/routing/envelope.js';
 import { closeAfterResponse } from '../limits/connections.js';
+import type { ApiRequest } from '../api-request.js';
 
 /** A busy connection gets `Connection: close` for this long before it is closed, so that no request meets the close. */
 const DRAIN_MS = 1000;
@@ -30,6 +32,8 @@ interface CertifiedConnection {
   /** Wall-clock time. It is never postponed. */
   closeAtMs: number;
   lastResponse?: ServerResponse;
+  /** Closes a connection that no longer speaks HTTP. */
+  close?: (error: HttpError) => void;
   timer?: NodeJS.Timeout;
 }
 
@@ -72,15 +76,15 @@ export class ClientCertificates {
   };
 
   /** Throws 503 when a response without an end must make way for a new connection. */
-  checkFeed({ raw }: FastifyRequest): void {
+  checkFeed({ raw }: ApiRequest): void {
     const connection = this.#connections.get(raw.socket as TLSSocket);
-    if (connection === undefined || Date.now() < connection.closeAtMs) return;
-    const { failure } = unavailable(
-      'CERTIFICATE_NEEDED',
-      'the client certificate of this connection is no longer valid',
-      connection.chain.isTrusted ? 'it has expired, or one of its issuers has' : 'this server no longer trusts its CA',
-    );
-    throw new HttpError({ ...failure, next: ['open a new connection with a valid certificate'] });
+    if (connection !== undefined && Date.now() >= connection.closeAtMs) throw certificateEnded(connection);
+  }
+
+  /** The owner of an upgraded connection closes it when its certificate is no longer valid. */
+  onExpiry(socket: Socket, close: (error: HttpError) => void): void {
+    const connection = this.#connections.get(socket as TLSSocket);
+    if (connection) connection.close = close;
   }
 
   /** Call it when the server gets a new secure context, which also invalidates all sessions. */
@@ -155,14 +159,24 @@ function idOf(certificates: readonly { fingerprint256: string }[]): string {
 
 function scheduleClose(socket: TLSSocket, connection: CertifiedConnection): void {
   clearTimeout(connection.timer);
-  const onTimer = (): void =>
-    Date.now() < connection.closeAtMs
-      ? scheduleClose(socket, connection)
-      : closeAfterResponse(socket, connection.lastResponse);
+  const onTimer = (): void => {
+    if (Date.now() < connection.closeAtMs) scheduleClose(socket, connection);
+    else if (connection.close) connection.close(certificateEnded(connection));
+    else closeAfterResponse(socket, connection.lastResponse);
+  };
   connection.timer = setTimeout(
     onTimer,
     Math.max(0, Math.min(connection.closeAtMs - Date.now(), MAX_TIMER_MS)),
   ).unref();
+}
+
+function certificateEnded({ chain }: CertifiedConnection): HttpError {
+  const { failure } = unavailable(
+    'CERTIFICATE_NEEDED',
+    'the client certificate of this connection is no longer valid',
+    chain.isTrusted ? 'it has expired, or one of its issuers has' : 'this server no longer trusts its CA',
+  );
+  return new HttpError({ ...failure, next: ['open a new connection with a valid certificate'] });
 }
 
 function certificateNeeded({ authorized, authorizationError }: TLSSocket, isMetrics: boolean): HttpError {

@@ -1,11 +1,10 @@
 // Decides whether a request's bearer token allows its route and its lane. The answer depends on the token and on the
 // name of the lane alone, so a token learns nothing of other lanes, not even whether they exist.
-import { createHash } from 'node:crypto';
-import type { FastifyRequest } from 'fastify';
+import { hash } from 'node:crypto';
 import { HttpError } from '../../../core/routing/envelope.js';
 import { laneInPath, type ReadableLanes } from '../lanes.js';
-import { routeOf } from '../route-lookup.js';
 import { hasFullAccess, type HttpToken, type Scope } from './tokens.js';
+import type { ApiRequest } from '../api-request.js';
 
 const MAX_REMOVED_NAMES = 1024;
 
@@ -24,9 +23,9 @@ export class TokenAccess {
   ) {}
 
   /** Throws 401 or 403. A request that lasts is checked again, because the token file may change meanwhile. */
-  readonly authorize = (request: FastifyRequest): void => {
+  readonly authorize = (request: ApiRequest): void => {
     if (this.tokens === undefined) return;
-    const route = routeOf(request);
+    const { route } = request;
     if (route?.needs === 'nothing') return;
     const lines = this.#linesOf(request, this.tokens());
     if (route === undefined) return;
@@ -52,7 +51,7 @@ export class TokenAccess {
   };
 
   /** The line of the token file that lets the request add or remove its lane. Throws 401 or 403. */
-  lanesLineOf(request: FastifyRequest): number | undefined {
+  lanesLineOf(request: ApiRequest): number | undefined {
     const lines = this.tokens ? this.#linesOf(request, this.tokens()) : [];
     const granting = lines.find((line) => allows(line, 'lanes', laneInPath(request) ?? ''));
     if (granting) return granting.line;
@@ -75,7 +74,7 @@ export class TokenAccess {
   };
 
   /** Whether the request's token may read the request's own lane. False for a token that has just been revoked. */
-  readonly mayReadOwnLane = (request: FastifyRequest): boolean => {
+  readonly mayReadOwnLane = (request: ApiRequest): boolean => {
     const lane = laneInPath(request) ?? this.onlyLane() ?? '';
     try {
       return this.readable(request)?.(lane) ?? true;
@@ -86,7 +85,7 @@ export class TokenAccess {
   };
 
   /** A text that changes whenever the result of `readable` does. */
-  readScopesOf(request: FastifyRequest): string {
+  readScopesOf(request: ApiRequest): string {
     const lines = this.tokens && this.#linesOf(request, this.tokens());
     if (lines === undefined || lines.some(({ scopes }) => scopes.includes('read'))) return '*';
     const granted = lines.flatMap(({ laneScopes = [] }) => laneScopes.filter(({ scope }) => scope === 'read'));
@@ -109,20 +108,20 @@ export class TokenAccess {
   }
 
   /** The lines of the token file that have the request's token. Throws 401 when there is none. */
-  #linesOf(request: FastifyRequest, tokens: readonly HttpToken[]): HttpToken[] {
+  #linesOf(request: ApiRequest, tokens: readonly HttpToken[]): HttpToken[] {
     if (tokens !== this.#indexed) this.#index(tokens);
-    const given = /^Bearer +(\S+)$/i.exec(request.headers.authorization ?? '')?.[1];
-    const digest = given === undefined ? '' : digestOf(given);
+    const digest = request.bearer?.digest ?? bearerDigestOf(request);
     const lines = this.#byDigest.get(digest);
     request.bearer = {
       name: lines ? nameOf(lines) : this.#removedNames.get(digest),
       hasFullAccess: lines?.some(hasFullAccess) ?? false,
+      digest,
     };
     if (lines) return lines;
     throw new HttpError({
       status: 401,
       code: 'TOKEN_NEEDED',
-      message: given === undefined ? 'a bearer token is needed' : 'the bearer token is wrong',
+      message: digest === '' ? 'a bearer token is needed' : 'the bearer token is wrong',
       why: 'this server listens with --http-token-file',
       next: ['send Authorization: Bearer TOKEN'],
       retryable: false,
@@ -142,6 +141,12 @@ function nameOf(lines: readonly HttpToken[]): string | undefined {
   return lines.find(({ name }) => name !== undefined)?.name;
 }
 
+/** '' for a request without a token. */
+function bearerDigestOf({ headers }: ApiRequest): string {
+  const given = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1];
+  return given === undefined ? '' : digestOf(given);
+}
+
 function digestOf(token: string): string {
-  return createHash('sha256').update(token).digest('base64');
+  return hash('sha256', token, 'base64');
 }

@@ -1,11 +1,11 @@
 // Removes a child's text from the responses to callers who may use a lane, but not read it. It works on the finished
 // response, because a leader or a relay's target answers to the sequencers' own token, which may read everything.
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { FastifyInstance } from 'fastify';
 import type { ErrorCode } from '../../../core/errors/error-codes.js';
 import { parseObject } from '../../../core/net/http-answer.js';
 import { withoutChildText } from '../../../core/text/child-text.js';
 import { jsonLine } from '../json-line.js';
-import { routeOf } from '../route-lookup.js';
+import type { ApiRequest } from '../api-request.js';
 
 /** The fields of a status, a receipt or an error that explain something. A `result` is the caller's own answer. */
 const REASON_FIELDS = ['why', 'blocked', 'resultUnknown'];
@@ -20,18 +20,27 @@ const ABOUT_OWN_REQUEST: ReadonlySet<unknown> = new Set<ErrorCode>([
 ]);
 
 /** `mayRead`: whether the caller may read the lane of its request. */
-export function withholdChildText(app: FastifyInstance, mayRead: (request: FastifyRequest) => boolean): void {
+export function withholdChildText(app: FastifyInstance, mayRead: (request: ApiRequest) => boolean): void {
   app.addHook('onSend', (request, _reply, payload, done) => {
     const isText = typeof payload === 'string' || Buffer.isBuffer(payload);
-    if (!isText || !payload.includes('\\"')) return done();
-    const route = routeOf(request);
-    const isOfLane = route?.ofLane === true || route?.needs === 'lanes';
-    if (!isOfLane || route?.needs === 'read' || mayRead(request)) return done();
-    // The lines of a refused batch are mostly identical.
-    const cleaned = new Map<string, string>();
-    const lines = payload.toString().split('\n');
-    done(null, lines.map((line) => cleaned.getOrInsertComputed(line, cleanLine)).join('\n'));
+    done(null, isText ? payloadForCaller(request, payload, mayRead) : payload);
   });
+}
+
+/** The response as this caller may see it. */
+export function payloadForCaller(
+  request: ApiRequest,
+  payload: string | Buffer,
+  mayRead: (request: ApiRequest) => boolean,
+): string | Buffer {
+  if (!payload.includes('\\"')) return payload;
+  const { route } = request;
+  const isOfLane = route?.ofLane === true || route?.needs === 'lanes';
+  if (!isOfLane || route?.needs === 'read' || mayRead(request)) return payload;
+  // The lines of a refused batch are mostly identical.
+  const cleaned = new Map<string, string>();
+  const lines = payload.toString().split('\n');
+  return lines.map((line) => cleaned.getOrInsertComputed(line, cleanLine)).join('\n');
 }
 
 /** A line without a child's text stays as it is, because parsing would round the numbers in a result. */

@@ -1,13 +1,12 @@
 // Measures the callers and consumers of an HTTP server, and publishes the result for the heartbeat and the metrics.
 // A request counts at the process that its caller sent it to, and not again where it is forwarded.
 import { isDeepStrictEqual } from 'node:util';
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { FastifyInstance } from 'fastify';
 import type { HostLog } from '../../../core/ports/log.js';
 import type { Route } from '../../../core/format/http/routes.js';
 import type { HostFacts } from '../../../core/format/heartbeat/presence.js';
 import type { SequencerApi } from '../../../core/ports/ports.js';
 import { laneInPath } from '../lanes.js';
-import { routeOf } from '../route-lookup.js';
 import { CallerRates } from './caller-rates.js';
 import { ConsumerLags, type Consumer } from './consumer-lags.js';
 import { recentItemAgesMs } from './earlier-receipts.js';
@@ -15,6 +14,7 @@ import { callerOf } from './identity.js';
 import { RefusedTraffic } from './refused-traffic.js';
 import { PERIOD_MS, Rejections } from './rejections.js';
 import { RelayFailures } from './relay-failures.js';
+import type { ApiRequest } from '../api-request.js';
 
 export type CallerFacts = Pick<
   HostFacts,
@@ -55,23 +55,30 @@ export class CallerMeter {
   /** Reads the responses themselves, so that the errors of a leader and those of single items count too. */
   countResponsesOf(app: FastifyInstance): void {
     app.addHook('onSend', (request, { statusCode, raw }, payload, done) => {
-      const hasFailed = (statusCode >= 400 || statusCode === 207) && !raw.destroyed;
-      const text = hasFailed && (typeof payload === 'string' || Buffer.isBuffer(payload)) ? payload.toString() : '';
-      this.#countRequest(request);
-      const code = text && ERROR_LINE.exec(text)?.[1];
-      if (code) this.countError(request, code);
-      if (code || statusCode === 200) this.#countSubmission(request, code);
+      this.countResponse(request, statusCode, raw.destroyed ? undefined : payload);
       done();
     });
   }
 
-  countError(request: FastifyRequest, code: string): void {
-    const route = routeOf(request);
+  /** `payload` is undefined if the caller has disconnected. */
+  countResponse(request: ApiRequest, status: number, payload: unknown): void {
+    const hasFailed = status >= 400 || status === 207;
+    const text = hasFailed && (typeof payload === 'string' || Buffer.isBuffer(payload)) ? payload.toString() : '';
+    this.#countRequest(request);
+    const code = text && ERROR_LINE.exec(text)?.[1];
+    if (code) this.countError(request, code);
+    if (code || status === 200) this.#countSubmission(request, code);
+  }
+
+  countError(request: ApiRequest, code: string): void {
+    const { route } = request;
     const { name, address, isCounted } = callerOf(request);
     // An operator has asked for a freeze or a drain, and its callers only wait or go elsewhere.
     if (route === undefined || code === 'LANE_FROZEN' || code === 'LANE_MOVED' || !isCounted) return;
     // This answer tells a client that the address is a fleet's.
     if (route.id === 'getStatus' && code === 'LANE_NOT_FOUND' && laneInPath(request) === undefined) return;
+    // A client that gets no stream uses POST, whose errors count.
+    if (route.id === 'openStream') return;
     const counters = this.#rates.countersFor(name, address);
     if (isProbe(route)) counters.requests += 1;
     counters.errors += 1;
@@ -79,27 +86,25 @@ export class CallerMeter {
     this.#rejections.record(route.id, code, name);
   }
 
-  countItems(request: FastifyRequest, lane: string, items: number): void {
+  countItems(request: ApiRequest, lane: string, items: number): void {
     const { name, address, isCounted } = callerOf(request);
     if (!isCounted) return;
     this.#rates.addItems(name, address, lane, items);
   }
 
   /** Returns the function to call when the feed has ended. */
-  addConsumer(request: FastifyRequest, lane: string, progress: Consumer['progress']): () => void {
+  addConsumer(request: ApiRequest, lane: string, progress: Consumer['progress']): () => void {
     const { name, address } = callerOf(request);
     return this.#consumers.add({ name, address, lane, progress });
   }
 
-  #countRequest(request: FastifyRequest): void {
+  #countRequest(request: ApiRequest): void {
     const { name, address, isCounted } = callerOf(request);
-    if (!isCounted || request.is404) return;
-    // No probe is a POST, which spares every submission the lookup of its route.
-    if (request.method === 'POST' || !isProbe(routeOf(request))) this.#rates.countersFor(name, address).requests += 1;
+    if (isCounted && !isProbe(request.route)) this.#rates.countersFor(name, address).requests += 1;
   }
 
-  #countSubmission(request: FastifyRequest, errorCode: string | undefined): void {
-    if (request.method !== 'POST' || !callerOf(request).isCounted || !routeOf(request)?.id.startsWith('submit')) return;
+  #countSubmission(request: ApiRequest, errorCode: string | undefined): void {
+    if (request.method !== 'POST' || !callerOf(request).isCounted || !request.route?.id.startsWith('submit')) return;
     const lane = laneInPath(request) ?? '';
     const now = performance.now();
     if (!errorCode) return this.#refused.recordReceipt(lane, now);
@@ -141,5 +146,5 @@ export class CallerMeter {
 function isProbe(route: Route | undefined): boolean {
   if (route === undefined) return true;
   const { id, needs } = route;
-  return needs === 'metrics' || needs === 'nothing' || id === 'getStatus';
+  return needs === 'metrics' || needs === 'nothing' || id === 'getStatus' || id === 'openStream';
 }

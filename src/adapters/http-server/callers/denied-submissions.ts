@@ -5,7 +5,7 @@ import type { LaneDirectory } from '../../../core/host/directory.js';
 import { failureFrom, type HttpFailure } from '../../../core/routing/envelope.js';
 import { HOP_HEADER, RELAY_HEADER } from '../../../core/routing/leader-port.js';
 import { findUnnamedLane, laneInPath } from '../lanes.js';
-import { routeOf } from '../route-lookup.js';
+import type { ApiRequest } from '../api-request.js';
 
 export function isDenial({ status }: HttpFailure): boolean {
   return status === 401 || status === 403;
@@ -13,13 +13,16 @@ export function isDenial({ status }: HttpFailure): boolean {
 
 export function countDeniedSubmissions(app: FastifyInstance, directory: LaneDirectory): void {
   app.addHook('onError', (request, _reply, error, done) => {
-    const failure = failureFrom(error);
-    // No caller sees this answer to another sequencer, which answers FORWARD_DENIED and reports that itself.
-    const isFromSequencer = HOP_HEADER in request.headers || RELAY_HEADER in request.headers;
-    if (isDenial(failure) && !isFromSequencer && routeOf(request)?.id.startsWith('submit')) {
-      const lane = laneInPath(request);
-      (lane === undefined ? findUnnamedLane(directory) : directory.get(lane))?.load?.recordFailure(failure.code, 1);
-    }
+    countDenial(request, failureFrom(error), directory);
     done();
   });
+}
+
+/** Ignores any failure that is not the denial of a submission. */
+export function countDenial(request: ApiRequest, failure: HttpFailure, directory: LaneDirectory): void {
+  // No caller sees this answer to another sequencer, which answers FORWARD_DENIED and reports that itself.
+  const isFromSequencer = HOP_HEADER in request.headers || RELAY_HEADER in request.headers;
+  if (!isDenial(failure) || isFromSequencer || !request.route?.id.startsWith('submit')) return;
+  const lane = laneInPath(request);
+  (lane === undefined ? findUnnamedLane(directory) : directory.get(lane))?.load?.recordFailure(failure.code, 1);
 }

@@ -1,27 +1,10 @@
 // Says who sent a request: the name of its token, or else its IP address. A sequencer that forwards a request passes
 // the name on in a header.
 import { escape, unescape } from 'node:querystring';
-import type { FastifyRequest } from 'fastify';
 import { REPLICATION_HEADER } from '../../../core/sequencer-api/peer-feed.js';
 import { HOP_HEADER } from '../../../core/routing/leader-port.js';
 import { limitName } from '../auth/token-names.js';
-
-interface Caller {
-  name: string;
-  /** The other end of the connection. */
-  address: string;
-  /** False for a sequencer's own request, and for one that another sequencer has already counted. */
-  isCounted: boolean;
-}
-
-declare module 'fastify' {
-  interface FastifyRequest {
-    /** Set by the token check. Null on a server without tokens, and on a route that needs none. */
-    bearer: { name: string | undefined; hasFullAccess: boolean } | null;
-    /** The cache of `callerOf`. */
-    caller: Caller | null;
-  }
-}
+import type { ApiRequest, CallerIdentity } from '../api-request.js';
 
 const MAX_CACHED_NAMES = 256;
 const encodeName = memoize(escape);
@@ -34,15 +17,15 @@ export const UNKNOWN_CALLER = '(forwarded)';
 export const OTHER_CALLERS = '(others)';
 
 /** Call it only after the token check. */
-export function callerOf(request: FastifyRequest): Caller {
+export function callerOf(request: ApiRequest): CallerIdentity {
   return (request.caller ??= identifyCaller(request));
 }
 
-export function callerName(request: FastifyRequest): string {
+export function callerName(request: ApiRequest): string {
   return callerOf(request).name;
 }
 
-function identifyCaller({ headers, bearer, socket }: FastifyRequest): Caller {
+function identifyCaller({ headers, bearer, raw: { socket } }: ApiRequest): CallerIdentity {
   const remote = socket.remoteAddress ?? OTHER_CALLERS;
   const address = remote.startsWith('::ffff:') ? remote.slice('::ffff:'.length) : remote;
   const passedName = headers['seq-caller'];
@@ -54,7 +37,7 @@ function identifyCaller({ headers, bearer, socket }: FastifyRequest): Caller {
 }
 
 /** The headers for forwarding this request to another sequencer. A name may have characters that a header may not. */
-export function callerHeaders(request: FastifyRequest): Record<string, string> {
+export function callerHeaders(request: ApiRequest): Record<string, string> {
   // A gateway must add itself to Via (RFC 9110, section 7.6.3).
   const { via } = request.headers;
   const hop = `${request.raw.httpVersion} seq`;

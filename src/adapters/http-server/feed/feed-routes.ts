@@ -21,10 +21,11 @@ import type { TimeSlicer } from '../limits/time-slicer.js';
 import { rangeFacts } from '../routes/read-routes.js';
 import { RequestParameters } from '../request-parameters.js';
 import { findStoredLane, requireOnStoredChain, storedSource } from './stored-feed.js';
+import type { ApiRequest } from '../api-request.js';
 
 export interface FeedRouteOptions extends Pick<FeedOptions, 'stallMs' | 'heartbeatMs' | 'pace' | 'closing'> {
   /** Who answers this request. Throws for a lane that does not run here. */
-  apiOf(request: FastifyRequest): SequencerApi;
+  apiOf(request: ApiRequest): SequencerApi;
   /** In front of every path. */
   prefix: string;
   feeds: FeedSlots;

@@ -8,6 +8,9 @@ import type { HttpLimits } from './limits.js';
 import type { TimeSlicer } from './time-slicer.js';
 import { Shares } from './shares.js';
 
+/** A request whose body is still to be read, or a body that has arrived. */
+export type BodySource = IncomingMessage | Buffer;
+
 export interface BodyLane {
   lane: string;
   limits: Pick<HttpLimits, 'maxBodyBytes' | 'maxHeldBytes'>;
@@ -35,25 +38,28 @@ export class BodyReader {
     return this.#shares.total;
   }
 
-  /** Reads the body, calls `use` with it, and releases the memory afterwards. */
-  async hold<T>(request: IncomingMessage, to: BodyLane, use: (body: Buffer) => Promise<T>): Promise<T> {
+  /** Reads the body unless it has arrived, calls `use` with it, and releases the memory afterwards. */
+  async hold<T>(source: BodySource, to: BodyLane, use: (body: Buffer) => Promise<T>): Promise<T> {
     const { maxBodyBytes } = to.limits;
-    const length = request.headers['content-length'];
-    // NaN must not reach the sum of held bytes: the bound would never apply again.
-    if (length !== undefined && !/^\d{1,15}$/.test(length))
-      throw malformed('Content-Length is not a number', 'a number in decimal digits is needed');
-    const declared = length === undefined ? undefined : Number(length);
+    const declared = Buffer.isBuffer(source) ? source.length : declaredLengthOf(source);
     if (declared !== undefined && declared > maxBodyBytes) throw this.tooLarge(maxBodyBytes);
     this.#needRoom(to, declared ?? 0);
     let mine = 0;
     try {
-      if (this.pace) paceChunks(request, this.pace);
-      const body = await arrived(request, (bytes) => {
-        if (mine + bytes > maxBodyBytes) throw this.tooLarge(maxBodyBytes);
-        this.#needRoom(to, bytes);
-        this.#shares.add(to.lane, bytes);
-        mine += bytes;
-      });
+      let body: Buffer;
+      if (Buffer.isBuffer(source)) {
+        body = source;
+        mine = body.length;
+        this.#shares.add(to.lane, mine);
+      } else {
+        if (this.pace) paceChunks(source, this.pace);
+        body = await arrived(source, (bytes) => {
+          if (mine + bytes > maxBodyBytes) throw this.tooLarge(maxBodyBytes);
+          this.#needRoom(to, bytes);
+          this.#shares.add(to.lane, bytes);
+          mine += bytes;
+        });
+      }
       const turn = this.pace?.turn();
       if (turn !== undefined) await turn;
       return await use(exactly(body, declared ?? mine));
@@ -83,6 +89,14 @@ export class BodyReader {
       facts: { limit },
     });
   }
+}
+
+function declaredLengthOf({ headers }: IncomingMessage): number | undefined {
+  const length = headers['content-length'];
+  // NaN must not reach the sum of held bytes: the bound would never apply again.
+  if (length !== undefined && !/^\d{1,15}$/.test(length))
+    throw malformed('Content-Length is not a number', 'a number in decimal digits is needed');
+  return length === undefined ? undefined : Number(length);
 }
 
 /** Lets a body of many small chunks take turns with other work. It starts the reading of that body. */

@@ -11,6 +11,8 @@ export interface ServerBounds {
   headMs: number;
   /** A request is cut when its headers take this long, or when its body stops arriving for this long. */
   requestMs: number;
+  /** A connection without a request is closed after this time. */
+  idleMs: number;
   /** A feed reader that takes nothing for this long is dropped. */
   stallMs: number;
   /** A feed checks its token this often, and one of items sends a heartbeat. */
@@ -30,6 +32,8 @@ export const DEFAULT_SERVER_BOUNDS: ServerBounds = {
   holdMs: 4000,
   headMs: 5000,
   requestMs: 30_000,
+  // Longer than the 60 s of common balancers: the side that waits for answers must not be the one that closes.
+  idleMs: 75_000,
   stallMs: 120_000,
   heartbeatMs: 5000,
   loopAgeLimitMs: 10_000,

@@ -23,7 +23,13 @@ export function consumerLimit(connections: number, hasManyLanes: boolean): numbe
   return Math.min(MAX_CONSUMERS, Math.max(FEWEST, Math.floor(connections / (hasManyLanes ? 3 : 2))));
 }
 
-export function limitConnections(server: Server, most: number, secure: boolean): void {
+/** For the owner of an upgraded connection, which has no requests that would show whether it is in use. */
+export interface ConnectionLimit {
+  markBusy(socket: Socket): void;
+  markIdle(socket: Socket): void;
+}
+
+export function limitConnections(server: Server, most: number, secure: boolean): ConnectionLimit {
   /** In the order in which they became idle. */
   const idle = new Set<Socket>();
   const open = new Set<Socket>();
@@ -46,11 +52,18 @@ export function limitConnections(server: Server, most: number, secure: boolean):
     socket.once('close', () => forget(socket));
   });
   server.on('request', ({ socket }: IncomingMessage, response: ServerResponse) => {
-    idle.delete(socket);
-    response.on('close', () => {
-      if (open.has(socket)) idle.add(socket);
-    });
+    markBusy(socket);
+    response.on('close', () => markIdle(socket));
   });
+  return { markBusy, markIdle };
+
+  function markBusy(socket: Socket): void {
+    idle.delete(socket);
+  }
+
+  function markIdle(socket: Socket): void {
+    if (open.has(socket)) idle.add(socket);
+  }
 
   function madeRoom(): boolean {
     if (open.size + shaking.size < most) return true;

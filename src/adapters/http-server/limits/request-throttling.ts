@@ -13,14 +13,14 @@ import { routeAt } from '../route-lookup.js';
 /** Requests that wait behind another one on their connection. Their refusals make Node stop reading from it. */
 const MOST_PIPELINED = 4096;
 /** The buffers of a socket take a smaller answer at once. */
-const LARGE_BYTES = 64 * 1024;
+export const LARGE_ANSWER_BYTES = 64 * 1024;
 /** The large answers that wait for their callers may take this much memory, or that of `FEWEST_UNSENT` of them. */
 const MOST_UNSENT_BYTES = 128 * MIB;
 const FEWEST_UNSENT = 16;
 
 interface Unsent {
   socket: Socket;
-  lane: string | undefined;
+  owner: unknown;
   bytes: number;
 }
 
@@ -84,33 +84,43 @@ export function paceUnreadBodies(app: FastifyInstance, pace: TimeSlicer): void {
   });
 }
 
-/** Beyond the bound, the lane that holds most loses the connection of its oldest answer. */
-export function limitUnsentAnswers(app: FastifyInstance): void {
+/** Beyond the bound, the owner that holds most loses the connection of its oldest answer. */
+export class UnsentAnswers {
   /** The oldest first. */
-  const unsent = new Set<Unsent>();
-  let total = 0;
+  readonly #unsent = new Set<Unsent>();
+  #total = 0;
 
-  function forget(answer: Unsent): void {
-    if (unsent.delete(answer)) total -= answer.bytes;
+  /** `owner`: a lane or a stream. Returns the function to call when the answer has left. */
+  add(socket: Socket, owner: unknown, bytes: number): () => void {
+    const unsent = this.#unsent;
+    const answer = { socket, owner, bytes };
+    unsent.add(answer);
+    this.#total += bytes;
+    while (this.#total > MOST_UNSENT_BYTES && this.#total > FEWEST_UNSENT * largestOf(unsent)) {
+      const dropped = oldestOfGreediest(unsent);
+      this.#forget(dropped);
+      dropped.socket.destroy();
+    }
+    return () => this.#forget(answer);
   }
 
+  #forget(answer: Unsent): void {
+    if (this.#unsent.delete(answer)) this.#total -= answer.bytes;
+  }
+}
+
+export function limitUnsentAnswers(app: FastifyInstance): UnsentAnswers {
+  const unsent = new UnsentAnswers();
   app.addHook('onSend', (request, reply, payload, done) => {
     const { socket } = request.raw;
     const isWhole = typeof payload === 'string' || Buffer.isBuffer(payload);
-    if (!isWhole || payload.length < LARGE_BYTES || socket.destroyed) return done(null, payload);
+    if (!isWhole || payload.length < LARGE_ANSWER_BYTES || socket.destroyed) return done(null, payload);
     // A string would wait on the heap, whose limit ends the process.
     const bytes = typeof payload === 'string' ? Buffer.from(payload) : payload;
-    const answer = { socket, lane: laneInPath(request), bytes: bytes.length };
-    unsent.add(answer);
-    total += answer.bytes;
-    reply.raw.once('close', () => forget(answer));
-    while (total > Math.max(MOST_UNSENT_BYTES, FEWEST_UNSENT * largestOf(unsent))) {
-      const dropped = oldestOfGreediest(unsent);
-      forget(dropped);
-      dropped.socket.destroy();
-    }
+    reply.raw.once('close', unsent.add(socket, laneInPath(request), bytes.length));
     done(null, bytes);
   });
+  return unsent;
 }
 
 function largestOf(unsent: ReadonlySet<Unsent>): number {
@@ -120,8 +130,8 @@ function largestOf(unsent: ReadonlySet<Unsent>): number {
 }
 
 function oldestOfGreediest(unsent: ReadonlySet<Unsent>): Unsent {
-  const held = new Map<string | undefined, number>();
-  for (const { lane, bytes } of unsent) held.set(lane, (held.get(lane) ?? 0) + bytes);
+  const held = new Map<unknown, number>();
+  for (const { owner, bytes } of unsent) held.set(owner, (held.get(owner) ?? 0) + bytes);
   const most = Math.max(...held.values());
-  return [...unsent].find(({ lane }) => held.get(lane) === most)!;
+  return [...unsent].find(({ owner }) => held.get(owner) === most)!;
 }

@@ -1,5 +1,6 @@
 // One listening port without its routes: TLS, connection limits, access checks, error responses and a bounded close.
 import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Server as TlsServer, type TlsOptions } from 'node:tls';
@@ -7,12 +8,12 @@ import Fastify, { type FastifyInstance, type FastifyReply } from 'fastify';
 import type { ErrorCode } from '../../../core/errors/error-codes.js';
 import { pathsOf, ROUTES } from '../../../core/format/http/routes.js';
 import { ClientCertificates } from '../auth/client-certificates.js';
-import { limitConnections } from '../limits/connections.js';
+import { limitConnections, type ConnectionLimit } from '../limits/connections.js';
 import { deferContinue } from './expect-continue.js';
 import { systemClock } from '../../../core/base/system-clock.js';
-import { envelope, failureFrom, HttpError, retryAfter } from '../../../core/routing/envelope.js';
+import { envelope, failureFrom, HttpError } from '../../../core/routing/envelope.js';
 import { ID_HEADER } from '../../../core/routing/leader-port.js';
-import { jsonLine } from '../json-line.js';
+import { errorAnswer } from '../answer.js';
 import { enableLingeringClose } from './lingering-close.js';
 import { isLoopback } from '../../../core/net/loopback.js';
 import { formatListen, listenError, type Admission, type Listen } from './listen.js';
@@ -23,7 +24,7 @@ import {
   refuseForeignHosts,
   type HostCheck,
 } from '../auth/browser-guards.js';
-import { limitPipelining, limitUnsentAnswers } from '../limits/request-throttling.js';
+import { limitPipelining, limitUnsentAnswers, type UnsentAnswers } from '../limits/request-throttling.js';
 import { routeAt } from '../route-lookup.js';
 import { limitSlowBodies } from '../limits/slow-bodies.js';
 import type { TokenAccess } from '../auth/token-access.js';
@@ -35,8 +36,10 @@ declare module 'fastify' {
   interface FastifyInstance {
     /** Null on a port that asks for no client certificate. */
     clientCertificates: ClientCertificates | null;
+    connectionLimit: ConnectionLimit;
+    unsentAnswers: UnsentAnswers;
     /** The port checks the Host header, and the request fails that check. Only health probes are answered then. */
-    hasForeignHost(request: FastifyRequest): boolean;
+    hasForeignHost: HostCheck;
   }
 }
 
@@ -105,6 +108,8 @@ interface AppOptions {
   allowsAnonymous?: boolean;
   advertise?: string | undefined;
   listen: Listen;
+  /** The port has a handler for the upgrade to a submission stream. */
+  takesStreams?: boolean;
 }
 
 /**
@@ -134,8 +139,7 @@ export function createApp(
     return503OnClosing: false,
     // A body may take any time while it moves: see limitSlowBodies.
     requestTimeout: 0,
-    // Longer than the 60 s of common balancers: the side that waits for answers must not be the one that closes.
-    keepAliveTimeout: 75_000,
+    keepAliveTimeout: bounds.idleMs,
     routerOptions: { maxParamLength: 64 },
     rewriteUrl: (request: { url?: string }) => laneUrl(request.url ?? '/'),
     frameworkErrors: (error: Error, _request: unknown, reply: unknown) => {
@@ -147,6 +151,7 @@ export function createApp(
     maxHeaderSize: 16 * 1024,
     headersTimeout: bounds.requestMs,
     connectionsCheckingInterval: 1000,
+    shouldUpgradeCallback: (request: IncomingMessage) => options.takesStreams === true && isStreamUpgrade(request),
   };
   const app = (options.tls
     ? Fastify({
@@ -154,11 +159,12 @@ export function createApp(
         https: { ...http, ...secureContext(options.tls, asksClients), handshakeTimeout: bounds.requestMs },
       })
     : Fastify({ ...shared, http })) as unknown as FastifyInstance;
-  limitConnections(
+  const connectionLimit = limitConnections(
     app.server,
     kind === 'main' ? bounds.connections : bounds.adminConnections,
     options.tls !== undefined,
   );
+  app.decorate('connectionLimit', connectionLimit);
   enableLingeringClose(app.server);
   limitSlowBodies(app.server, bounds.requestMs, (socket) =>
     refuseUnread(socket, id, { code: TIMED_OUT, message: 'timed out while receiving the request body' }),
@@ -172,6 +178,7 @@ export function createApp(
   // Bodies stay streams: routes read them within their own bounds. An item is bytes, whatever its Content-Type says.
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', (_request, payload, done) => done(null, payload));
+  app.decorateRequest('route', undefined);
   app.decorateRequest('bearer', null);
   app.decorateRequest('caller', null);
   const clientCa = asksClients ? options.tls?.clientCa : undefined;
@@ -193,6 +200,7 @@ export function createApp(
       else done();
     });
   app.addHook('onRequest', (request, reply, done) => {
+    request.route = routeAt(request.method, request.routeOptions.url);
     reply.header(ID_HEADER, id);
     if (kind === 'main' || !HEALTH_PROBES.has(request.routeOptions.url ?? ''))
       certificates?.checkRequest(request, reply);
@@ -201,7 +209,7 @@ export function createApp(
   });
   deferContinue(app);
   limitPipelining(app);
-  limitUnsentAnswers(app);
+  app.decorate('unsentAnswers', limitUnsentAnswers(app));
   app.setErrorHandler((error, _request, reply) => sendFailure(reply, error));
   app.setNotFoundHandler((request, reply) => {
     sendFailure(
@@ -217,6 +225,13 @@ export function createApp(
     );
   });
   return app;
+}
+
+/** Any other request with an Upgrade header, such as an offer of HTTP/2, is served as HTTP/1.1. */
+function isStreamUpgrade({ method, url, headers }: IncomingMessage): boolean {
+  const hasBody = (headers['content-length'] ?? '0') !== '0' || headers['transfer-encoding'] !== undefined;
+  const isWebSocket = headers.upgrade?.toLowerCase() === 'websocket';
+  return method === 'GET' && url === ROUTES.openStream.path && isWebSocket && !hasBody;
 }
 
 /** Answers a request that never reached a route, or whose body will not reach it, and closes its connection. */
@@ -257,12 +272,6 @@ function hostCheckOf({ tokens, tls, listen, allowsAnonymous, advertise = '' }: A
 }
 
 function sendFailure(reply: FastifyReply, error: unknown): void {
-  const failure = failureFrom(error);
-  const wait = retryAfter(failure);
-  if (wait !== undefined) reply.header('retry-after', wait);
-  if (failure.status === 401) reply.header('www-authenticate', 'Bearer');
-  void reply
-    .code(failure.status)
-    .type('application/json')
-    .send(jsonLine(envelope(failure)));
+  const { status, headers, body } = errorAnswer(failureFrom(error));
+  void reply.code(status).headers(headers).send(body);
 }

@@ -1,6 +1,6 @@
 // Decides whether a process with `--group` serves a request itself or relays it (docs/HTTP.md, "Groups"). It wraps the
 // handlers, so the access checks come first. A request from another sequencer is never relayed, which bounds the hops.
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyReply } from 'fastify';
 import { isErrorCode } from '../../../core/errors/error-codes.js';
 import { parseObject, sequencerErrorOf } from '../../../core/net/http-answer.js';
 import { parseRetryAfterMs } from '../../../core/net/http-dates.js';
@@ -15,19 +15,22 @@ import { laneInPath } from '../lanes.js';
 import { RequestParameters } from '../request-parameters.js';
 import { routeAt } from '../route-lookup.js';
 import { findStoredLane, lacksFinalBlock } from '../feed/stored-feed.js';
-import { Relay, type RelayCall, type RelayOptions } from './relay.js';
+import { Relay, type HttpRelayCall, type RelayOptions } from './relay.js';
+import type { ApiRequest } from '../api-request.js';
+import { HttpConnection } from '../listener/http-connection.js';
+import type { SubmissionOptions } from '../submit/take-submission.js';
 
-/** Call it before the routes are added. */
-export function relayOtherGroups(app: FastifyInstance, options: RelayOptions): void {
+/** Call it before the routes are added. Returns the relay for submissions, which streams deliver too. */
+export function relayOtherGroups(app: FastifyInstance, options: RelayOptions): SubmissionOptions['relay'] {
   const { directory } = options;
   const { groups } = directory;
   if (directory.only === undefined) rejectOtherClusters(app, directory);
-  if (groups === undefined) return;
+  if (groups === undefined) return undefined;
   const relay = new Relay(groups, options);
   app.addHook('onClose', () => relay.close());
 
   /** An incomplete copy, such as the one that a move left behind, is served only if no process has a better one. */
-  async function serveRemoved(call: RelayCall, serveLocally: () => unknown): Promise<unknown> {
+  async function serveRemoved(call: HttpRelayCall, serveLocally: () => unknown): Promise<unknown> {
     const stored = await findStoredLane(call.parameters, directory);
     if (stored === undefined) {
       const isAlone = groups!.processes().filter((one) => one.runs(call.lane)).length < 2;
@@ -39,22 +42,35 @@ export function relayOtherGroups(app: FastifyInstance, options: RelayOptions): v
 
   app.addHook('onRoute', (added) => {
     const route = routeAt([added.method].flat()[0]!, added.url);
-    if (!route?.ofLane || !added.url.startsWith(LANE_PREFIX) || route.isLocal) return;
+    if (!route?.ofLane || !added.url.startsWith(LANE_PREFIX) || route.isLocal || route.id.startsWith('submit')) return;
     const { handler } = added;
     added.handler = (request, reply) => {
       const serveLocally = (): unknown => handler.call(app, request, reply);
-      const lane = laneInPath(request);
-      if (!lane || isForThisStore(request) || !groups.matches(lane)) return serveLocally();
+      const lane = relayableLane(request, groups);
+      if (lane === undefined) return serveLocally();
       const isRemoved = directory.isClosed(lane);
       const parameters = new RequestParameters(request, route.id);
       if (isRemoved ? !parameters.tryGet('removed') : !runsElsewhere(lane, directory, groups)) return serveLocally();
-      if (route.id === 'submitAfter')
-        throw unavailable('NOT_LEADER', 'this process only relays the lane', 'only the leader can order two batches');
-      const call = { request, parameters, reply, route, lane, isRemoved };
+      const call = { request, parameters, reply, connection: new HttpConnection(reply.raw), route, lane, isRemoved };
       const served = isRemoved ? serveRemoved(call, serveLocally) : relay.serve(call);
       return route.id === 'followItems' ? withItemFeedErrors(served, reply, options) : served;
     };
   });
+
+  return (incoming) => {
+    const { request, connection } = incoming;
+    const lane = relayableLane(request, groups);
+    if (lane === undefined || directory.isClosed(lane) || !runsElsewhere(lane, directory, groups)) return undefined;
+    const route = request.route!;
+    const parameters = new RequestParameters(request, route.id);
+    return relay.submit({ request, parameters, connection, route, lane, isRemoved: false }, incoming);
+  };
+}
+
+/** The request's lane, unless this process must serve the request itself wherever the lane runs. */
+function relayableLane(request: ApiRequest, groups: GroupDirectory): string | undefined {
+  const lane = laneInPath(request);
+  return lane && !isForThisStore(request) && groups.matches(lane) ? lane : undefined;
 }
 
 /** A process of another cluster may have taken the address of a target. */
@@ -67,7 +83,7 @@ function rejectOtherClusters(app: FastifyInstance, directory: LaneDirectory): vo
   });
 }
 
-function isForThisStore({ headers }: FastifyRequest): boolean {
+function isForThisStore({ headers }: ApiRequest): boolean {
   return RELAY_HEADER in headers || HOP_HEADER in headers || REPLICATION_HEADER in headers;
 }
 

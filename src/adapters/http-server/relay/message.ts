@@ -36,21 +36,26 @@ export function leaderOf({ answer, target }: RelayedAnswer): string {
   return String(answer.headers['seq-leader'] ?? target.id);
 }
 
+/** The headers for the relay's own response. */
+export function relayedHeaders(route: Route, relayed: RelayedAnswer): Record<string, string> {
+  const { headers } = relayed.answer;
+  const passed: Record<string, string> = {};
+  for (const name of RESPONSE_HEADERS) if (name in headers) passed[name] = String(headers[name]);
+  if ('seq-duplicates' in headers && !relayed.isRepeated) passed['seq-duplicates'] = String(headers['seq-duplicates']);
+  if (route.needs === 'submit') passed['seq-leader'] = leaderOf(relayed);
+  // Released clients discard a head that comes under the id of a follower.
+  if (route.id === 'getHead') passed[ID_HEADER] = relayed.target.id;
+  return passed;
+}
+
 export function copyHead(
   reply: FastifyReply,
   route: Route,
   parameters: RequestParameters,
   relayed: RelayedAnswer,
 ): void {
-  const { status, headers } = relayed.answer;
-  void reply.code(status);
-  for (const name of RESPONSE_HEADERS) if (name in headers) void reply.header(name, headers[name]);
-  if ('seq-duplicates' in headers && !relayed.isRepeated)
-    void reply.header('seq-duplicates', headers['seq-duplicates']);
+  void reply.code(relayed.answer.status).headers(relayedHeaders(route, relayed));
   addSinceNotice(reply, parameters);
-  if (route.needs === 'submit') void reply.header('seq-leader', leaderOf(relayed));
-  // Released clients discard a head that comes under the id of a follower.
-  if (route.id === 'getHead') void reply.header(ID_HEADER, relayed.target.id);
 }
 
 /** To clients, a relay is a follower that cannot lead. They still prefer the leader's own address if they have it. */

@@ -27,6 +27,9 @@ import {
   type RelayRequest,
   type RelayTarget,
 } from '../../../core/routing/relay-routing.js';
+import type { Caller } from '../../../core/routing/submission-routing.js';
+import type { Answer } from '../answer.js';
+import type { ApiRequest } from '../api-request.js';
 import { BodyReader } from '../limits/body.js';
 import type { CallerMeter } from '../callers/caller-meter.js';
 import { callerHeaders } from '../callers/identity.js';
@@ -38,11 +41,11 @@ import type { TimeSlicer } from '../limits/time-slicer.js';
 import { QUERY_BODY_LIMITS } from '../routes/query-routes.js';
 import type { RequestParameters } from '../request-parameters.js';
 import type { Shares } from '../limits/shares.js';
-import { describeSubmission, firstSentAtOf } from '../submit/submission-request.js';
+import { describeSubmission, firstSentAtOf, type IncomingSubmission } from '../submit/submission-request.js';
 import { resultDeadlineOf } from '../submit/submit-results.js';
 import { GroupReach } from './group-reach.js';
 import { Liveness } from './liveness.js';
-import { copyHead, leaderOf, toOutgoing, toRelayStatus, type Outgoing } from './message.js';
+import { copyHead, leaderOf, relayedHeaders, toOutgoing, toRelayStatus, type Outgoing } from './message.js';
 import { copyStream, openStream } from './stream.js';
 import { RelayTargets } from './targets.js';
 
@@ -55,7 +58,7 @@ export interface RelayOptions {
   directory: LaneDirectory;
   leaders: HttpLeaders;
   callers: CallerMeter;
-  authorize(request: FastifyRequest): void;
+  authorize(request: ApiRequest): void;
   authorizeFeed(request: FastifyRequest): void;
   limitsFor(maxBlockBytes: number): HttpLimits;
   bounds: { submitMs: number; holdMs: number; stallMs: number; heartbeatMs: number };
@@ -68,12 +71,17 @@ export interface RelayOptions {
 }
 
 export interface RelayCall {
-  request: FastifyRequest;
+  request: ApiRequest;
   parameters: RequestParameters;
-  reply: FastifyReply;
+  connection: Caller;
   route: Route;
   lane: string;
   isRemoved: boolean;
+}
+
+export interface HttpRelayCall extends RelayCall {
+  request: FastifyRequest;
+  reply: FastifyReply;
 }
 
 interface Exchange extends Outgoing {
@@ -118,22 +126,19 @@ export class Relay {
     this.#limits = options.limitsFor(MAX_BLOCK_BYTES);
   }
 
-  /** Resolves with the body to send, or with undefined after a stream. */
-  async serve(call: RelayCall): Promise<unknown> {
-    const { directory, reads, queryBodies } = this.options;
+  /** Resolves with the body to send, or with undefined after a stream. Submissions go to `submit`. */
+  async serve(call: HttpRelayCall): Promise<unknown> {
+    const { reads, queryBodies } = this.options;
     const { request, route, lane } = call;
-    const moved = directory.draining?.aborted ? this.#movedError(call) : undefined;
-    if (moved) throw moved;
+    this.#refuseIfDraining(call);
     if (route.kind === 'feed') return this.#serveFeed(call);
     if (route.id === 'getBlock') return withinQuota(reads, lane, () => this.#stream(call));
     // Clients probe the status while their other requests wait, so a flood of those must not refuse it.
     if (route.id === 'getStatus') return withinQuota(reads, `${lane}/status`, () => this.#exchange(call));
     if (route.method === 'GET') return withinQuota(reads, lane, () => this.#exchange(call));
-    if (route.id === 'query')
-      return withinQuota(reads, lane, () =>
-        queryBodies.hold(request.raw, { lane, limits: QUERY_BODY_LIMITS }, (body) => this.#exchange(call, body)),
-      );
-    return this.#submit(call);
+    return withinQuota(reads, lane, () =>
+      queryBodies.hold(request.raw, { lane, limits: QUERY_BODY_LIMITS }, (body) => this.#exchange(call, body)),
+    );
   }
 
   close(): void {
@@ -141,25 +146,29 @@ export class Relay {
   }
 
   /** The relay's own limits are those of the largest possible lane. A refusal must state those of this lane. */
-  async #submit(call: RelayCall): Promise<unknown> {
+  async submit(call: RelayCall, incoming: IncomingSubmission): Promise<Answer> {
     const { submissions, callers } = this.options;
-    const { request, lane } = call;
+    const { request, connection, route, lane } = call;
+    if (route.id === 'submitAfter')
+      throw unavailable('NOT_LEADER', 'this process only relays the lane', 'only the leader can order two batches');
+    this.#refuseIfDraining(call);
     const firstSentAt = firstSentAtOf(request, systemClock);
     const startedAt = performance.now();
     let hasBody = false;
     try {
-      return await this.#bodies.hold(request.raw, { lane, limits: this.#limits }, async (body) => {
+      return await this.#bodies.hold(incoming.body, { lane, limits: this.#limits }, async (body) => {
         hasBody = true;
-        const { items, isKeyed } = await this.#describe(call, body);
+        const { items, isKeyed } = await this.#describe(call, incoming, body);
         const submission = { items, isKeyed, firstSentAt };
         callers.countItems(request, lane, submission.items);
-        const answer = await withinQuota(submissions, lane, () => this.#exchange(call, body, submission));
+        const relayed = await withinQuota(submissions, lane, () => this.#pass(call, body, submission));
+        const { status, body: lines } = relayed.answer;
         submissions.answeredAt = performance.now();
-        if (call.reply.statusCode < 500) callers.relayFailures.recordSuccess(lane);
-        return answer;
+        if (status < 500) callers.relayFailures.recordSuccess(lane);
+        return { status, headers: relayedHeaders(route, relayed), body: lines };
       });
     } catch (error) {
-      const abandonedAfterMs = request.raw.socket.destroyed ? performance.now() - startedAt : undefined;
+      const abandonedAfterMs = connection.isDisconnected ? performance.now() - startedAt : undefined;
       if (isServiceFailure(failureFrom(error).code, abandonedAfterMs))
         callers.relayFailures.recordFailure(lane, performance.now());
       if (hasBody || !hasStatus(error, 413)) throw error;
@@ -168,17 +177,17 @@ export class Relay {
   }
 
   /** Throws what the lane's own process would throw for a malformed or oversized body. */
-  async #describe(call: RelayCall, body: Buffer): ReturnType<typeof describeSubmission> {
+  async #describe(call: RelayCall, incoming: IncomingSubmission, body: Buffer): ReturnType<typeof describeSubmission> {
     const { bodyPace } = this.options;
     try {
-      return await describeSubmission(call.request, body, this.#limits, bodyPace);
+      return await describeSubmission(incoming, body, this.#limits, bodyPace);
     } catch (error) {
       if (!hasStatus(error, 400) && !hasStatus(error, 413)) throw error;
       const limits = await this.#fetchLimits(call).catch((failure: unknown) => {
         throw hasStatus(error, 400) ? error : failure;
       });
       if (body.length > limits.maxBodyBytes) throw this.#bodies.tooLarge(limits.maxBodyBytes);
-      return describeSubmission(call.request, body, limits, bodyPace);
+      return describeSubmission(incoming, body, limits, bodyPace);
     }
   }
 
@@ -195,21 +204,28 @@ export class Relay {
     throw unavailable('STATE_NOT_READY', `the limits of lane ${lane} are unknown`, why);
   }
 
-  async #exchange(call: RelayCall, body?: Buffer, submission?: RelayRequest['submission']): Promise<unknown> {
-    const { request, reply, route, lane } = call;
+  async #exchange(call: HttpRelayCall, body?: Buffer): Promise<unknown> {
+    const { reply, route, parameters } = call;
+    const relayed = await this.#pass(call, body);
+    copyHead(reply, route, parameters, relayed);
+    const isStatus = relayed.answer.status === 200 && route.id === 'getStatus';
+    return isStatus ? toRelayStatus(relayed, this.options.directory.status()) : relayed.answer.body;
+  }
+
+  async #pass(call: RelayCall, body?: Buffer, submission?: RelayRequest['submission']): Promise<RelayedAnswer> {
+    const { request, route, lane } = call;
     // A slow body may have outlived its token.
     if (body) this.options.authorize(request);
     const outgoing = toOutgoing(call.parameters, lane, this.#clusterId);
     const relayed = await this.#send(call, { ...outgoing, route: route.id as RouteName, body, submission });
-    copyHead(reply, route, call.parameters, relayed);
-    if (relayed.answer.status !== 200) return relayed.answer.body;
-    if (submission || route.id === 'getHead') this.#targets.recordLeader(lane, leaderOf(relayed));
-    return route.id === 'getStatus' ? toRelayStatus(relayed, this.options.directory.status()) : relayed.answer.body;
+    if (relayed.answer.status === 200 && (submission || route.id === 'getHead'))
+      this.#targets.recordLeader(lane, leaderOf(relayed));
+    return relayed;
   }
 
   #send(call: RelayCall, { route, path, headers, body, submission }: Exchange): Promise<RelayedAnswer> {
     const { leaders, bounds } = this.options;
-    const { request, reply } = call;
+    const { request, connection } = call;
     const { method } = ROUTES[route];
     const { maxReplyBytes } = CLIENT_ROUTES[route];
     const timeoutMs = TIMEOUT_FACTOR * bounds.submitMs;
@@ -224,16 +240,16 @@ export class Relay {
       let isRepeatable = true;
       const onSent = (): void => void (isRepeatable = !isKeyless);
       const unwatch = this.#targets.watch(target, attempt, () => (isRepeatable ? this.#targetsOf(call) : []));
-      reply.raw.once('close', onClose);
+      const unwatchCaller = connection.onDisconnect(onClose);
       const sending = { url: target.url, body, timeoutMs, delivery, cancellation: attempt, onSent };
       const answer = await leaders.send(sending, { method, path, headers, maxReplyBytes });
-      reply.raw.off('close', onClose);
+      unwatchCaller();
       unwatch(answer.outcome === 'answered');
       return answer;
     });
   }
 
-  async #serveFeed(call: RelayCall): Promise<unknown> {
+  async #serveFeed(call: HttpRelayCall): Promise<unknown> {
     const { feeds } = this.options;
     // A relayed feed needs two sockets.
     const freeSlot = feeds.take('consumer', call.lane, { ...this.#limits, maxFeeds: this.#limits.maxFeeds >> 1 || 1 });
@@ -244,7 +260,7 @@ export class Relay {
     });
   }
 
-  async #stream(call: RelayCall): Promise<unknown> {
+  async #stream(call: HttpRelayCall): Promise<unknown> {
     const { directory, leaders, bounds, closing } = this.options;
     const { request, reply, route, lane } = call;
     const outgoing = { ...toOutgoing(call.parameters, lane, this.#clusterId), idleMs: NO_IDLE_TIMEOUT_MS };
@@ -291,13 +307,13 @@ export class Relay {
     send: RelayRequest['send'],
   ): ReturnType<typeof relayRequest> {
     const { bounds, closing } = this.options;
-    const { request, route, lane, isRemoved } = call;
+    const { connection, route, lane, isRemoved } = call;
     if (closing.aborted) throw stopping();
     const endAt = performance.now() + bounds.submitMs;
     // A client waits only briefly for a status.
     const holdMs = isRemoved || route.id === 'getStatus' ? 0 : bounds.holdMs;
     const targets = (): RelayTarget[] => this.#targetsOf(call);
-    const isAbandoned = (): boolean => request.raw.socket.destroyed || closing.aborted || performance.now() >= endAt;
+    const isAbandoned = (): boolean => connection.isDisconnected || closing.aborted || performance.now() >= endAt;
     const selfId = this.#id;
     const relayed = relayRequest(
       { selfId, lane, submission, isRemoved, holdMs, targets, send, isAbandoned },
@@ -309,6 +325,11 @@ export class Relay {
 
   #targetsOf({ lane, isRemoved }: RelayCall): RelayTarget[] {
     return isRemoved ? this.#targets.ofRemovedLane(lane) : this.#targets.ofOpenLane(lane);
+  }
+
+  #refuseIfDraining(call: RelayCall): void {
+    const moved = this.options.directory.draining?.aborted ? this.#movedError(call) : undefined;
+    if (moved) throw moved;
   }
 
   /** A caller that has only this address needs another one before the drained process exits. */

@@ -1,6 +1,6 @@
 // `PUT` and `DELETE /v1/lanes/LANE`. The process that gets the request makes the change on the nodes itself. Nothing is
 // forwarded, so the sequencers' own token never needs the scope `lanes`.
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { DEFAULT_LANE } from '../../../core/text/default-lane.js';
 import { EXIT, SeqError } from '../../../core/errors/errors.js';
 import { isLaneName } from '../../../core/text/lane-name.js';
@@ -12,7 +12,6 @@ import { failureFrom, HttpError, malformed, unavailable, type HttpFailure } from
 import { laneInPath, laneRemoved } from '../lanes.js';
 import type { BodyReader } from '../limits/body.js';
 import { RequestParameters } from '../request-parameters.js';
-import { routeOf } from '../route-lookup.js';
 import type { TokenAccess } from '../auth/token-access.js';
 import { QUERY_BODY_LIMITS } from './query-routes.js';
 
@@ -29,10 +28,10 @@ export function laneAdminRoutes(
   let running = 0;
 
   async function change<Result>(
+    request: FastifyRequest,
     parameters: RequestParameters<'addLane' | 'removeLane'>,
     apply: (admin: LaneAdmin, actor: LaneActor) => Promise<Result>,
   ): Promise<Result> {
-    const { request } = parameters;
     const { method, ip } = request;
     // A server without tokens has no access check before this one.
     const by = `token in line ${access.lanesLineOf(request)} from ${ip} via ${directory.status().id}`;
@@ -57,14 +56,14 @@ export function laneAdminRoutes(
   app.put(LANE_PREFIX, async (request, reply) => {
     const parameters = new RequestParameters(request, 'addLane');
     const lane = parameters.get('lane');
-    const { created, warnings } = await change(parameters, (admin, actor) => admin.add(lane, actor));
+    const { created, warnings } = await change(request, parameters, (admin, actor) => admin.add(lane, actor));
     return reply.code(created ? 201 : 200).send(presentBody('AddedLane', { lane, created, warnings }));
   });
   app.delete(LANE_PREFIX, async (request) => {
     const parameters = new RequestParameters(request, 'removeLane');
     const lane = parameters.get('lane');
     const purge = parameters.get('purge') ?? false;
-    const { changed, pendingStores, warnings } = await change(parameters, (admin, actor) =>
+    const { changed, pendingStores, warnings } = await change(request, parameters, (admin, actor) =>
       admin.remove(lane, actor, { purge }),
     );
     return presentBody('RemovedLane', { lane, changed, pendingStores, warnings });
@@ -85,7 +84,7 @@ function rejectContent(body: Buffer): void {
 /** The usual 404 leaves open whether another process runs the lane. This hook runs after the access checks. */
 function rejectUnregisteredLanes(app: FastifyInstance, directory: LaneDirectory, catalog: LaneCatalog): void {
   app.addHook('onRequest', (request, _reply, done) => {
-    if (routeOf(request)?.id !== 'getStatus' || !new RequestParameters(request, 'getStatus').get('registry'))
+    if (request.route?.id !== 'getStatus' || !new RequestParameters(request, 'getStatus').get('registry'))
       return done();
     const lane = laneInPath(request) ?? '';
     if (!isLaneName(lane) || directory.entries?.()?.has(lane) || directory.isClosed(lane)) return done();
@@ -113,7 +112,7 @@ function laneUnregistered(lane: string): HttpError {
 function awaitNewLanes(app: FastifyInstance, directory: LaneDirectory): void {
   app.addHook('onRequest', (request, reply, done) => {
     const lane = laneInPath(request);
-    if (!lane || !routeOf(request)?.ofLane || directory.isClosed(lane)) return done();
+    if (!lane || !request.route?.ofLane || directory.isClosed(lane)) return done();
     // Another group serves a lane while it is being started here.
     if (directory.groups?.servesLocally(lane) === false) return done();
     const electing = request.method === 'POST' ? directory.awaitFirstLeader?.(lane) : undefined;

@@ -16,10 +16,11 @@ import type { ReadIndex } from '../../../core/routing/read-index.js';
 import { RequestParameters } from '../request-parameters.js';
 import type { Shares } from '../limits/shares.js';
 import { withoutByteOrderMark } from '../submit/submission.js';
+import type { ApiRequest } from '../api-request.js';
 
 export interface QueryRouteOptions {
   /** Who answers this request. Throws for a lane that does not run here. */
-  apiOf(request: FastifyRequest): SequencerApi;
+  apiOf(request: ApiRequest): SequencerApi;
   /** In front of every path. */
   prefix: string;
   indexOf(api: SequencerApi): ReadIndex;

@@ -16,6 +16,7 @@ export interface ReadRouteOptions {
   prefix: string;
   limitsOf(api: SequencerApi): HttpLimits;
   headMs: number;
+  takesStreams: boolean;
   /** Aborted when the server closes. */
   closing: AbortSignal;
 }
@@ -74,10 +75,10 @@ function headRoute(app: FastifyInstance, { apiOf, prefix, headMs }: ReadRouteOpt
   });
 }
 
-function statusRoute(app: FastifyInstance, { apiOf, prefix, limitsOf }: ReadRouteOptions): void {
+function statusRoute(app: FastifyInstance, { apiOf, prefix, limitsOf, takesStreams }: ReadRouteOptions): void {
   app.get(`${prefix}/status`, async (request) => {
     const api = apiOf(request);
-    return presentStatus(api, limitsOf(api));
+    return presentStatus(api, limitsOf(api), takesStreams);
   });
 }
 

@@ -1,11 +1,12 @@
 // Maps a sequencer's status to the JSON of the routes that show it.
 import type { SequencerApi, SequencerStatus } from '../../../core/ports/ports.js';
 import type { Body } from '../../../core/format/http/bodies.js';
+import { STREAM_FEATURE } from '../../../core/format/http/frames.js';
 import { presentBody } from '../../../core/format/http/present-body.js';
 import type { Provenance } from '../../../core/protocol/provenance.js';
 import { maxItemBytes, MAX_KEY_BYTES, type HttpLimits } from '../limits/limits.js';
 
-export function presentStatus(api: SequencerApi, limits: HttpLimits): Body<'Status'> {
+export function presentStatus(api: SequencerApi, limits: HttpLimits, takesStreams: boolean): Body<'Status'> {
   const status = api.status();
   const { inbox } = status;
   const { maxBlockBytes, maxBatchItems, maxBodyBytes, maxFeeds } = limits;
@@ -47,8 +48,7 @@ export function presentStatus(api: SequencerApi, limits: HttpLimits): Body<'Stat
       maxBodyBytes,
       maxFeeds,
     },
-    // The published schema requires this field.
-    features: ['chain', 'after'],
+    features: takesStreams ? ['chain', 'after', STREAM_FEATURE] : ['chain', 'after'],
     relayedFrom: undefined,
   });
 }

@@ -1,7 +1,6 @@
 // `POST /v1/submit?wait=result`: every receipt gets `result`, or `resultUnknown` with the reason and its code
 // (docs/HTTP.md). It works on the lines of the answer, whoever wrote them. So a follower adds the results that
 // its leader does not know, for example because the leader runs no child yet.
-import type { FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../../../core/ports/ports.js';
 import { parseObject } from '../../../core/net/http-answer.js';
 import {
@@ -15,6 +14,7 @@ import type { Height } from '../../../core/protocol/types.js';
 import { RESULT_TIMEOUT_HEADER } from '../../../core/routing/leader-port.js';
 import type { TimeSlicer } from '../limits/time-slicer.js';
 import type { RequestParameters } from '../request-parameters.js';
+import type { ApiRequest } from '../api-request.js';
 
 /** How long a committed item waits for a child that is not working on its lane: the timeout of a small block. */
 const RESULT_MS = 10_000;
@@ -41,7 +41,7 @@ interface OpenReceipt {
 }
 
 /** By `performance.now()`. Call it when the body has arrived, because the time of a slow upload is the caller's. */
-export function resultDeadlineOf({ headers }: FastifyRequest): number {
+export function resultDeadlineOf({ headers }: ApiRequest): number {
   const given = String(headers[RESULT_TIMEOUT_HEADER]);
   return performance.now() + Math.min(MAX_REQUEST_MS, /^\d+$/.test(given) ? Number(given) : MAX_REQUEST_MS);
 }

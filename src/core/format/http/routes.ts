@@ -171,6 +171,18 @@ const TABLE = {
       after: { ...batchName('The name of the preceding batch.'), isRequired: true },
     },
   },
+  openStream: {
+    method: 'GET',
+    path: '/v1/submissions',
+    needs: 'submit',
+    summary: 'Open the WebSocket on which the client library submits batches for all lanes',
+    responses: {
+      101: { description: 'The stream is open.' },
+      404: { description: 'NO_ROUTE: the sequencer runs with --http-anonymous.', content: json('Error') },
+      426: { description: 'MALFORMED: the request is not a WebSocket upgrade.', content: json('Error') },
+    },
+    errors: [503],
+  },
   followItems: {
     method: 'GET',
     path: '/items',

@@ -72,6 +72,7 @@ const OF_A_LANE = {
 };
 const OF_THE_PROCESS = {
   'GET /v1/lanes': 'all read tenant mixed default',
+  'GET /v1/submissions': 'all submit tenant mixed',
   'POST /v1/feed': 'all read tenant mixed default',
   'GET /v1/openapi.json': 'all submit read metrics tenant mixed default',
   'GET /readyz': 'all metrics',
