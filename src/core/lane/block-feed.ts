@@ -20,6 +20,8 @@ export interface BlockFeedOptions {
   reached(): Height;
   /** True when no more blocks will come. */
   over(): boolean;
+  /** A reader has begun to wait for the next block. */
+  onWait?(): void;
 }
 
 export class BlockFeed {
@@ -76,6 +78,7 @@ export class BlockFeed {
         } else {
           if (this.options.over()) return;
           this.watchers.add(wake);
+          this.options.onWait?.();
           await new Promise<void>((resolve) => (resume = resolve));
         }
       }

@@ -11,6 +11,7 @@ import { CommitPipeline } from './commit-pipeline.js';
 import type { DiskWatch } from './disk-watch.js';
 import type { Failure } from './fatal-error.js';
 import type { ClusterState } from './follow/cluster-state.js';
+import type { Follower } from './follow/follower.js';
 import type { LaneFreeze } from './lead/lane-freeze.js';
 import type { LoadMeter } from './load/load-meter.js';
 import type { SequencerOptions } from './options.js';
@@ -21,6 +22,7 @@ export interface CommitsParts {
   clusterState: ClusterState;
   disk: DiskWatch;
   failure: Failure;
+  follower: Follower;
   freeze: LaneFreeze;
   load: LoadMeter;
   presences: Presences;
@@ -48,6 +50,7 @@ export class Commits {
       bounded: options.keep !== undefined,
       reached: () => this.pipeline.height,
       over: () => parts.role.stopping.aborted,
+      onWait: () => parts.follower.readNow(),
     });
     this.pipeline = new CommitPipeline({
       store,

@@ -72,6 +72,12 @@ export class ReadIndex {
     throw new HttpError({ ...failureFrom(cursorLost(cursor, found)), status: 409 });
   }
 
+  /** A query waits for this height. A follower pauses between reads unless its block feed has a reader. */
+  expect(height: Height): void {
+    // The query has a limit of its own, and reports a store that stays behind.
+    if (height > this.api.status().height) this.hashAt(height).catch(() => undefined);
+  }
+
   /** Throws 404 NO_BLOCK for a first height that is far above the confirmed head, or 503. */
   async requireNear(from: Height): Promise<void> {
     const isFarAbove = (head: Height): boolean => from - 1 - head > MOST_AHEAD;

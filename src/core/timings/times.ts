@@ -29,7 +29,7 @@ export const TIMES = {
   /** After a sync, a leader waits at least this long for the submitters that it has just answered. */
   batchingMs: 2,
   /** While blocks come in quick succession, a follower lets them gather at most this long between two reads. */
-  gatherMs: 4 * ROUND_TRIP_MS,
+  gatherMs: 10 * ROUND_TRIP_MS,
   /** After the hint `leaving`, a leader goes on for this long, while its followers read and sync what has gathered. */
   noticeMs: 3 * ROUND_TRIP_MS,
   /** After a hint that a hand-over may be near, no blocks gather for this long. */

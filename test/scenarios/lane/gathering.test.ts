@@ -1,8 +1,12 @@
 // Does a follower let quick blocks gather between two reads, and is it as ready as before (docs/PROTOCOL.md section 7)?
 import { expect, it, vi } from 'vitest';
+import { pause } from '../../../src/core/base/pause.js';
+import type { Clock } from '../../../src/core/ports/ports.js';
 import { MAX_ADOPT } from '../../../src/core/lane/lead/leadership.js';
+import { ReadIndex } from '../../../src/core/routing/read-index.js';
+import { TIMES } from '../../../src/core/timings/times.js';
 import { MemoryStore } from '../../support/memory/memory-store.js';
-import { CLUSTER, VirtualCluster } from '../../support/memory/virtual-cluster.js';
+import { CLUSTER, VirtualCluster, type VirtualSequencer } from '../../support/memory/virtual-cluster.js';
 
 /** One caller submits an item each `everyMs`, until the follower has seen the nodes at that pace. */
 async function busy(everyMs: number, retainBlocks: number) {
@@ -35,10 +39,10 @@ async function busy(everyMs: number, retainBlocks: number) {
 // prettier-ignore
 it.each([
   // a block each (ms), retained blocks, most reads for a block, most blocks behind
-  [0.5,  1000, 0.25, MAX_ADOPT - 1],
-  [2,    1000, 0.25, MAX_ADOPT - 1],
-  [8,    1000, 0.5,  3],
-  [15,   1000, 1.2,  0],
+  [0.5,  1000, 0.07, 24],
+  [2,    1000, 0.07, 24],
+  [8,    1000, 0.25, 6],
+  [30,   1000, 1.2,  0],
   [2,    12,   0.5,  3],
   [2,    2,    1.2,  0],
 ])('a block each %d ms, %d retained → at most %d reads for each, at most %d behind', async (ms, kept, reads, lag) => {
@@ -48,7 +52,7 @@ it.each([
   expect(mostBehind).toBeLessThanOrEqual(lag);
   expect(alwaysReady).toBe(true);
   expect(b.events.filter(({ type }) => type === 'alarm')).toEqual([]);
-  await cluster.clock.advance(25);
+  await cluster.clock.advance(TIMES.gatherMs);
   expect(b.store.head().hash).toBe(a.store.head().hash);
 });
 
@@ -65,7 +69,47 @@ it('a reader follows the follower → no block waits', async () => {
   stop.abort();
 });
 
-it.each([0, 1, 2, 3, 4, 5])(
+/** Runs until the follower lacks more blocks than a promotion could adopt. */
+async function deepInPause() {
+  const made = await busy(2, 1000);
+  while (made.a.store.head().height - made.b.store.head().height <= MAX_ADOPT + 2) await made.run(1);
+  return made;
+}
+
+it.each([
+  ['a reader', ({ sequencer }, height) => sequencer.follow(height, AbortSignal.any([]))[Symbol.asyncIterator]().next()],
+  [
+    'a query',
+    ({ sequencer }, height, clock) => new ReadIndex(sequencer, { readMs: 1000, clock } as never).expect(height),
+  ],
+] satisfies [string, (b: VirtualSequencer, height: number, clock: Clock) => unknown][])(
+  '%s begins to wait during a pause → the gathered blocks come at once',
+  async (_who, wait) => {
+    const { cluster, a, b } = await deepInPause();
+    const { height } = a.store.head();
+    void wait(b, height, cluster.clock);
+    await cluster.clock.advance(1);
+    expect(b.store.head().height).toBe(height);
+  },
+);
+
+it('a probe overtakes the reads of the gathered blocks → the follower stays ready, and takes over', async () => {
+  const { cluster, a, b } = await deepInPause();
+  for (const node of b.nodes) {
+    const { tail } = node;
+    node.tail = async (...question) => (await pause(cluster.clock, 1), tail(...question));
+    const { call } = node;
+    node.call = async (...question) => (await pause(cluster.clock, 0.6), call(...question));
+  }
+  void a.sequencer.stop('SIGTERM', 'a test');
+  for (let ms = 0; ms < 10; ms += 0.25) {
+    await cluster.clock.advance(0.25);
+    expect(b.sequencer.status().why).not.toMatch(/behind/);
+  }
+  expect(cluster.leader()).toBe(b);
+});
+
+it.each([0, 1, 2, 5, 10, 15, 20])(
   'the leader stops %d blocks into a pause → the follower has them when it promotes',
   async (blocks) => {
     const { cluster, a, b, run } = await busy(2, 1000);
@@ -80,7 +124,7 @@ it.each([0, 1, 2, 3, 4, 5])(
   },
 );
 
-it.each([0, 1, 2, 3, 4, 5])(
+it.each([0, 1, 2, 5, 10, 15, 20])(
   'the leader gives notice %d blocks into a pause → it commits on, and the follower promotes without a probe',
   async (blocks) => {
     const { cluster, a, b, run } = await busy(2, 1000);

@@ -139,7 +139,10 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
 /** The block that the answering state must include. */
 async function leastHeight(after: Height | Cursor | undefined, index: ReadIndex): Promise<Height> {
   if (after === undefined) return (await index.sync()).height;
-  if (typeof after === 'number') return after;
+  if (typeof after === 'number') {
+    index.expect(after);
+    return after;
+  }
   await index.requireCursor(after);
   return after.height;
 }

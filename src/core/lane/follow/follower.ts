@@ -4,9 +4,10 @@ import type { Random } from '../../ports/ports.js';
 import type { Block, Hash, Height } from '../../protocol/types.js';
 import { URGENCIES, type Urgency } from '../../ports/schedule.js';
 import { admittedViews, askMembers, leaderOf, untilFreeMs, type ProbeResult } from '../../nodes/probe.js';
+import { MAX_ADOPT } from '../lead/leadership.js';
 import { LeaseWatch } from './lease-watch.js';
 import { LockHints } from './lock-hints.js';
-import { NodeTails, type NodeTailsOptions } from './node-tails.js';
+import { NodeTails, seenHeads, type NodeTailsOptions } from './node-tails.js';
 
 export interface FollowerOptions extends NodeTailsOptions {
   id: string;
@@ -112,6 +113,11 @@ export class Follower {
     if (this.queued) this.probeNow();
   }
 
+  /** A reader has begun to wait for a block. */
+  readNow(): void {
+    this.tails.gathering.end();
+  }
+
   private async probe(): Promise<void> {
     if (this.probing) {
       this.probeAgain = true;
@@ -162,7 +168,8 @@ export class Follower {
 
   private async probeOnce(): Promise<void> {
     // Reads that have paused leave first. Otherwise the probe would find the store behind by the gathered blocks.
-    if (this.tails.gathering.end()) await Promise.resolve();
+    const hadGathered = this.tails.gathering.end();
+    if (hadGathered) await Promise.resolve();
     if (!this.active) return;
     const { membership, schedule, ttlMs } = this.options;
     this.watch.stop();
@@ -171,6 +178,12 @@ export class Follower {
     const { life } = this;
     const seen = await askMembers({ script: 'inspect', brief: true }, this.options, schedule.times.graceMs);
     if (!this.active || this.life !== life) return;
+    if (hadGathered && seenHeads(seen, 0).head - this.options.head().height > MAX_ADOPT) {
+      // The probe has overtaken the reads. Judged by it, a follower that keeps up would be too far behind to lead.
+      this.tails.gathering.suspend();
+      this.probeAgain = true;
+      return;
+    }
     this.pollLater();
     showTails(seen);
     this.lastProbe = seen;

@@ -56,7 +56,7 @@ export class NodeTails {
     private readonly options: NodeTailsOptions,
     private readonly probes: Probes,
   ) {
-    this.gathering = new ReadBatcher(options.clock);
+    this.gathering = new ReadBatcher(options.clock, options.readLimit);
     this.source = new PayloadSource(() => options.head().height);
     this.proven = new ProvenBlocks(options, this);
   }

@@ -5,8 +5,9 @@ import type { Clock } from '../../ports/ports.js';
 import { TIMES } from '../../timings/times.js';
 import type { Height } from '../../protocol/types.js';
 
-/** Fewer than a promotion can adopt, so that the follower can take over at any moment. */
-const MOST_BLOCKS = 6;
+const MOST_BLOCKS = 24;
+/** The gathered blocks are at most this share of what one read can bring, so that one read brings them all. */
+const READ_SHARE = 3 / 4;
 /** The gathered blocks are at most this share of those that the nodes retain. */
 const RETAINED_SHARE = 1 / 4;
 
@@ -16,7 +17,10 @@ export class ReadBatcher {
   private last = { at: -Infinity, height: 0, intervalMs: Infinity };
   private suspendedUntil = -Infinity;
 
-  constructor(private readonly clock: Clock) {}
+  constructor(
+    private readonly clock: Clock,
+    private readonly readLimit: number,
+  ) {}
 
   get pauses(): boolean {
     return this.pause !== null;
@@ -32,7 +36,7 @@ export class ReadBatcher {
     const at = this.clock.now();
     const intervalMs = (at - last.at) / (height - last.height);
     this.last = { at, height, intervalMs };
-    const blocks = Math.min(MOST_BLOCKS, retained * RETAINED_SHARE);
+    const blocks = Math.min(MOST_BLOCKS, this.readLimit * READ_SHARE, retained * RETAINED_SHARE);
     // One slow round must not lengthen the pause: at the usual pace, too many blocks would gather in it.
     const ms = Math.min(TIMES.gatherMs, blocks * Math.min(intervalMs, last.intervalMs));
     if (at < this.suspendedUntil || blocks === 0 || ms < 1 || ms < 2 * intervalMs) return undefined;
