@@ -1,7 +1,8 @@
 // A reporter for vitest. It prints each failure as it happens and one line for each file. At the end it writes the
-// results into the file SEQ_TEST_REPORT, for scripts/test.mjs.
+// results into the file SEQ_TEST_REPORT, for scripts/test.mjs. SEQ_TEST_PROGRESS gets the result of each file at once.
 import { writeFileSync } from 'node:fs';
 import { relative } from 'node:path';
+import { recordResult } from './release-progress.mjs';
 import { isStagingFailure, label } from './second-attempt.mjs';
 
 const MAX_DETAIL_CHARACTERS = 6000;
@@ -15,6 +16,11 @@ function describe({ message, diff = '', stacks = [], stack = '', cause = undefin
   return parts.flatMap((part) => (part ? String(part).slice(0, MAX_DETAIL_CHARACTERS) : [])).join('\n');
 }
 
+/** @param {import('./release-progress.mjs').StepResult} result */
+function recordProgress(result) {
+  if (process.env.SEQ_TEST_PROGRESS) recordResult(process.env.SEQ_TEST_PROGRESS, result);
+}
+
 export default class Reporter {
   /** @type {import('./second-attempt.mjs').Attempt} */
   results = { passed: [], skipped: [], failed: [] };
@@ -25,6 +31,8 @@ export default class Reporter {
   fail({ file, name = undefined }, errors) {
     const why = errors.map(describe).join('\n');
     this.results.failed.push({ file, name, why, staging: isStagingFailure(errors) });
+    // An error without a file may come from any of them.
+    for (const step of file ? [file] : Object.keys(this.seconds)) recordProgress({ step, ok: false });
     console.log(`FAILED ${label({ file, name })}\n${why}`);
     if (file) console.log(`  run it: npx vitest run ${file}${name ? ` -t ${toPattern(name)}` : ''}`);
   }
@@ -48,6 +56,8 @@ export default class Reporter {
     const errors = [module, ...module.children.allSuites()].flatMap((suite) => suite.errors());
     if (errors.length > 0) this.fail({ file }, errors);
     this.seconds[file] = Math.round(module.diagnostic().duration / 1000);
+    const [passed, skipped] = ['passed', 'skipped'].map((state) => [...module.children.allTests(state)].length);
+    recordProgress({ step: file, ok: module.ok() && errors.length === 0, passed, skipped });
     console.log(`${module.ok() ? 'ok  ' : 'FAIL'} ${file}, ${this.seconds[file]} s`);
   }
   onTestRunEnd(_, unhandled) {

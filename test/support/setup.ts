@@ -7,3 +7,6 @@ const INSTALLS_PACKAGES = /\/test\/(cli|long)\//;
 const certificates = process.env['SEQ_TEST_CA_CERTS'];
 if (certificates && INSTALLS_PACKAGES.test(expect.getState().testPath ?? ''))
   process.env['NODE_EXTRA_CA_CERTS'] = certificates;
+
+// A test may run the tests of a clone, whose results do not belong to this run.
+delete process.env['SEQ_TEST_PROGRESS'];
