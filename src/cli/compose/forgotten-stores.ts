@@ -4,7 +4,7 @@ import { isMarkedForgotten, markForgotten } from '../../adapters/store/files/for
 import { closing } from '../../core/base/disposable.js';
 import { isSystemError } from '../../core/base/missing-file.js';
 import type { LocalStoreFolder } from '../../core/change/recovery/read-store.js';
-import type { RosterSeat, StoreMarks } from '../../core/change/roster/store-marks.js';
+import type { RosterSeat, StoreMarks } from '../../core/change/roster/edit-roster.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { advice } from '../../core/errors/steps.js';
 import { parseMembership, postText } from '../../core/format/node-records/roster-text.js';

@@ -13,6 +13,7 @@ import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { namesText } from '../../core/text/names-text.js';
 import { advice, seq } from '../../core/errors/steps.js';
 import {
+  describeMark,
   forgetStores,
   readRoster,
   refusalWithoutQuorum,
@@ -21,7 +22,6 @@ import {
   type RosterAt,
 } from '../../core/change/roster/edit-roster.js';
 import { onlyCopyWarnings, readLaneCopies } from '../../core/change/roster/only-copies.js';
-import { describeMark } from '../../core/change/roster/store-marks.js';
 import { SeqError } from '../../core/errors/errors.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
 import { unlistedLanes } from '../../core/fleet/lanes-held.js';

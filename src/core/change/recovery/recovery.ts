@@ -29,8 +29,14 @@ import { auditChange, type Operator } from '../../nodes/records/audit-record.js'
 import type { NodePort, Random } from '../../ports/ports.js';
 import type { BeginPhase } from '../../text/progress.js';
 import { settingsText } from '../../protocol/configuration.js';
-import { forgettingWarnings, markOrWarn, resolveForks, rosterAfterRecovery } from '../roster/edit-roster.js';
-import type { RosterSeat, StoreMarks } from '../roster/store-marks.js';
+import {
+  forgettingWarnings,
+  markOrWarn,
+  resolveForks,
+  rosterAfterRecovery,
+  type RosterSeat,
+  type StoreMarks,
+} from '../roster/edit-roster.js';
 import { dataLossOf, type DataLoss } from './data-loss.js';
 import { digestOfLanes } from './digest.js';
 import { riskOf } from './doubts.js';

@@ -37,7 +37,6 @@ import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 import type { LaneSequencers, LostSequencer } from '../../fleet/lost-sequencers.js';
 import { storesToForget, type KnownRoster } from '../recovery/roster-evidence.js';
 import type { LocalStoreFolder } from '../recovery/read-store.js';
-import { describeMark, type RosterSeat, type StoreMarks } from './store-marks.js';
 
 const POLL_MS = 50;
 /** A store takes a turn twice a second. While a node is silent, its turns take several node timeouts each. */
@@ -195,6 +194,20 @@ export const FORK_REMEDIES =
   'If the sequencer of such a forgotten store starts first after a power cut, it can recover its ' +
   'outdated chain and cause a fork. To prevent that, ' +
   'delete the old stores afterwards or move them to an archive, and run SAVE on every Redis node';
+
+export type RosterSeat = Seat & { id: string };
+
+/** Marks the stores that a command forgets, so that they cannot recover alone after a power cut. */
+export interface StoreMarks {
+  /** Returns those that can be marked from this host. */
+  findMarkable(stores: readonly RosterSeat[]): Promise<RosterSeat[]>;
+  /** Returns those that could not be marked after all, as on a full disk. */
+  mark(stores: readonly RosterSeat[]): RosterSeat[];
+}
+
+export function describeMark({ dir }: Seat): string {
+  return `${dir} will be marked, so that it never recovers alone`;
+}
 
 /** Returns a warning for each store that could not be marked. */
 export function markOrWarn(marks: StoreMarks | undefined, stores: readonly RosterSeat[]): string[] {
