@@ -153,7 +153,8 @@ export const WORDS: Record<string, Term[]> = {
     ),
     term(
       'writer',
-      'The sequencer that was the leader when this copy of the block was written to the node.',
+      'The leader that wrote the block to the nodes. If only later copies are left, it is the leader that wrote ' +
+        'those, or `repair.HOST` for a repair.',
       'seq stream inspect',
     ),
     term('copies', 'The number of admitted nodes that hold this block, out of all member nodes.', 'seq stream inspect'),

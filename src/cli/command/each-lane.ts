@@ -90,11 +90,22 @@ export class EachLane {
   /** The row of one lane. An expected failure of `work` is a row too. */
   async answer(lane: string, work: () => Promise<LaneResult>): Promise<LaneAnswer> {
     try {
-      const { verdict: assessed, next = [], exit = EXIT.ok, warnings = [], isRoutine, plan, changed } = await work();
+      const result = await work();
+      const { verdict: assessed, next = [], exit = EXIT.ok, warnings = [], isRoutine, plan, changed } = result;
       // The default lane's result is shown itself, with its warnings.
       for (const text of lane === DEFAULT_LANE ? [] : warnings) this.warnings.getOrInsert(text, new Set()).add(lane);
       const { verdict, reason, reasonCode } = assessed ?? ok('');
-      return { ...this.named(lane, next), verdict, reason, reasonCode, exit, isRoutine, plan, changed };
+      return {
+        ...this.named(lane, next),
+        verdict,
+        reason,
+        reasonCode,
+        exit,
+        isRoutine,
+        plan,
+        changed,
+        comparisons: result.comparisons,
+      };
     } catch (error) {
       this.signal.throwIfAborted();
       if (!(error instanceof SeqError)) throw error;

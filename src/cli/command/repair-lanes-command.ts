@@ -84,6 +84,7 @@ export abstract class RepairLanesCommand<K extends 'repair' | 'repair.apply' | '
     return {
       ...result,
       data: { ...result.data, comparisons: allKeys(comparisons), dryRun: flags['dry-run'] === true },
+      comparisons: allKeys(comparisons),
       plan: summarizeRepair(plan, evidence),
       isRoutine: plan.steps.length === 0 && !isDamageLeft(plan),
     };

@@ -16,6 +16,7 @@ import {
   texts,
   type Outputs,
 } from './declare.js';
+import { heightComparison } from './comparison.js';
 import { laneTrouble, verdictCounts } from './findings.js';
 import { resultVerdict, verdictFields } from './verdicts.js';
 
@@ -61,22 +62,24 @@ const frozenLane = fields({
   before: confirmedFreeze.nullable().describe('the freeze that the command found'),
 }).describe('The freeze of one lane, after and before the command.');
 
-const laneAnswer = fields(
-  {
-    ...verdictFields,
-    name: text,
-    next: steps,
-    exit: count.describe("The command's exit code for this lane alone."),
-  },
-  { changed: oneOf('some', 'unknown').describe('What the command changed in this lane. Absent: nothing.') },
-).describe("The command's verdict for one lane.");
+const answerFields = {
+  ...verdictFields,
+  name: text,
+  next: steps,
+  exit: count.describe("The command's exit code for this lane alone."),
+};
+const changed = oneOf('some', 'unknown').describe('What the command changed in this lane. Absent: nothing.');
+const laneAnswer = fields(answerFields, { changed }).describe("The command's verdict for one lane.");
+const comparedLane = fields(answerFields, {
+  changed,
+  comparisons: list(heightComparison).describe('In the plan of a repair, for the first lanes with disputed heights.'),
+}).describe("The command's verdict for one lane.");
+
+const OTHER_LANES = 'The other lanes, if none was selected. The verdict and the steps cover them too.';
 
 /** For the output of one lane, whose command covers the others too. */
-export const otherLanesField = {
-  lanes: derived(
-    list(laneAnswer).describe('The other lanes, if none was selected. The verdict and the steps cover them too.'),
-  ),
-};
+export const otherLanesField = { lanes: derived(list(laneAnswer).describe(OTHER_LANES)) };
+export const comparedLanesField = { lanes: derived(list(comparedLane).describe(OTHER_LANES)) };
 
 export const LANES_OUTPUTS = {
   'lane.add': {
@@ -145,13 +148,13 @@ export const LANES_OUTPUTS = {
     draft: 7,
     title: 'data of `repair`, `epoch heal`, and `stream inspect`, `verify` and `export` with --lanes',
     data: fields(
-      { ...resultVerdict, counts: verdictCounts, troubles: list(laneTrouble), lanes: list(laneAnswer) },
+      { ...resultVerdict, counts: verdictCounts, troubles: list(laneTrouble), lanes: list(comparedLane) },
       {
         folder: text,
         digest: sha256.describe('Of the plans of all lanes, for `--confirm`. Absent if no lane has a step to take.'),
         next: derived(steps),
       },
     ),
-    line: laneAnswer,
+    line: comparedLane,
   },
 } satisfies Outputs;

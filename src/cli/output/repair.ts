@@ -17,7 +17,7 @@ import {
   type Outputs,
 } from './declare.js';
 import { heightComparison } from './comparison.js';
-import { otherLanesField } from './lanes.js';
+import { comparedLanesField } from './lanes.js';
 import { leaderTerm } from './parts.js';
 import { verdictFields } from './verdicts.js';
 
@@ -87,7 +87,7 @@ const planDetails = {
   copiesOnly: boolean.describe('The plan only copies committed blocks.'),
   comparisons: list(heightComparison).describe('Of the first disputed heights, without their payloads.'),
   next: derived(steps),
-  ...otherLanesField,
+  ...comparedLanesField,
 };
 
 const repairDone = fields({

@@ -1,5 +1,6 @@
 // Groups the copies of one height into versions, and compares each version with the committed one.
 import { asBuffer, itemCountOf } from '../format/chain/items.js';
+import { likeliestWriter } from '../inspect/stream/matrix.js';
 import type { Clock } from '../ports/ports.js';
 import { diffHeaders, diffPayloads, listPayload } from './block-diff.js';
 import { firstEpochOf } from './holders.js';
@@ -99,14 +100,10 @@ function nameAt(position: number): string {
   return position < 26 ? String.fromCharCode(65 + position) : `Z${position - 25}`;
 }
 
-/** A repair or a later leader stamps the copies that it writes. A repair makes no blocks, so it is never the answer. */
+/** A repair makes no blocks, so it is never the answer. */
 function findWriter(group: readonly FoundCopy[]): string {
   const epoch = firstEpochOf(group.map(({ holder }) => holder));
-  const earliest = group.filter(
-    ({ holder, writer }) => holder.epoch === epoch && writer !== '' && !writer.startsWith('repair.'),
-  );
-  const byWriter = [...Map.groupBy(earliest, ({ writer }) => writer)];
-  return byWriter.sort(([, a], [, b]) => b.length - a.length)[0]?.[0] ?? '';
+  return likeliestWriter(group.filter(({ holder }) => holder.epoch === epoch).map(({ writer }) => writer)) ?? '';
 }
 
 function toVersion(name: string, group: FoundCopy[], options: VersionOptions): DecodedVersion {

@@ -9,6 +9,7 @@ import {
   type LaneVerdict,
   type Whole,
 } from '../../../core/inspect/survey/whole.js';
+import type { Data } from '../../output/outputs.js';
 import type { Result, ResultOf, Table } from '../result.js';
 
 /** The steps that a change would take in one lane. */
@@ -32,6 +33,7 @@ export interface LaneDetails extends Pick<LaneVerdict, 'isRoutine'> {
   plan?: LanePlanSummary | undefined;
   /** Absent: the command has not changed the lane. */
   changed?: 'some' | 'unknown' | undefined;
+  comparisons?: Data<'lanes'>['lanes'][number]['comparisons'];
 }
 
 export interface LaneListStyle {
@@ -57,7 +59,9 @@ export function eachLaneResult(
   doubt: SeqError | null,
   { brief, mergesRoutine, routineReason }: LaneListStyle & { routineReason: string },
 ): ResultOf<'lanes'> {
-  const lanes = [...answers].sort(worstFirst).map((lane) => ({ ...lane, changed: lane.changed }));
+  const lanes = [...answers]
+    .sort(worstFirst)
+    .map((lane) => ({ ...lane, changed: lane.changed, comparisons: lane.comparisons }));
   const whole = judgeWhole(lanes, doubt);
   const special = lanes.filter(({ isRoutine }) => !(isRoutine && mergesRoutine));
   const routine = lanes.filter(({ isRoutine }) => isRoutine && mergesRoutine);

@@ -41,7 +41,7 @@ export function orphansResult(nodes: readonly NodeOrphans[], now: number): Resul
           height: one.height,
           epoch: one.epoch,
           writer: one.writer,
-          age: one.at === null ? null : seconds(now - one.at),
+          age: one.timestamp === null ? null : seconds(now - one.timestamp),
           hash: one.hash.slice(0, 16),
           supersededBy: one.supersededBy.slice(0, 16),
           bytes: one.size,

@@ -37,7 +37,7 @@ export interface MatrixRow {
   /** Set if `hash` is only the candidate with the most copies, although the class does not say so. */
   isUnproven?: true;
   epoch: Epoch;
-  /** The sequencer that wrote the copy. '' when no copy was read. */
+  /** Who wrote the block in `epoch`. '' when no copy was read. */
   writer: string;
   timestamp: number | null;
   bytes: number | null;
@@ -189,6 +189,21 @@ function lettersOf(verdict: HeightVerdict): (hash: Hash) => string {
   };
 }
 
+/** A repair is named only if no other copy has this epoch, as when the repair itself has committed the block. */
+function writerIn(epoch: Epoch, copies: readonly Entry[]): string {
+  const [first] = copies;
+  if (first === undefined) return '';
+  if (copies.every(({ owner }) => owner === first.owner)) return sequencerOf(first.owner);
+  const writers = copies.filter((copy) => copy.epoch === epoch).map(({ owner }) => sequencerOf(owner));
+  return likeliestWriter(writers) ?? writers[0] ?? sequencerOf(first.owner);
+}
+
+/** A repair or a later leader stamps the copies that it writes, so the most frequent sequencer is the best evidence. */
+export function likeliestWriter(writers: readonly string[]): string | undefined {
+  const sequencers = writers.filter((writer) => writer !== '' && !writer.startsWith('repair.'));
+  return [...Map.groupBy(sequencers, (writer) => writer)].sort(([, a], [, b]) => b.length - a.length)[0]?.[0];
+}
+
 function rowOf(
   verdict: HeightVerdict,
   nodes: readonly { id: string }[],
@@ -196,11 +211,13 @@ function rowOf(
   keepData: boolean,
 ): MatrixRow {
   const letter = lettersOf(verdict);
-  let copy: Entry | undefined;
+  const copies: Entry[] = [];
   for (const entryAt of at.values()) {
     const entry = entryAt(verdict.height);
-    if (entry !== undefined && entry.hash === verdict.hash) copy ??= entry;
+    if (entry !== undefined && entry.hash === verdict.hash) copies.push(entry);
   }
+  const [copy] = copies;
+  const epoch = verdict.epoch === 0 ? (copy?.epoch ?? 0) : verdict.epoch;
   const cells = nodes.map(({ id }): MatrixCell => {
     const entry = at.get(id)?.(verdict.height);
     const mark = verdict.damaged.some((one) => one.node === id)
@@ -225,8 +242,8 @@ function rowOf(
     n: verdict.n,
     hash: verdict.hash,
     ...(verdict.verdict === 'damaged' && verdict.evidence === null && { isUnproven: true }),
-    epoch: verdict.epoch === 0 ? (copy?.epoch ?? 0) : verdict.epoch,
-    writer: copy === undefined ? '' : sequencerOf(copy.owner),
+    epoch,
+    writer: writerIn(epoch, copies),
     timestamp: copy?.timestamp ?? null,
     bytes: copy?.size ?? null,
     cells,

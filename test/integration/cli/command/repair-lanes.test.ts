@@ -2,12 +2,14 @@
 // `--lanes` of `repair`, `stream inspect` and `epoch heal` on a real fleet.
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { RedisNode } from '../../../../src/adapters/redis/node.js';
 import { eventually } from '../../../support/patience.js';
 import { startSequencer, type SequencerProcess } from '../../../support/sequencer-process.js';
 import { startRedis, type RedisServer } from '../../../support/servers/redis-server.js';
 import { newHome, runSeq } from '../../../support/spawn-seq.js';
 import { corruptBlock } from '../../../support/states/corrupt-block.js';
+import { ChainWriter } from '../../../support/store/chain-writer.js';
 
 const LANES = ['t-1', 't-2', 't-3', 't-4', 't-5', 't-6'];
 
@@ -151,6 +153,61 @@ test.each([
   'stream inspect --data',
 ])('%s excludes --lanes', async (command) => {
   expect((await runSeq(newHome(), [...command.split(' '), '--lanes', '*'])).code).toBe(64);
+});
+
+/** Block 1 with the key LANE-lost reaches only r1. The next leader commits LANE-won on r2 and r3. */
+async function diverge(servers: RedisServer[], cluster: string, lane: string): Promise<void> {
+  const nodes = servers.map(({ url }, at) => new RedisNode({ id: `r${at + 1}`, url, identity: { cluster, lane } }));
+  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.close()))));
+  for (const [epoch, fate] of ['lost', 'won'].entries()) {
+    const writer = Object.assign(new ChainWriter(nodes, cluster, lane, `seq-${fate}`), { epoch });
+    await writer.lead(nodes.slice(epoch));
+    await writer.write([{ key: `${lane}-${fate}`, data: Buffer.from('item') }], epoch ? nodes.slice(1) : [nodes[0]!]);
+    await Promise.all(nodes.map((node) => node.call({ script: 'release_lock', owner: writer.owner }, 10_000)));
+    await writer.leave();
+  }
+}
+
+test('orphans in named lanes → each plan has the summary of its own lanes, and a step to their comparison', async () => {
+  const home = newHome();
+  const servers = await Promise.all([1, 2, 3].map(() => startRedis()));
+  onTestFinished(async () => void (await Promise.all(servers.map((server) => server.stop()))));
+  const env = { SEQ_NODE: servers.map(({ url }, at) => `r${at + 1}=${url}`).join(' '), SEQ_NODE_TIMEOUT: '2s' };
+  const seq = (line: string) => runSeq(home, line.replace(/^seq /, '').split(' '), { env });
+  const json = async (line: string) => JSON.parse((await seq(`${line} --json`)).stdout).data;
+  for (const line of ['cluster init', 'lane add t-1 t-2 t-3', 'cluster init --lane orders'])
+    expect(await seq(line)).toMatchObject({ code: 0 });
+  const diverged = ['orders', 't-1', 't-2'];
+  for (const lane of diverged) await diverge(servers, (await json(`status --lane ${lane}`)).cluster, lane);
+  const summaryOf = (lane: string) => [
+    { versions: [{ state: 'committed' }, { fates: { items: [{ key: `${lane}-lost`, fate: 'absent' }] } }] },
+  ];
+
+  for (const lane of diverged) {
+    const { comparisons, next } = await json(`repair plan --lane ${lane}`);
+    expect(comparisons).toMatchObject(summaryOf(lane));
+    const step = next.find((line: string) => line.includes('stream inspect'));
+    expect((await seq(step)).stdout).toContain(`${lane}-lost`);
+  }
+  for (const command of ['repair plan --lanes t-*', 'repair plan', 'repair --dry-run'])
+    expect(
+      Object.fromEntries((await json(command)).lanes.map((one: any) => [one.name, one.comparisons])),
+    ).toMatchObject({
+      't-1': summaryOf('t-1'),
+      't-2': summaryOf('t-2'),
+      't-3': undefined,
+    });
+  for (const [command, expected] of [
+    ['repair --dry-run --lane t-1', ['t-1']],
+    ['repair plan --lanes t-*', ['t-1', 't-2']],
+    ['repair --dry-run', diverged],
+  ] as const) {
+    const { stdout, stderr } = await seq(command);
+    expect(
+      diverged.filter((lane) => (stdout + stderr).includes(`${lane}-lost`)),
+      command,
+    ).toEqual(expected);
+  }
 });
 
 test('a lane of `cluster init --lane` → a repair covers it, with and without --lanes', async () => {

@@ -121,6 +121,16 @@ test('an orphan: its difference and the fate of each item, before and after the 
   expect([versions[1].difference.payload, versions[1].fates]).toEqual([null, undefined]);
 });
 
+test('after a repair → the row names the leader that wrote the block, and an orphan has its own age', async () => {
+  await diverge('lost=1', ['won=1', 'later=1']);
+  await repair();
+  const { heights } = await seq('stream', 'inspect', '--height', '2');
+  expect(heights).toMatchObject([{ epoch: '2', writer: 'seq-b' }]);
+  // The test's blocks are stamped in 1970, and the repair has only just superseded this one.
+  const [, age] = (await run('stream', 'orphans', '--fields', 'age')).stdout.split('\n');
+  expect(Number.parseFloat(age!)).toBeGreaterThan(365 * 86_400);
+});
+
 test('blocks that nobody has any more: a key that is not found is unknown, and not absent', async () => {
   await diverge('lost=1 again=2', ['a=0', 'b=0', 'again=2', 'c=0'], 3);
   expect((await compare()).versions[0].fates.items).toMatchObject([
