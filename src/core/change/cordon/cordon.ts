@@ -19,6 +19,7 @@ import {
   affectedLanes,
   cordonRefusal,
   isHandedOver,
+  isUnleadable,
   laneNames,
   successorsIn,
   whyNotHandedOver,
@@ -27,6 +28,8 @@ import { findSequencerLanes, readSequencerLanes, type SequencerLane, type Sequen
 
 export interface CordonOptions extends SequencerQuery {
   undo: boolean;
+  /** The lanes that need no successor, because the caller has accepted that they have none. */
+  exemptLanes?: readonly string[];
   /** Throws when the operator does not agree. */
   confirm(plan: CordonResult): Promise<void>;
 }
@@ -67,7 +70,8 @@ export async function setCordon(options: CordonOptions): Promise<CordonResult> {
     [...(markLanes.size > 0 ? markLanes : [options.lane])].map((lane) => readMark(lane, options)),
   );
   if (lanes.length === 0 && marks.every(({ version }) => version === 0)) throw notFound(id, found.lanes);
-  const plan = planOf(undo ? lanes : await requireSuccessors(lanes, options), marks, options);
+  const checked = undo ? lanes : await requireSuccessors(lanes, options);
+  const plan = planOf(checked, marks, options);
   plan.warnings.push(...found.warnings);
   if (dryRun) return plan;
   if (!undo) await options.confirm(plan);
@@ -79,14 +83,15 @@ export async function setCordon(options: CordonOptions): Promise<CordonResult> {
     audited.delete(PROCESS_LANE);
     plan.warnings.push(...(await audit([...audited.values()], plan.changed, options)));
   }
-  const leaders = await awaitEffect(lanes, options);
+  const leaders = await awaitEffect(checked, options);
   return { ...plan, lanes: plan.lanes.map(({ lane }) => ({ lane, to: leaders.get(lane) ?? null })) };
 }
 
 function planOf(lanes: readonly SequencerLane[], marks: readonly CordonMark[], options: CordonOptions): CordonResult {
   const { id, undo, dryRun } = options;
-  const led = undo ? [] : lanes.filter(({ leader }) => leader === id);
+  const led = undo ? [] : lanesToHandOver(lanes, options).filter(({ leader }) => leader === id);
   const affected = affectedLanes(id, lanes);
+  const unleadable = undo ? [] : affected.filter(isUnleadable);
   const running = lanes.some(({ own }) => own !== undefined);
   return {
     id,
@@ -97,8 +102,15 @@ function planOf(lanes: readonly SequencerLane[], marks: readonly CordonMark[], o
     lanes: led.map(({ lane }) => ({ lane, to: null })),
     successors: [...new Set(led.flatMap(successorsIn))].sort(),
     dryRun,
-    warnings: running || undo ? [] : [`${id} sends no heartbeat; the cordon applies once it runs`],
+    warnings: [
+      ...(running || undo ? [] : [`${id} sends no heartbeat; the cordon applies once it runs`]),
+      ...(unleadable.length > 0 ? [`no sequencer can lead ${laneNames(unleadable)}, with or without the cordon`] : []),
+    ],
   };
+}
+
+function lanesToHandOver(lanes: readonly SequencerLane[], { id, exemptLanes = [] }: CordonOptions): SequencerLane[] {
+  return affectedLanes(id, lanes).filter((one) => !isUnleadable(one) && !exemptLanes.includes(one.lane));
 }
 
 /** The sequencer is running, and its heartbeat does not show the requested state. */
@@ -111,7 +123,7 @@ async function requireSuccessors(first: SequencerLane[], options: CordonOptions)
   const { id, clock, timeoutMs } = options;
   const endAt = clock.now() + Math.min(timeoutMs, READY_GRACE_MS);
   for (let lanes = first; ; lanes = await reread(lanes, options)) {
-    const refusal = cordonRefusal(id, lanes);
+    const refusal = cordonRefusal(id, lanesToHandOver(lanes, options));
     if (refusal === undefined) return lanes;
     if (refusal.code !== 'NO_SUCCESSOR' || clock.now() >= endAt) throw refusal;
     options.step(`waiting for a sequencer that can replace ${id}`);
@@ -131,7 +143,7 @@ async function reread(lanes: readonly SequencerLane[], options: CordonOptions): 
 async function awaitEffect(lanes: SequencerLane[], options: CordonOptions): Promise<Map<string, string | null>> {
   const { id, undo, clock, timeoutMs } = options;
   const endAt = clock.now() + timeoutMs;
-  const affected = new Set(undo ? [] : affectedLanes(id, lanes).map(({ lane }) => lane));
+  const affected = new Set(undo ? [] : lanesToHandOver(lanes, options).map(({ lane }) => lane));
   const needsLeader = (one: SequencerLane): boolean => affected.has(one.lane) && !one.isRemoved && !isHandedOver(one);
   const leaders = new Map<string, string | null>();
   options.step(`waiting until ${id} confirms the change`);
