@@ -10,14 +10,7 @@ import { newest } from '../../protocol/configuration.js';
 import type { NodeView } from '../../protocol/types.js';
 import { newestFirst, type AuditRecord } from '../history/audit-log.js';
 import type { UnfinishedWork } from '../view/unfinished.js';
-import {
-  authorOf,
-  findDrains,
-  findMoves,
-  findPartialChanges,
-  lanesToCompare,
-  type LaneLayout,
-} from './unfinished-fleet-work.js';
+import type { LaneLayout } from './unfinished-fleet-work.js';
 
 interface ReadOptions {
   limitMs: number;
@@ -46,6 +39,8 @@ export function layoutOf(lane: string, views: readonly NodeView[]): LaneLayout[]
 }
 
 export async function readFleetWork(fleet: SurveyedFleet, options: ReadOptions): Promise<UnfinishedWork[]> {
+  // The status of a single lane does not load these rules.
+  const { findDrains, findMoves, findPartialChanges, lanesToCompare } = await import('./unfinished-fleet-work.js');
   const { entries, processes, layouts } = fleet;
   const isSteered = processes.some(({ draining }) => draining) || entries.some(({ movingFrom }) => movingFrom);
   const compared = lanesToCompare(layouts);
@@ -70,6 +65,7 @@ export async function addHoldTimes(
     holds.map(async (hold) => {
       const records = await readRecentAudit(nodesOf(hold.subject.id), options);
       const latest = records.find(({ what }) => what === 'hold' || what === 'resume');
+      const { authorOf } = await import('./unfinished-fleet-work.js');
       if (latest?.['what'] === 'hold') Object.assign(hold, authorOf(latest));
     }),
   );
