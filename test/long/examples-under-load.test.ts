@@ -40,10 +40,6 @@ const SCRIPTS: Record<string, (path: string) => Promise<unknown>> = {
   },
   'repair-divergent-stream.sh': (path) => run(path, ['lab']),
   'rolling-patch.sh': () => rollingPatch(home, ['seq-a:r1', 'seq-b:r2', ':r3']),
-  async 'rolling-restart.sh'(path) {
-    const { stderr } = await run(path, ['lab', writeScript('restart', '"$SEQ" lab kill "$1"\n"$SEQ" lab start "$1"')]);
-    expect(stderr.match(/: restarted;/g)).toHaveLength(3);
-  },
 };
 
 beforeAll(async () => {

@@ -47,7 +47,8 @@ export class Stage {
 
   /** Starts a sequencer and waits until it listens. */
   async start(program: string, id: string, args: string[]): Promise<SequencerProcess & { address: string }> {
-    const sequencer = startSequencer(this.home, ['--id', id, '--http', '127.0.0.1:0', ...args], {
+    const http = args.includes('--http') ? [] : ['--http', '127.0.0.1:0'];
+    const sequencer = startSequencer(this.home, ['--id', id, ...http, ...args], {
       bin: binOf(program),
     });
     this.started.push(sequencer);

@@ -15,7 +15,7 @@ export interface Invocation {
 }
 
 /** bin/run.js handles these command lines itself, or they take over the signals and streams of their process. */
-const NEEDS_OWN_PROCESS = /^(?![a-z])|^(help|inf|infinity|nan|run|lock|watch|chaos|bench|replay|lab demo)( |$)/;
+const NEEDS_OWN_PROCESS = /^(?![a-z])|^(help|inf|infinity|nan|run|lock|rollout|watch|chaos|bench|replay|lab demo)( |$)/;
 /** A process caches secrets, certificates and TLS sessions, which would hide a changed file from the next command. */
 const CACHED_BY_PROCESS = /password|tls|rediss:|https:|s3:/i;
 /** Each command reads these anew. Libraries may read any other variable once, when they are loaded. */

@@ -70,6 +70,8 @@ export const SAMPLES: [id: string, sample: Sample][] = [
   ['lane:balance', { args: [...LAB, '--dry-run'] }],
   ['cordon', { args: [...LAB, 'nobody', '--dry-run'], exit: 66 }],
   ['uncordon', { args: [...LAB, 'seq-a'] }],
+  ['rollout:sequencers', { args: [...LAB, '--abandon'] }],
+  ['rollout:nodes', { args: [...LAB, '--abandon', '--dry-run'] }],
   ['lane:drain', { args: [...LAB, 'nobody', '--dry-run'], exit: 66 }],
   ['lane:rm', { args: [...LAB, 'tile-2', '--dry-run'] }],
   ['epoch:heal', { args: [...LAB, '--dry-run'] }],

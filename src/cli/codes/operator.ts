@@ -7,6 +7,30 @@ export const OPERATOR = {
     causes: ['the cluster changed after the plan was shown', 'the plan digest is mistyped'],
     todo: ['run the command with --dry-run, and review the new plan'],
   },
+  ROLLOUT_STOPPED: {
+    meaning:
+      'A rollout stopped at one target, and touched no further one. The sequencer of that turn stays cordoned. ' +
+      'If nothing had been changed yet, the exit code is 75.',
+    causes: [
+      'the command failed, did not end in time, restarted nothing, or restarted another target',
+      'the restarted target did not become ready, for example because the new build diverges',
+      'the cluster is worse than at the start, or the next restart did not become safe within --timeout',
+    ],
+    todo: [
+      'run `seq status`, and fix the cause, for example by installing the earlier build again',
+      'run the printed command, which repeats that target and continues with the others',
+      'or give the rollout up with --abandon',
+    ],
+  },
+  BAD_ROLLOUT_TARGET: {
+    meaning: 'The command of a rollout has {id} or {host}, but a target has no safe value for it. Nothing was changed.',
+    causes: [
+      'a sequencer reports no host, or its id runs on several hosts',
+      'the address of a node is a Unix socket, or names sentinels',
+      'the value has other characters than letters, digits and . _ -, or begins with . or -',
+    ],
+    todo: ['use {id} in the command, and let a script look up the host', 'or leave the target out with --only'],
+  },
   CANDIDATE_NOT_FOUND: {
     meaning: 'No running sequencer has this id. The nodes have no heartbeat from it.',
     causes: ['the id is mistyped', 'the sequencer is not running, or cannot reach any node'],

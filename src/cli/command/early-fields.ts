@@ -72,6 +72,7 @@ const EARLY_OUTPUTS: Partial<Record<Kind, EarlyOutput>> = {
   'repair.apply': REPAIR,
   'repair.undo': { names: REPAIR_STEPS },
   resume: { names: ['hold'] },
+  rollout: { names: ['step', 'id', 'role', 'command', 'done', 'left', 'uncordoned'] },
   run: NO_NAMES,
   snapshot: { names: ['sequencer', 'lane', 'height', 'files', 'bytes', 'digest', 'url', 'version'] },
   stepdown: { names: ['leader', 'epoch', 'committed', 'gap'] },

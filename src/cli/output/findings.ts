@@ -43,7 +43,7 @@ export const reportNotice = optionalFields({
 }).describe('An event or a state that does not affect the verdict.');
 
 const unfinishedWork = optionalFields({
-  kind: words('cordon', 'freeze', 'hold', 'drain', 'move', 'replace', 'resize', 'upgrade', 'purge'),
+  kind: words('cordon', 'freeze', 'hold', 'drain', 'move', 'replace', 'resize', 'upgrade', 'purge', 'rollout'),
   subject,
   lanes: texts.describe('The lanes that are frozen, held or moving, or that a change has not reached.'),
   text,

@@ -12,6 +12,7 @@ import { LEADERSHIP_OUTPUTS } from './leadership.js';
 import { LOCAL_OUTPUTS } from './local.js';
 import { MEMBERS_OUTPUTS } from './members.js';
 import { REPAIR_OUTPUTS } from './repair.js';
+import { ROLLOUT_OUTPUTS } from './rollout.js';
 import { STATUS_OUTPUTS } from './status.js';
 import { STREAMS_OUTPUTS } from './streams.js';
 import { VERIFY_OUTPUTS } from './verify.js';
@@ -28,6 +29,7 @@ export const OUTPUTS = {
   ...LOCAL_OUTPUTS,
   ...MEMBERS_OUTPUTS,
   ...REPAIR_OUTPUTS,
+  ...ROLLOUT_OUTPUTS,
   ...STATUS_OUTPUTS,
   ...STREAMS_OUTPUTS,
   ...VERIFY_OUTPUTS,

@@ -33,7 +33,7 @@ const GROUPS: [title: string, names: string[]][] = [
   ['set up', ['lab', 'context', 'config', 'cluster', 'service', 'alerts', 'dashboard', 'completion']],
   ['use', ['submit', 'query', 'lock', 'snapshot', 'replay', 'bench', 'chaos']],
   ['observe', ['check', 'doctor', 'verify', 'explain', 'stream', 'history', 'events', 'trace', 'wait']],
-  ['operate', ['node', 'lane', 'epoch', 'cordon', 'uncordon', 'hold', 'resume', 'backup', 'store']],
+  ['operate', ['node', 'lane', 'epoch', 'cordon', 'uncordon', 'rollout', 'hold', 'resume', 'backup', 'store']],
 ];
 
 const FOOTER = [

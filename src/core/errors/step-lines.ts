@@ -194,7 +194,7 @@ export function flagWords(flags: StepFlags): Word[] {
   });
 }
 
-const ACCEPTS_LOSS = /^--(accept-possible-loss$|abandon-gap(=|$))/;
+const ACCEPTS_LOSS = /^--(accept-(possible-loss|outage)$|abandon-gap(=|$))/;
 
 export function commandLine(words: readonly Word[], { marksBlanks }: Aim = {}): StepLine {
   const blankText = (name: string): string => (marksBlanks ? name.replace(/^[A-Z][A-Z:=-]*/, '<$&>') : name);

@@ -13,7 +13,7 @@ const home = newHome();
 const jq = spawnSync('jq', ['--version']).error === undefined;
 const NO_JQ = 'jq is not installed: apt-get install jq';
 /** A busy machine must not make a healthy node look silent. */
-const env = { SEQ_NODE_TIMEOUT: '5s', SEQ: join(home, 'seq'), PATIENCE: '10m' };
+const env = { SEQ_NODE_TIMEOUT: '5s', SEQ: join(home, 'seq') };
 interface Data {
   processes: { name: string; pid: number; url: string }[];
   nodes: { url: string }[];
@@ -50,40 +50,12 @@ afterAll(async () => {
   await seq('lab', 'down');
 }, 300_000);
 
-test('runbook: a rolling restart → every node is another process, the cluster is healthy', async (context) => {
+test('runbook: a repair with an unknown context → the exit code and the message of seq', async (context) => {
   if (!jq) return context.skip(NO_JQ);
-  const restart = script('restart', `"${env.SEQ}" lab kill "$1" >/dev/null`, `"${env.SEQ}" lab start "$1" >/dev/null`);
-  const pids = async () =>
-    (await seq('lab', 'status')).data.processes.filter(({ name }) => name.startsWith('r')).map(({ pid }) => pid);
-  const before = await pids();
-  const { code, stderr } = await runbook('rolling-restart.sh', 'lab', restart);
-  expect([code, stderr.match(/: restarted;/g)?.length]).toEqual([0, 3]);
-  expect((await pids()).filter((pid) => before.includes(pid))).toEqual([]);
-}, 600_000);
-
-test('runbook: a rolling restart while a node is down → it restarts nothing and names that node', async (context) => {
-  if (!jq) return context.skip(NO_JQ);
-  await seq('lab', 'kill', 'r3');
-  const { status, stdout, stderr } = spawnSync('bash', [join(root, 'examples/rolling-restart.sh'), 'lab', 'echo'], {
-    env: environment(home, { ...env, PATIENCE: '8s' }),
-    encoding: 'utf8',
-    timeout: 120_000,
-  });
-  await seq('lab', 'start', 'r3');
-  expect((await seq('wait', '--for', 'restart-safe', '--timeout', '5m', '-c', 'lab')).code).toBe(0);
-  expect([status, stdout]).toEqual([1, '']);
-  expect(stderr).toContain('r3');
-}, 600_000);
-
-test.for(['rolling-restart.sh', 'repair-divergent-stream.sh'])(
-  'runbook: %s with an unknown context → the exit code and the message of seq',
-  async (name, context) => {
-    if (!jq) return context.skip(NO_JQ);
-    const { code, stderr } = await runbook(name, 'nowhere', 'true');
-    expect(code).toBe(66);
-    expect(stderr).toContain('nowhere');
-  },
-);
+  const { code, stderr } = await runbook('repair-divergent-stream.sh', 'nowhere');
+  expect(code).toBe(66);
+  expect(stderr).toContain('nowhere');
+});
 
 test('runbook: an entry is gone on one node and nobody leads → repaired, proven; again → nothing to do', async (context) => {
   if (!jq) return context.skip(NO_JQ);

@@ -1,7 +1,7 @@
 // Do the runbooks of the manual work? Each page is read from the Markdown, and the lab is brought into the state
 // that the page is about. Then its lines are run as they stand. A comment in the page says what to expect (`# exits 1,
 // shows r3`). Without a comment, the line must exit 0. The lab stands in for the hosts and their systemd.
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished } from 'vitest';
@@ -13,7 +13,7 @@ import { shellWords } from './command-lines.js';
 import { untilHeartbeatsArrive } from '../states/heartbeats.js';
 import { startRedis, type RedisServer } from '../servers/redis-server.js';
 import { starve } from '../states/slowness.js';
-import { environment, newHome, root } from '../spawn-seq.js';
+import { bin, environment, newHome, root } from '../spawn-seq.js';
 
 interface Step {
   line: string;
@@ -377,8 +377,19 @@ const SYSTEMCTL: Record<string, string[]> = {
   disable: [],
 };
 
+function restartScript(): string {
+  const path = join(home, 'restart');
+  const lines = SYSTEMCTL['restart']!.map(
+    (words) => `"${process.execPath}" "${bin}" lab ${words.replace('NAME', '"$1"')}`,
+  );
+  writeFileSync(path, ['#!/bin/sh -e', ...lines, ''].join('\n'), { mode: 0o755 });
+  return path;
+}
+
 function inLab(step: Step): Step[] {
   expect(step.line, 'a runbook must work in production').not.toMatch(/\blab\b/);
+  const [, rollout] = /^(seq rollout .*) -- ssh '\{host\}' systemctl restart \S+$/.exec(step.line) ?? [];
+  if (rollout !== undefined) return [{ ...step, line: `${rollout} -- ${restartScript()} '{id}'` }];
   const [, name, action = '', unit] = /^ssh (\S+) systemctl (.+) (\S+)$/.exec(step.line) ?? [];
   if (name === undefined) return [step];
   expect(unit, step.line).toBe(name.startsWith('seq-') ? 'seq-prod' : 'redis-server');

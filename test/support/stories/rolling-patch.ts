@@ -61,6 +61,7 @@ export async function underKeyedLoad<T>(
   urls: string[],
   lanes: readonly string[],
   work: () => Promise<T>,
+  keyPrefix = 'item',
 ): Promise<{ result: T; items: number; slowestMs: number }> {
   const totals = { items: 0, slowestMs: 0 };
   let isOver = false;
@@ -72,12 +73,12 @@ export async function underKeyedLoad<T>(
     try {
       while (!isOver) {
         const sentAt = performance.now();
-        sent.push(`item-${sent.length}`);
+        sent.push(`${keyPrefix}-${sent.length}`);
         to = (await client.submit([{ key: sent.at(-1)!, data: 'data' }]))[0]!.height;
         totals.slowestMs = Math.max(totals.slowestMs, Math.round(performance.now() - sentAt));
         await setTimeout(SUBMIT_EVERY_MS);
       }
-      for await (const { key } of client.followItems({ to })) read.push(key);
+      for await (const { key } of client.followItems({ to })) if (key?.startsWith(keyPrefix)) read.push(key);
     } finally {
       client.close();
     }

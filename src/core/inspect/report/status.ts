@@ -39,6 +39,10 @@ export async function readStatus(given: Scope, { isForPeople = false } = {}): Pr
   ]);
   const fleet = isForPeople ? await readFleet(scope, reading) : undefined;
   const { findings, unfinished } = (fleet ?? reading).report;
+  const marks = [...views.values()].flatMap((reply) => (reply.outcome === 'accepted' && reply.value.cordons) || []);
+  // Only a rollout writes a mark whose id no sequencer can have, so other clusters do not load its code.
+  if (marks.some(({ id }) => id.startsWith('!')))
+    unfinished.push(...(await import('../view/rollout-work.js')).rolloutWork(marks));
   const isOwnWanted = !reading.isPattern && !(reading.own.name === DEFAULT_LANE && isUnserved(reading.own.view));
   const [recent, processes] = await Promise.all([
     isBundle ? null : logs.incidents(reading.own, isOwnWanted),

@@ -10,7 +10,7 @@ import type { FaultId } from './text/fault-id.js';
 import { canLead } from './sequencers/why-unable.js';
 
 export interface UnfinishedWork {
-  kind: 'cordon' | 'freeze' | 'hold' | 'drain' | 'move' | 'replace' | 'resize' | 'upgrade' | 'purge';
+  kind: 'cordon' | 'freeze' | 'hold' | 'drain' | 'move' | 'replace' | 'resize' | 'upgrade' | 'purge' | 'rollout';
   /** The same in every report for as long as the work lasts. */
   key: string;
   /** The sequencer, node, target group or lane that it is about. */
@@ -45,6 +45,7 @@ export const WORK_CODES = {
   resize: 'CHANGE_UNFINISHED',
   upgrade: 'CHANGE_UNFINISHED',
   purge: 'CHANGE_UNFINISHED',
+  rollout: 'CHANGE_UNFINISHED',
 } as const satisfies Record<UnfinishedWork['kind'], string>;
 
 /** Programs get these notices as released. People get the list of unfinished work in their place. */

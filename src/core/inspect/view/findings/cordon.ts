@@ -20,7 +20,7 @@ const FINDINGS = {
     explanation: {
       meaning:
         'A move between groups, a node replacement, a resize or an upgrade has not reached all of its lanes, ' +
-        'or a purge has not reached the backup.',
+        'a purge has not reached the backup, or a rollout has not finished.',
       causes: [
         'the change is still running',
         'the command was interrupted, or was limited with `--lanes`',
