@@ -35,6 +35,7 @@ const HANDSHAKE_WAIT_MS = 250;
 const HANDSHAKE_TIMEOUT_MS = 5000;
 /** Further batches are sent by POST, whose queue keeps a client of many lanes within the sequencer's limits. */
 const MAX_BATCHES = 256;
+const MAX_DOUBT_MS = 2000;
 const NO_BODY = '';
 
 /** One batch on a stream. */
@@ -75,6 +76,11 @@ export class ClientStream {
   #waitTimer: NodeJS.Timeout | undefined;
   #handshakeTimer: NodeJS.Timeout | undefined;
   #silentSince = Infinity;
+  /**
+   * When a batch was cancelled, unless something has arrived since. Callers with short timeouts give up before a dead
+   * connection is noticed, so no batch is written until the sequencer's next heartbeat.
+   */
+  #inDoubtSince = Infinity;
 
   /** `isAwaited`: batches wait for the handshake. `onRetired` is called once, when it stops taking batches. */
   constructor(
@@ -95,6 +101,10 @@ export class ClientStream {
 
   /** Undefined if the stream cannot take the batch now. */
   send(lane: string | undefined, request: StreamRequest): StreamedExchange | undefined {
+    if (this.#inDoubtSince !== Infinity) {
+      if (performance.now() - this.#inDoubtSince > MAX_DOUBT_MS) this.retire();
+      return undefined;
+    }
     const isUsable = this.#state === 'open' || (this.#state === 'opening' && this.isAwaited);
     if (!isUsable || this.#exchanges.size >= MAX_BATCHES) return undefined;
     const exchange = new StreamedExchange(this, (this.#lastId += 1), lane, request);
@@ -109,6 +119,7 @@ export class ClientStream {
   cancel(exchange: StreamedExchange, answer: HttpAnswer): void {
     if (!this.#exchanges.has(exchange.id)) return;
     if (exchange.isWritten) {
+      this.#inDoubtSince = Math.min(this.#inDoubtSince, performance.now());
       this.#addFrame({ id: exchange.id, bytes: 0, cancel: true }, NO_BODY);
       this.#flushLater(process.nextTick);
     }
@@ -175,6 +186,7 @@ export class ClientStream {
   }
 
   #onData(): void {
+    this.#inDoubtSince = Infinity;
     if (this.#silentSince !== Infinity) this.#silentSince = performance.now();
   }
 

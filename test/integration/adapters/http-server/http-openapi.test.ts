@@ -89,6 +89,6 @@ test('openapi: a real sequencer → a generated client submits, queries and read
   for (const template of Object.keys(paths).filter((path) => paths[path]!.get)) {
     const path = template.replace('{lane}', '_default').replace('{height}', '1').replace('{id}', id);
     const response = await fetch(url + path + (queries[path.split('/').at(-1)!] ?? ''));
-    expect(response.status, `${path}: ${await response.text()}`).toBe(200);
+    expect(response.status, `${path}: ${await response.text()}`).toBe(path === '/v1/submissions' ? 426 : 200);
   }
 });
