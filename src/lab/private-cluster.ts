@@ -54,6 +54,8 @@ export interface PrivateClusterOptions extends Partial<LabSettings> {
   autoRecover?: boolean;
   /** Runs the commands of `ask` and of the set-up. By default, each gets a new process. */
   runCommand?: RunCommand;
+  /** Called for each process as soon as it exists. */
+  onSpawned?: (identity: ProcessIdentity) => void;
 }
 
 export interface HttpAnswer {
@@ -243,6 +245,7 @@ export class PrivateCluster {
     for (const startedAt = performance.now(); ; await delay(50)) {
       const identity = await spawnDetached({ ...spec, logFile: this.options.logTo?.(name) ?? spec.logFile });
       this.identities.set(name, identity);
+      this.options.onSpawned?.(identity);
       if (options.wait === false) return;
       try {
         await waitUntilAnswering(this.directory, place, identity);

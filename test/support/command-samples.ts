@@ -100,6 +100,7 @@ export const SAMPLES: [id: string, sample: Sample][] = [
     `backup:${what}`,
     { args: [] as string[], elsewhere: 'test/integration/core/backup/backup.test.ts' },
   ]) as [string, Sample][]),
+  ['backup:drill', { args: [], elsewhere: 'test/integration/core/backup/backup-drill.test.ts' }],
   ['store:forget', { args: [...LAB, '--dry-run'] }],
   ['run', { args: [], elsewhere: 'test/integration/cli/run/run-refusals.test.ts' }],
   ['replay', { args: [], elsewhere: 'test/integration/core/replay/replay.test.ts' }],

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { ScratchFolder } from '../../core/ports/snapshots.js';
 import { snapshotFolder } from './folder.js';
 
-export async function scratchFolder(): Promise<ScratchFolder> {
-  const { path, remove } = await mkdtempDisposable(join(tmpdir(), 'seq-replay-'));
+export async function scratchFolder(parent: string = tmpdir()): Promise<ScratchFolder> {
+  const { path, remove } = await mkdtempDisposable(join(parent, 'seq-replay-'));
   return { path, snapshots: (chain) => snapshotFolder(path, chain), remove };
 }

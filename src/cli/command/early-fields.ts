@@ -29,6 +29,7 @@ const REPAIR: EarlyOutput = { names: REPAIR_STEPS, withLanes: 'lanes' };
 
 const EARLY_OUTPUTS: Partial<Record<Kind, EarlyOutput>> = {
   'backup.create': { names: ['lane', 'height', 'addedBlocks', 'addedBytes'] },
+  'backup.drill': { names: ['lane', 'heightFrom', 'height', 'reachesTo', 'compared', 'result'] },
   'backup.prune': { names: ['lane', 'heightFrom', 'height', 'expiredBlocks', 'expiredSnapshots', 'keptFor'] },
   'backup.restore': { names: ['lane', 'cluster', 'heightFrom', 'height', 'snapshotHeight'] },
   bench: { names: ['what', 'n', 'p50', 'p95', 'p99', 'max', 'note'] },

@@ -33,6 +33,8 @@ const MOST_PLANS = 5;
 export interface Restore extends Watcher, AskedRestore {
   target: BackupTarget;
   warn?(text: string): void;
+  /** May throw to refuse a plan. */
+  beforeWriting?(lanes: readonly PlannedLane[]): Promise<void>;
 }
 
 class PlanAgain extends Error {
@@ -92,6 +94,7 @@ export async function restoreBackup(request: Restore): Promise<PlannedLane[]> {
     const { lanes, damages, warnings } = await planRestore(catalog, { ...request, isWanted }, spoilt);
     if (damages.length > 0) throw restoreRefused(catalog, request, { planned: lanes, damages });
     if (lanes.some(lacksKeys) && request.acceptsMissingKeys !== true) throw await keysRefused(catalog, request, lanes);
+    await request.beforeWriting?.(lanes);
     const { restoreStore } = await import('../../adapters/store/restore.js');
     const mayPlanAgain = plans < MOST_PLANS + spoilt.length;
     try {

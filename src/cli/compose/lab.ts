@@ -134,19 +134,7 @@ async function recoverLab(
   // A sequencer that never wrote a store of its own has no evidence to give.
   const written = stores.filter(({ dir }) => mayExist(join(dir, 'chain.mdb')) || mayExist(join(dir, 'lanes.mdb')));
   const request: RecoveryRequest = {
-    ...confirming,
-    ...(await recoveryOf(found, written, {
-      host: confirming.operator.host,
-      warn: confirming.say,
-      onClose: (close) => closers.defer(close),
-    })),
-    wanted: () => true,
-    leavesLanes: false,
-    peers: [],
-    http: {},
-    command: unconfirmed(confirming.command),
-    // The lab knows every server that it ever started.
-    oldGone: nodes.map(({ id }) => id),
+    ...(await privateRecoveryRequest(found, written, confirming, closers)),
     insteadOf: () => [seq('status', { c: LAB_CONTEXT }), seq('lab down')],
   };
   const plan = await planRecovery(request);
@@ -154,6 +142,35 @@ async function recoverLab(
   const { warnings } = await applyRecovery(plan, request);
   const { cluster, nodes: rows } = await withLab(directory, openState(directory), inspectLab);
   return { cluster, head: Math.max(0, ...rows.map(({ head }) => head ?? 0)), warnings };
+}
+
+export type PrivateRecovery = Pick<LabConfirming, 'operator' | 'reason' | 'step' | 'changing' | 'command' | 'say'> & {
+  signal: AbortSignal;
+};
+
+/** The recovery of every lane on servers that this program has started, so that it knows all of them. */
+export async function privateRecoveryRequest(
+  cluster: Cluster,
+  stores: readonly { id: string; dir: string }[],
+  { operator, reason, step, changing, command, say, signal }: PrivateRecovery,
+  closers: AsyncDisposableStack,
+): Promise<RecoveryRequest> {
+  const onClose = (close: () => Promise<void>): void => closers.defer(close);
+  return {
+    ...(await recoveryOf(cluster, stores, { host: operator.host, warn: say, onClose })),
+    operator,
+    reason,
+    step,
+    changing,
+    signal,
+    wanted: () => true,
+    leavesLanes: false,
+    peers: [],
+    http: {},
+    command: unconfirmed(command),
+    oldGone: cluster.nodes.map(({ id }) => id),
+    insteadOf: () => [],
+  };
 }
 
 /** The lab's nodes, open; the caller closes them. */

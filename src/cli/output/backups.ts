@@ -124,6 +124,36 @@ export const BACKUPS_OUTPUTS = {
       },
     ).nullable(),
   },
+  'backup.drill': {
+    draft: 2020,
+    title: 'What a drill has proved: `data` of kind backup.drill (null on failure)',
+    data: fields(
+      {
+        verdict: derived(oneOf('OK', 'CRIT', 'UNKNOWN')),
+        reason: derived(text),
+        reasonCode: derived(text),
+        target: text,
+        proved: oneOf('chain', 'application')
+          .nullable()
+          .describe('`application` if the child was compared with the history too. Null if the drill stopped early.'),
+        stoppedAt: oneOf('prepare', 'verify', 'restore', 'replay', 'recover', 'commit').nullable(),
+        restoreMs: count.nullable().describe('How long the restore of the store took, without the other steps.'),
+        reachesTo: dateTime.nullable().describe('The time of the newest restored block.'),
+        lanes: list(
+          fields({
+            lane: text.describe("'' is the default lane"),
+            heightFrom: digits,
+            height: digits,
+            reachesTo: dateTime.nullable().describe('The time of block `height`.'),
+            compared: count.nullable().describe('Blocks that were compared with history. Null without a replay.'),
+            result: oneOf('committed', 'needs-producer', 'removed', 'replay-failed', 'restored'),
+          }),
+        ),
+        damages: list(backupDamage).describe('as in backup.verify'),
+      },
+      { next: derived(steps) },
+    ).nullable(),
+  },
   'backup.restore': {
     draft: 2020,
     title: 'The store that was made: `data` of kind backup.restore (null on failure)',

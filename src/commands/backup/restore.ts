@@ -1,13 +1,11 @@
 import * as Flags from '@oclif/core/flags';
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
+import { parseSelection, RESTORE_FLAGS } from '../../cli/command/restore-flags.js';
 import { restoreBackup } from '../../cli/compose/backup-restore.js';
 import { presentRestored } from '../../cli/present/backup.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { checkRestoredStore } from '../../cli/run/data-checks.js';
 import { settingFlag } from '../../cli/support/flags/setting-flags.js';
-import { heightFlag } from '../../cli/support/flags/flags.js';
-import { parseTime } from '../../cli/support/flags/time-window.js';
-import { parseCount } from '../../cli/support/flags/units.js';
 
 export default class BackupRestore extends BackupCommand<'backup.restore'> {
   static override summary = 'Restore a backup into a new store';
@@ -26,52 +24,21 @@ export default class BackupRestore extends BackupCommand<'backup.restore'> {
   static override args = TARGET_ARG;
   static override flags = {
     store: Flags.string({ required: true, helpValue: 'DIR', description: 'directory of the new store' }),
-    lanes: Flags.string({
-      helpValue: 'PATTERN[,PATTERN]',
-      exclusive: ['lane'],
-      description: 'restore the matching lanes and the default lane (wildcards: * and ?; !PATTERN excludes lanes)',
-    }),
-    'from-height': Flags.string({
-      helpValue: 'HEIGHT|head',
-      description: 'skip blocks below this height, unless de-duplication or a child process needs them',
-    }),
-    'to-height': heightFlag({ description: 'restore up to this height (for a single lane)' }),
-    'to-time': Flags.string({
-      helpValue: 'TIME',
-      exclusive: ['to-height'],
-      description: 'restore each lane as it was at this time (ISO 8601 with a time zone)',
-    }),
+    ...RESTORE_FLAGS,
     'volatile-store': settingFlag('volatile-store'),
-    'accept-missing-keys': Flags.boolean({
-      description: 'restore even if the backup does not cover the whole de-duplication window',
-    }),
-    'accept-missing-snapshots': Flags.boolean({
-      description: 'skip missing or damaged snapshots, even if that leaves a lane without any snapshot',
-    }),
   };
   protected readonly kind = 'backup.restore';
 
   protected async perform(): Promise<ResultOf<'backup.restore'>> {
     const { args, flags } = await this.parse(BackupRestore);
-    const from = flags['from-height'];
-    const fromHeight =
-      from === 'head' ? Infinity : from === undefined ? from : parseCount(from, '--from-height', 1, 'head or ');
-    const toTime = flags['to-time'];
-    const toTimeMs =
-      toTime === undefined ? toTime : parseTime(toTime, '--to-time', Date.now(), (text) => this.note(text));
+    const selection = parseSelection(flags, (text) => this.note(text));
     for (const text of checkRestoredStore((await this.surroundings()).sources, flags.store)) this.warning(text);
     const target = await this.openTarget(args.target);
     this.step('restoring the store');
     const restored = await restoreBackup({
       target,
       dir: flags.store,
-      lane: flags.lane,
-      lanes: flags.lanes,
-      fromHeight,
-      toHeight: flags['to-height'],
-      toTimeMs,
-      acceptsMissingKeys: flags['accept-missing-keys'],
-      acceptsMissingSnapshots: flags['accept-missing-snapshots'],
+      ...selection,
       warn: (text) => this.warning(text),
       ...this.watcher('restored', 'blocks'),
     });

@@ -108,7 +108,7 @@ test('runbook: the loss of everything', async () => {
   expect(await placeOf(url)).toMatchObject({ height: receipt.height });
 });
 
-test('runbook: run a drill; its store and its own backup then meet production → both are refused', async () => {
+test('runbook: run a drill, and build a staging copy; its store and its own backup then meet production → both are refused', async () => {
   const home = newHome();
   const at = (name: string) => join(home, name);
   const guarded = async (password: string) => {
@@ -130,18 +130,19 @@ test('runbook: run a drill; its store and its own backup then meet production �
     });
   const receipt = await submit(await a.url(), 'order-1');
   await runSeq(home, ['backup', 'create', at('backup'), '--store', at('stores/a')]);
-  const url = await follow('Run a drill', home, nodes, undefined, {
-    ...Object.fromEntries(Object.values(spare).map((server, index) => [`DRILL${index + 1}:PORT`, server.url])),
+  await follow('Run a drill', home, nodes);
+  const url = await follow('Build a staging copy', home, nodes, undefined, {
+    ...Object.fromEntries(Object.values(spare).map((server, index) => [`STAGING${index + 1}:PORT`, server.url])),
     'PROD1:PORT': nodes.r1.url,
-    '/etc/seq/drill-password': at('drill-secret'),
+    '/etc/seq/staging-password': at('drill-secret'),
     '--http-token-file /etc/seq/token': '--http-anonymous',
   });
   expect(await placeOf(url)).toMatchObject({ height: receipt.height });
 
   await submit(url, 'test-item');
-  await runSeq(home, ['backup', 'create', at('drill-backup'), '--store', at('stores/drill')]);
+  await runSeq(home, ['backup', 'create', at('drill-backup'), '--store', at('stores/staging')]);
   await runSeq(home, ['backup', 'restore', at('drill-backup'), '--store', at('stores/again')]);
-  for (const store of ['stores/drill', 'stores/again']) {
+  for (const store of ['stores/staging', 'stores/again']) {
     const refused = await runSeq(home, ['run', '--id', 'drill', '--store', at(store), ...live, '--ttl', '5s']);
     expect([refused.code, refused.stderr]).toEqual([76, expect.stringMatching(/CHAIN_MISMATCH.*other servers/s)]);
   }

@@ -76,6 +76,7 @@ export const DISK_RUNBOOKS = [
   'The disk fills up',
   'A forked chain',
   'Run a drill',
+  'Build a staging copy',
   'A quorum is gone for good',
   'A gap in the chain',
 ];

@@ -13,7 +13,7 @@ interface DiskSpace {
 }
 
 /** null where it cannot be determined. */
-async function readDiskSpace(dir: string): Promise<DiskSpace | null> {
+export async function readDiskSpace(dir: string): Promise<DiskSpace | null> {
   try {
     const { bavail, blocks, bsize } = await statfs(dir);
     return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
