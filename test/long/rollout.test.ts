@@ -62,6 +62,9 @@ test('a poisoned lane → it blocks the nodes, but neither a cordon nor the roll
   );
   await cluster.seq('cordon', 'b', '--yes');
   await cluster.seq('cordon', 'b', '--undo');
+  await cluster.rollOut(['sequencers', '--yes'], () => Promise.reject(new Error('no')));
+  for (const selection of [[], ['--lanes', '*']])
+    expect(await cluster.seq('status', ...selection, '-o', 'wide')).toContain('a rollout of the sequencers');
 
   const unfixed = await cluster.rollOut(['sequencers', '--yes']);
   expect(unfixed, unfixed.stderr).toMatchObject({ code: 0, warnings: [expect.stringContaining('orders')] });

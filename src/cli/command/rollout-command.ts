@@ -33,7 +33,8 @@ export const ROLLOUT_HELP = [
     'terminal, so it must not prompt. Its output goes to stderr. It is never killed, even after Ctrl-C.',
   'The rollout stops at the first failure, or when a wait or the command outlasts --timeout (5m). That includes the ' +
     'wait for a cluster that is worse than at the start. It then exits with 79, and prints the command that ' +
-    'continues. seq status lists it until it has finished or is abandoned. Only one rollout can run at a time.',
+    'continues. seq status lists it until it has finished or is abandoned. It holds the lock seq/rollout, so ' +
+    'only one rollout can run at a time.',
 ];
 
 export function rolloutFlags(kind: RolloutKind) {
@@ -78,7 +79,6 @@ interface Session {
 export abstract class RolloutCommand extends ChangeCommand<'rollout'> {
   // For its manifest, oclif stops collecting at a class without static fields, such as ChangeCommand.
   static override baseFlags = ChangeCommand.baseFlags;
-  static override strict = false;
   static override ownTimeoutMs = 300_000;
   /** After a signal, it records how far it has come and releases its lock. */
   static override graceMs = 10_000;
@@ -217,7 +217,7 @@ export abstract class RolloutCommand extends ChangeCommand<'rollout'> {
     const changed = hasBegun ? 'some' : 'nothing';
     const error = toSeqError(failure, { step: this.doing, changed, changedNodes: [], command });
     const again = withFlags(withoutFlags(this.asGiven, ['only']), { only: left.join() });
-    const giveUp = advice('to give the rollout up, and remove its cordon', seq(command, { abandon: true }));
+    const giveUp = advice('to give the rollout up instead', seq(command, { abandon: true }));
     const looks = error.steps.filter((step) => isSeq(step, 'status'));
     const isSignal = error.code === 'INTERRUPTED';
     return new SeqError({

@@ -10,10 +10,12 @@ export default class RolloutNodes extends RolloutCommand {
       "spare node needs --accept-outage, and a recovery after each restart. {host} is the host in the node's address.",
     ...ROLLOUT_HELP,
   ].join('\n');
+  static override usage = 'rollout nodes [FLAGS] -- COMMAND...';
   static override examples = [
     "<%= config.bin %> rollout nodes -c prod -- ssh '{host}' systemctl restart redis-server",
     '<%= config.bin %> rollout nodes -c prod --abandon',
   ];
+  static override strict = false;
   static override flags = rolloutFlags('nodes');
 
   protected async perform(): Promise<ResultOf<'rollout'>> {

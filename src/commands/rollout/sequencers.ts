@@ -12,10 +12,12 @@ export default class RolloutSequencers extends RolloutCommand {
       'reports.',
     ...ROLLOUT_HELP,
   ].join('\n');
+  static override usage = 'rollout sequencers [FLAGS] -- COMMAND...';
   static override examples = [
     "<%= config.bin %> rollout sequencers -c prod -- ssh '{host}' systemctl restart seq-prod",
     "<%= config.bin %> rollout sequencers -c prod --only seq-b --dry-run -- ./deploy.sh '{id}'",
   ];
+  static override strict = false;
   static override flags = rolloutFlags('sequencers');
 
   protected async perform(): Promise<ResultOf<'rollout'>> {

@@ -130,7 +130,9 @@ function planNodes(state: ClusterState, selection: Selection, dead: readonly Lan
   const silent = knownIds.filter((id) => !responding.includes(id));
   const { ids, warnings } = select(selection, responding, silent, 'does not respond');
   const isVoter = (id: string): boolean => rows.every((one) => one.id !== id || one.hasVote);
-  const order = ids.toSorted((a, b) => Number(isVoter(a)) - Number(isVoter(b)));
+  // The command of an earlier rollout may still restart the node at which that rollout has stopped.
+  const rankOf = (id: string): number => (!isVoter(id) ? 0 : id === selection.unfinished[0] ? 1 : 2);
+  const order = ids.toSorted((a, b) => rankOf(a) - rankOf(b));
   const targets = order.map((id, at): Target => {
     const losesQuorum = ({ nodes, quorum }: LaneState): boolean =>
       nodes.some((one) => one.id === id && one.hasVote) &&

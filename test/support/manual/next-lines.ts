@@ -133,7 +133,9 @@ export async function harmless(line: string): Promise<string[] | null> {
     ...(has('follow') ? ['--timeout', '100ms'] : []),
     ...(ENDLESS[id] ?? []),
   ];
-  return [...words, ...more.filter((word, at) => !words.includes(word.startsWith('--') ? word : more[at - 1]!))];
+  const added = more.filter((word, at) => !words.includes(word.startsWith('--') ? word : more[at - 1]!));
+  // After `--`, they would be arguments of the operator's command.
+  return words.toSpliced(words.includes('--') ? words.indexOf('--') : words.length, 0, ...added);
 }
 
 /** A test file runs lines with the same command and the same flags only once. */

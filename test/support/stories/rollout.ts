@@ -81,18 +81,15 @@ export class RolloutCluster implements AsyncDisposable {
     options: RunOptions = {},
   ): Promise<RolloutRun> {
     const called: string[] = [];
-    const route = '/restart/';
     const server = createServer((request, response) => {
-      // The clients of other tests may still call a server that had this port.
-      if (!request.url!.startsWith(route)) return void response.writeHead(404).end();
-      called.push(request.url!.slice(route.length));
+      called.push(request.url!.slice(1));
       void Promise.try(onCommand, called.at(-1)!).then(
         () => response.end(),
         () => response.writeHead(500).end(),
       );
     });
     await once(server.listen(0, '127.0.0.1'), 'listening');
-    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${route}{id}`;
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/{id}`;
     const words = [
       'rollout',
       ...args,

@@ -17,7 +17,7 @@ export function rolloutWork(marks: CordonMarks): UnfinishedWork[] {
       key: command,
       subject: { kind: 'lane', id: DEFAULT_LANE },
       lanes: [],
-      text: `a rollout of the ${kind} has not finished${left ? ` with ${namesText(left)}` : ''}`,
+      text: `a rollout of the ${kind} has ${left ? namesText(left) : 'many of them'} left`,
       ...author,
       continueWith: { ...seq(command, { only: left?.join() }), child: [blank('COMMAND')] },
       undoWith: seq(command, { abandon: true }),

@@ -52,6 +52,7 @@ describe('the plan', () => {
     ],
     ['a dead lane has no outage to suffer', cluster(lane(), poisoned(broken('a'))), {}, 'b a'],
     ['three nodes', HEALTHY, NODES, 'r1 r2 r3'],
+    ['the node of a stopped rollout goes first', HEALTHY, { ...NODES, unfinished: ['r2', 'r3'] }, 'r2 r1 r3'],
     ['no spare node', withNodes(r1, r2, silent('r3')), NODES, 'r1! r2!'],
     ['a named silent node goes first', withNodes(r1, r2, silent('r3')), { ...NODES, only: ['r1', 'r3'] }, 'r3 r1'],
     ['one node', cluster(lane({ nodes: [r1], quorum: 1 })), NODES, 'r1!'],
