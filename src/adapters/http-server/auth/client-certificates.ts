@@ -98,7 +98,9 @@ export class ClientCertificates {
     for (const [socket, connection] of this.#connections) {
       const { id, certificates } = connection.chain;
       connection.chain = evaluated.getOrInsertComputed(id, () => this.#evaluate(certificates));
-      const closeAtMs = connection.chain.isTrusted ? connection.chain.expiresAtMs : Date.now() + DRAIN_MS;
+      // A stream needs no notice, because its close tells the client which batches were not accepted.
+      const drainMs = connection.close ? 0 : DRAIN_MS;
+      const closeAtMs = connection.chain.isTrusted ? connection.chain.expiresAtMs : Date.now() + drainMs;
       connection.closeAtMs = Math.min(connection.closeAtMs, closeAtMs);
       scheduleClose(socket, connection);
     }

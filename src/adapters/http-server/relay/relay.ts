@@ -70,7 +70,7 @@ export interface RelayOptions {
   closing: AbortSignal;
 }
 
-export interface RelayCall {
+interface RelayCall {
   request: ApiRequest;
   parameters: RequestParameters;
   connection: Caller;

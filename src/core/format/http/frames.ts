@@ -30,11 +30,11 @@ export interface BatchHead extends Head {
 }
 
 /** The client no longer waits for this batch. It has the effect of closing the connection of a POST. */
-export interface CancelHead extends Head {
+interface CancelHead extends Head {
   cancel: true;
 }
 
-export interface AnswerHead extends Head {
+interface AnswerHead extends Head {
   status: number;
   headers: Record<string, string>;
 }

@@ -15,6 +15,8 @@ import * as current from '../../../../src/index.js';
 import { EC_KEY, makeAuthority, makeCertificate, type Certified } from '../../../support/network/certificates.js';
 import { laneNamed, linesOf, pushItems, serveLanes } from '../../../support/network/http-callers.js';
 import { until } from '../../../support/patience.js';
+import { openRawStream } from '../../../support/network/streams.js';
+import { CLOSED_CLEANLY } from '../../../../src/core/format/http/frames.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'seq-tls-'));
 const CERTIFICATES: Record<string, Certified> = {
@@ -152,6 +154,14 @@ test('a CA is removed → a busy connection is told to close, an idle one is clo
   expect(await ask(busy!)).toMatchObject({ status: 403, connection: 'close' });
   vi.mocked(Date.now).mockReturnValue(frozen + 1000);
   await once(socket, 'close');
+});
+
+test('a CA is removed → its streams are closed at once', async () => {
+  const { server, tls } = await start();
+  const { closed } = await openRawStream(server.url, { ca, ...pairOf('old') });
+  vi.mocked(Date.now).mockReturnValue(Date.now());
+  server.useCertificate({ ...tls, clientCa: ca });
+  expect(await closed).toBe(CLOSED_CLEANLY);
 });
 
 test('a certificate is refused → a submission and a feed both give the reason', async () => {
