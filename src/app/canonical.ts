@@ -1,7 +1,7 @@
 // The digest of a state: a hash of its JSON text with the keys of each object sorted. History keeps these digests, so
 // that text can never change. It is the text of JSON.stringify with a replacer that sorts keys. Such a replacer copies
 // every object and takes five times as long as plain JSON, so this file writes the same bytes straight into the hash.
-import { createHash } from 'node:crypto';
+import { createHash, hash, type Hash } from 'node:crypto';
 
 const BUFFER_BYTES = 64 * 1024;
 /** Longer strings are escaped by JSON.stringify, which is faster for them than a loop. */
@@ -30,7 +30,8 @@ export function hashCanonical(value: object): CanonicalHash {
 const buffer = Buffer.allocUnsafe(BUFFER_BYTES);
 
 class CanonicalWriter {
-  private readonly hasher = createHash('sha256');
+  /** Created at the first flush, because one call hashes a text that fits the buffer for less. */
+  private hasher: Hash | undefined;
   /** By the first key: the keys of a record as they are, and sorted. */
   private readonly shapes = new Map<string, { keys: string[]; sorted: string[] }>();
   private used = 0;
@@ -40,8 +41,9 @@ class CanonicalWriter {
     const value = this.convert(state, '');
     if (value === undefined) throw new TypeError('the state cannot be serialised as JSON');
     this.value(value);
-    this.flush();
-    return { digest: this.hasher.digest('hex').slice(0, 32), length: this.length };
+    const rest = buffer.subarray(0, this.used);
+    const digest = this.hasher?.update(rest).digest('hex') ?? hash('sha256', rest);
+    return { digest: digest.slice(0, 32), length: this.length + this.used };
   }
 
   /** Calls `toJSON`, as JSON.stringify does. Undefined for a value that JSON leaves out. */
@@ -72,8 +74,25 @@ class CanonicalWriter {
     this.byte(0x5d);
   }
 
+  /** The text of `[...map]`, without making that list. */
+  private map(map: Map<unknown, unknown>): void {
+    let isFirst = true;
+    this.byte(0x5b);
+    for (const [key, value] of map) {
+      if (!isFirst) this.byte(COMMA);
+      isFirst = false;
+      this.byte(0x5b);
+      this.value(this.convert(key, 0));
+      this.byte(COMMA);
+      this.value(this.convert(value, 1));
+      this.byte(0x5d);
+    }
+    this.byte(0x5d);
+  }
+
   private object(object: Record<string, unknown>): void {
     const prototype: unknown = Object.getPrototypeOf(object);
+    if (prototype === Map.prototype) return this.map(object as unknown as Map<unknown, unknown>);
     if (prototype !== Object.prototype && (object instanceof Map || object instanceof Set))
       return this.list([...object]);
     let isFirst = true;
@@ -119,7 +138,7 @@ class CanonicalWriter {
   private text(text: string): void {
     if (this.used + 3 * text.length > BUFFER_BYTES) this.flush();
     this.length += text.length;
-    if (3 * text.length > BUFFER_BYTES) return void this.hasher.update(text);
+    if (3 * text.length > BUFFER_BYTES) return this.update(text);
     const bytes = buffer.write(text, this.used);
     this.used += bytes;
     this.length -= bytes;
@@ -137,9 +156,13 @@ class CanonicalWriter {
   }
 
   private flush(): void {
-    this.hasher.update(buffer.subarray(0, this.used));
+    this.update(buffer.subarray(0, this.used));
     this.length += this.used;
     this.used = 0;
+  }
+
+  private update(data: string | Buffer): void {
+    (this.hasher ??= createHash('sha256')).update(data);
   }
 }
 

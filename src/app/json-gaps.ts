@@ -28,6 +28,8 @@ export interface JsonSurvey {
   gaps: JsonGaps | undefined;
   /** The objects without a prototype, by their numbers among all objects and lists of the JSON text. */
   tables: number[];
+  /** Objects and lists, as keys. None has a hidden property. The values are left to the round-trip check. */
+  objects: Map<object, object | null>;
 }
 
 export function describePath(name: string, path: readonly Key[]): string {
@@ -111,9 +113,10 @@ export function defineValue(object: object, key: Key, value: unknown): void {
  */
 class GapFinder {
   private readonly gaps: JsonGaps = {};
-  private readonly seen = new Set<object>();
+  private readonly seen = new Map<object, object | null>();
   private readonly repeated: [path: Path, object: object][] = [];
   private readonly tables: number[] = [];
+  private visited = 0;
   /** The keys that lead to the present value, and the objects that have them. */
   private readonly path: Path = [];
   private readonly ancestors: object[] = [];
@@ -123,7 +126,7 @@ class GapFinder {
   survey(root: unknown): JsonSurvey {
     this.visit(root);
     if (this.repeated.length > 0) this.resolveShared(root);
-    return { gaps: Object.keys(this.gaps).length > 0 ? this.gaps : undefined, tables: this.tables };
+    return { gaps: Object.keys(this.gaps).length > 0 ? this.gaps : undefined, tables: this.tables, objects: this.seen };
   }
 
   private visit(value: unknown): void {
@@ -142,8 +145,9 @@ class GapFinder {
   }
 
   private visitObject(object: object): void {
-    const place = this.seen.size;
-    if (this.seen.add(object).size === place) return this.noteShared(object);
+    const { size } = this.seen;
+    if (!isEntry(object) && this.seen.set(object, null).size === size) return this.noteShared(object);
+    const place = this.visited++;
     const prototype: unknown = Object.getPrototypeOf(object);
     if (!isPlain(object, prototype)) throw this.error(`is of class ${object.constructor?.name}`);
     if (prototype === null) this.tables.push(place);
@@ -179,6 +183,8 @@ class GapFinder {
     const depth = this.ancestors.indexOf(object);
     if (depth >= 0) throw this.error(`is a cycle back to ${describePath(this.name, this.path.slice(0, depth))}`);
     this.gaps.shared ??= [];
+    const parent = this.ancestors.at(-1)!;
+    if (isEntry(parent)) this.repeated.push([this.path.slice(0, -1), parent]);
     this.repeated.push([[...this.path], object]);
   }
 
@@ -191,7 +197,10 @@ class GapFinder {
       if (firstPaths.has(object) && firstPaths.get(object) === undefined) firstPaths.set(object, [...path]);
       return true;
     });
-    this.gaps.shared = this.repeated.map(([path, object]) => [path, firstPaths.get(object)!]);
+    this.gaps.shared = this.repeated
+      .map(([path, object]): [Path, Path] => [path, firstPaths.get(object)!])
+      // An entry may be new although its value is not.
+      .filter(([path, first]) => path.length !== first.length || path.some((key, at) => key !== first[at]));
   }
 
   private error(what: string): TypeError {
@@ -200,6 +209,16 @@ class GapFinder {
         'functions "save" and "load"',
     );
   }
+}
+
+/**
+ * A pair such as those of `[...map]`, with a record as its value. It can only be repeated together with that record, so
+ * it is not remembered, which halves the largest cost of the walk for a saved Map.
+ */
+function isEntry(object: object): boolean {
+  if (!Array.isArray(object) || object.length !== 2) return false;
+  const [key, value] = object as unknown[];
+  return typeof key !== 'object' && typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function isPlain(object: object, prototype: unknown): boolean {

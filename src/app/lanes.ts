@@ -142,13 +142,13 @@ export class Lanes {
     digest: string | undefined,
   ): Promise<{ declined?: true }> {
     const { app } = this;
-    const gaps = await writeSnapshot(app, state, path);
+    const survey = await writeSnapshot(app, state, path);
     if ((app.save || (trial === true && app.load)) && !app.digest && digest !== undefined) {
       const loaded = await readSnapshot(app, lane, { height, path, version: app.version });
       if (loaded === undefined && !app.save) return { declined: true };
       if (loaded === undefined) throw new Error(LOSSY);
-      const order = lostOrder(state, loaded, () => this.digestNow(loaded) === digest);
-      if (order) writeNotes({ ...order, gaps }, path);
+      const order = lostOrder(state, loaded, () => this.digestNow(loaded) === digest, survey?.objects);
+      if (order) writeNotes({ ...order, gaps: survey?.gaps }, path);
     }
     return {};
   }

@@ -2,7 +2,7 @@
 // as a string, which places hold one object, and an object's keys. Each lets a restarted replica give other results.
 // The first two are errors. Another order of keys, or a key without a value, is usual, so it is noted and restored.
 import { isSameList } from './canonical.js';
-import { defineValue, describePath, findHiddenProperty } from './json-gaps.js';
+import { defineValue, describePath, findHiddenProperty, type JsonSurvey } from './json-gaps.js';
 
 type Parts = Record<string, unknown>;
 
@@ -18,10 +18,16 @@ export interface Order {
 
 /**
  * Undefined: no order was lost. Throws for a loss that cannot be restored. `given` has a digest, and so no cycle.
- * `hasSameDigest` costs a pass over the state, so it is called only if the comparison leaves that open.
+ * `hasSameDigest` costs a pass over the state, so it is called only if the comparison leaves that open. `surveyed` has
+ * the objects that `save` has passed on, which are not searched for hidden properties again. It is changed.
  */
-export function lostOrder(given: unknown, loaded: unknown, hasSameDigest: () => boolean): Order | undefined {
-  const comparison = new Comparison();
+export function lostOrder(
+  given: unknown,
+  loaded: unknown,
+  hasSameDigest: () => boolean,
+  surveyed: JsonSurvey['objects'] = new Map(),
+): Order | undefined {
+  const comparison = new Comparison(surveyed);
   const order = comparison.compare(given, loaded);
   if (comparison.needsDigest && !hasSameDigest()) throw new Error(LOSSY);
   return order;
@@ -31,8 +37,10 @@ class Comparison {
   /** A value or a key differs, or a part can only be read as the digest reads it. */
   needsDigest = false;
   private readonly path: (string | number)[] = [];
-  private readonly loadedFor = new Map<object, object>();
   private readonly loadedObjects = new Set<object>();
+
+  /** In `loadedFor`, null stands for a surveyed object that has not been compared yet. */
+  constructor(private readonly loadedFor: JsonSurvey['objects']) {}
 
   compare(given: unknown, loaded: unknown): Order | undefined {
     const isObject = typeof given === 'object' && given !== null;
@@ -42,28 +50,30 @@ class Comparison {
         throw this.error(`was ${kindOf(given)}, and comes back as ${kindOf(loaded)}`);
       this.needsDigest = true;
     }
-    return isObject && this.pair(given, loaded as object) ? this.compareObjects(given, loaded as object) : undefined;
+    return isObject ? this.pair(given, loaded as object) : undefined;
   }
 
-  /** False if the two were paired before. */
-  private pair(given: object, loaded: object): boolean {
-    const { size } = this.loadedFor;
-    if (this.loadedFor.getOrInsert(given, loaded) !== loaded)
-      throw this.error('was the same object as an earlier part of the state, and comes back as a copy');
-    if (this.loadedFor.size === size) return false;
+  /** Compares the two, unless they were paired before. */
+  private pair(given: object, loaded: object): Order | undefined {
+    const earlier = this.loadedFor.get(given);
+    if (earlier === loaded) return undefined;
+    if (earlier) throw this.error('was the same object as an earlier part of the state, and comes back as a copy');
+    this.loadedFor.set(given, loaded);
+    const { size } = this.loadedObjects;
     if (this.loadedObjects.add(loaded).size === size)
       throw this.error('was an object of its own, and comes back as the same object as an earlier part of the state');
-    return true;
+    return this.compareObjects(given, loaded, earlier === null);
   }
 
-  private compareObjects(given: object, loaded: object): Order | undefined {
+  private compareObjects(given: object, loaded: object, isSurveyed: boolean): Order | undefined {
     // `save` may have changed an object that it has passed on.
     if (given === loaded || isOpaque(given) || isOpaque(loaded)) return void (this.needsDigest = true);
     if (given instanceof Map && loaded instanceof Map) return this.compareMaps(given, loaded);
-    const before = partsOf(given);
+    const before = isSurveyed ? (given as Parts) : partsOf(given);
     const after = partsOf(loaded);
-    if (!Array.isArray(before)) return this.compareFields(before, after);
-    this.checkHidden(before, after);
+    if (!Array.isArray(before))
+      return this.compareFields(isSurveyed ? Object.keys(before) : this.checkedKeys(before, after), before, after);
+    if (!isSurveyed) this.checkHidden(before, after);
     this.needsDigest ||= before.length !== after['length'];
     return this.compareValues(undefined, before, after);
   }
@@ -76,7 +86,11 @@ class Comparison {
     let at = 0;
     for (const entry of given) {
       this.path.push(at);
-      const order = this.compareValues(undefined, partsOf(entry), partsOf(loadedEntries.next().value));
+      const order = this.compareValues(
+        undefined,
+        entry as unknown as Parts,
+        loadedEntries.next().value as unknown as Parts,
+      );
       this.path.pop();
       if (order) parts.push([String(at), order]);
       at++;
@@ -84,10 +98,13 @@ class Comparison {
     return parts.length > 0 ? { parts } : undefined;
   }
 
-  private compareFields(before: Parts, after: Parts): Order | undefined {
-    // The keys of a large table are costly, so they are listed only once unless a property is hidden.
+  /** The keys of a large table are costly, so they are listed only once unless a property is hidden. */
+  private checkedKeys(before: Parts, after: Parts): string[] {
     const names = Object.getOwnPropertyNames(before);
-    const keys = this.checkHidden(before, after, names) ? Object.keys(before) : names;
+    return this.checkHidden(before, after, names) ? Object.keys(before) : names;
+  }
+
+  private compareFields(keys: string[], before: Parts, after: Parts): Order | undefined {
     const loadedKeys = Object.keys(after);
     if (isSameList(keys, loadedKeys)) return this.compareValues(keys, before, after);
     return this.compareKeys(keys, loadedKeys, before, after);

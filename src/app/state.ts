@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hashCanonical } from './canonical.js';
-import { fillJsonGaps, surveyJson, visitObjects, type JsonGaps } from './json-gaps.js';
+import { fillJsonGaps, surveyJson, visitObjects, type JsonGaps, type JsonSurvey } from './json-gaps.js';
 import { type Order, restoreOrder } from './round-trip.js';
 import { tell } from './stderr.js';
 import type { CommonOptions } from './types.js';
@@ -22,15 +22,16 @@ export const HASHED_PER_BLOCK = 32 * 1024;
 /** The content of `ORDER_FILE`. The gaps have no file of their own, because release 0.9.0 declines an unknown file. */
 type Notes = Order & { gaps?: JsonGaps | undefined };
 
-/** Returns the gaps, for `writeNotes`. */
-export async function writeSnapshot(app: App, state: object, folder: string): Promise<JsonGaps | undefined> {
+/** Returns undefined for a snapshot of bytes. */
+export async function writeSnapshot(app: App, state: object, folder: string): Promise<JsonSurvey | undefined> {
   const saved = app.save ? await app.save(state) : state;
   if (app.save && saved instanceof Uint8Array) return void writeFileSync(join(folder, 'saved.bin'), saved);
-  const { gaps, tables } = surveyJson(saved, app.save ? 'save(state)' : 'state');
+  const survey = surveyJson(saved, app.save ? 'save(state)' : 'state');
+  const { gaps, tables } = survey;
   writeFileSync(join(folder, app.save ? 'saved.json' : STATE_FILE), JSON.stringify(saved));
   if (tables.length > 0 || !app.save) writeFileSync(join(folder, TABLES_FILE), JSON.stringify(tables));
   if (gaps) writeNotes({ parts: [], gaps }, folder);
-  return gaps;
+  return survey;
 }
 
 export function writeNotes(notes: Notes, folder: string): void {
