@@ -28,6 +28,9 @@ STATE_FILE = "state.json"
 ORDER_FILE = "order.json"
 # On average, a block pays for hashing at most this much of the state.
 HASHED_PER_BLOCK = 32 * 1024
+# The next block waits for a digest, so a block pays for only this much, while that leaves few blocks without one.
+CHEAP_BYTES_PER_BLOCK = 4 * 1024
+CHEAP_MAX_BLOCKS = 8
 LOSSY = "the function load does not return the same state that the function save was given"
 NEEDS_APPLY = "this child process has no produce function; add one, or run it with --apply, on a batch lane"
 NEEDS_PRODUCER = "this child process has no apply function; run it with --producer exec instead of --apply"
@@ -644,7 +647,8 @@ class _Digests:
             print(f"warning: this state needs a function digest, and goes without digests: {error!r}")
             self.every_blocks = math.inf
             return None
-        self.every_blocks = 1 << ((len(text) - 1) // HASHED_PER_BLOCK).bit_length()
+        cheap = min(CHEAP_MAX_BLOCKS - 1, (len(text) - 1) // CHEAP_BYTES_PER_BLOCK)
+        self.every_blocks = 1 << max(cheap, (len(text) - 1) // HASHED_PER_BLOCK).bit_length()
         return hashlib.sha256(text.encode()).hexdigest()[:32]
 
 

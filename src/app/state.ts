@@ -18,6 +18,8 @@ const TABLES_FILE = 'tables.json';
 const ORDER_FILE = 'order.json';
 /** On average, a block pays for hashing at most this much of the state. */
 export const HASHED_PER_BLOCK = 32 * 1024;
+/** The next block waits for a digest, so a block pays for only this much, while that leaves few blocks without one. */
+const CHEAP_DIGESTS = { bytesPerBlock: 4 * 1024, maxBlocks: 8 };
 
 /** The content of `ORDER_FILE`. The gaps have no file of their own, because release 0.9.0 declines an unknown file. */
 type Notes = Order & { gaps?: JsonGaps | undefined };
@@ -99,7 +101,8 @@ export class Digests {
     if (this.everyBlocks === Infinity) return undefined;
     try {
       const hashed = hashCanonical(state);
-      this.everyBlocks = 2 ** Math.max(0, Math.ceil(Math.log2(hashed.length / HASHED_PER_BLOCK)));
+      const cheap = Math.min(CHEAP_DIGESTS.maxBlocks, hashed.length / CHEAP_DIGESTS.bytesPerBlock);
+      this.everyBlocks = 2 ** Math.ceil(Math.log2(Math.max(1, cheap, hashed.length / HASHED_PER_BLOCK)));
       return hashed.digest;
     } catch (error) {
       tell(`warning: state digests are disabled, because this state needs a "digest" function: ${String(error)}`);

@@ -196,10 +196,14 @@ for (const kit of KITS)
       ]);
     });
 
-    test('a state of 100 kB → a digest at every fourth height', async () => {
-      const later = [2, 3, 4, 5, 6, 7, 8].map((height) => block(height, ['y'.repeat(100)]));
-      const { replies } = await run([open(), block(1, ['x'.repeat(100_000)]), ...later]);
-      expect(replies.slice(2).flatMap(({ state }, at) => (state ? at + 1 : []))).toEqual([1, 4, 8]);
+    test.each([
+      [12_000, [1, 4, 8, 12, 16]],
+      [100_000, [1, 8, 16]],
+      [400_000, [1, 16]],
+    ])('a state of %i bytes → a digest at the heights %j', async (bytes, heights) => {
+      const later = Array.from({ length: 15 }, (_, at) => block(at + 2, ['y'.repeat(100)]));
+      const { replies } = await run([open(), block(1, ['x'.repeat(bytes)]), ...later]);
+      expect(replies.slice(2).flatMap(({ state }, at) => (state ? at + 1 : []))).toEqual(heights);
     });
 
     test('a state of 100 kB, and seq asks with a block or after it → the digest of that state', async () => {
