@@ -1,4 +1,4 @@
-// Deletes the records and snapshots of purged lanes in the background (docs/PROTOCOL.md). It keeps no state on disk. A
+// Deletes the records and snapshots of purged lanes in the background (docs/LIMITS.md). It keeps no state on disk. A
 // start compares what the store holds with the purge marks, so a deletion can be interrupted at any point.
 import { readdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';

@@ -1,6 +1,6 @@
 // Turns the pages of a bucket into the ordered listing that BackupTarget promises. S3-compatible services differ: some
 // list in another order, and then `start-after` may skip names. So a listing is read completely and sorted here, until
-// the bucket has shown that it does both correctly (docs/PROTOCOL.md).
+// the bucket has shown that it does both correctly (docs/LIMITS.md).
 import { targetFailed, type BackupTarget, type ListedFile } from './target.js';
 
 /** Fewer names may be in order by chance. */

@@ -1,4 +1,4 @@
-// Fetches an intact copy of a store's damaged head block while its lane opens (docs/PROTOCOL.md). Other blocks are
+// Fetches an intact copy of a store's damaged head block while its lane opens (docs/LIMITS.md). Other blocks are
 // repaired while the lane runs, but a lane cannot run on a head whose hash may be the damaged part.
 import { closingAll } from '../base/disposable.js';
 import { NO_PEERS } from '../ports/peer-port.js';

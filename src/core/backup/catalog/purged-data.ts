@@ -1,4 +1,4 @@
-// Tells whether the files of a backup may still hold data of a purged lane, which a prune would delete (PROTOCOL.md).
+// Tells whether the files of a backup may still hold data of a purged lane, which a prune would delete (LIMITS.md).
 import type { Catalog } from './catalog.js';
 
 export async function mayHoldPurgedData({ target, log, purged, tombstones }: Catalog): Promise<boolean> {

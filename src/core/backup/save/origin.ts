@@ -1,4 +1,4 @@
-// Decides whose purge marks a backup accepts (PROTOCOL.md). A drill has production's cluster id, and its blocks can
+// Decides whose purge marks a backup accepts (LIMITS.md). A drill has production's cluster id, and its blocks can
 // continue production's idle lanes, so hashes do not tell the two apart. But a drill has been recovered onto other node
 // addresses. A backup therefore records the addresses of the cluster that began it, and follows only their changes.
 import type { RegistryCopy } from '../../ports/ports.js';

@@ -1,5 +1,5 @@
 // What a sequencer remembers of one lane in its backup. A target that was emptied looks like a new backup of a trimmed
-// store, so only this memory shows that blocks were lost (docs/PROTOCOL.md). Pure.
+// store, so only this memory shows that blocks were lost (docs/LIMITS.md). Pure.
 import type { Height } from '../../protocol/types.js';
 import { union, within, without, type Range } from '../ranges.js';
 

@@ -1,4 +1,4 @@
-// The snapshots from which a child has got another state than the agreed one (docs/PROTOCOL.md, "A wrong snapshot").
+// The snapshots from which a child has got another state than the agreed one (docs/LIMITS.md, "A wrong snapshot").
 // Nobody can tell whether the build that saved it or the one that loads it is at fault. So they are only passed over,
 // and only by this process, and the state that the child gets in their place is held against history like any other.
 import type { Rewrite } from '../../ports/state-history.js';

@@ -1,4 +1,4 @@
-// Shares the disk space and the memory of a process among the lanes that backfill at the same time (docs/PROTOCOL.md).
+// Shares the disk space and the memory of a process among the lanes that backfill at the same time (docs/LIMITS.md).
 import pLimit from 'p-limit';
 import { MIB } from '../../timings/config.js';
 import type { ConcurrencyLimiter } from '../../ports/snapshots.js';

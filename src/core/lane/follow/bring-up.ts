@@ -235,7 +235,7 @@ export class BringUp {
           'its old blocks once they are beyond that limit), or with an empty --store';
   }
 
-  /** The table in docs/PROTOCOL.md, "Filling a new store". The backfill applies `--keep` itself. */
+  /** The table in docs/LIMITS.md, "Filling a new store". The backfill applies `--keep` itself. */
   private anew(): BeginAnew {
     const { store, producer, keep, schedule, backup } = this.options;
     const needed = neededBy(producer);

@@ -1,5 +1,5 @@
 // @module-tag slow
-// What a store does with tombstones and purge marks (docs/PROTOCOL.md, "Purged data").
+// What a store does with tombstones and purge marks (docs/LIMITS.md, "Purged data").
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

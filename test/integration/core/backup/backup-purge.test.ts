@@ -1,5 +1,5 @@
 // @module-tag slow
-// What a backup does with tombstones and purge marks (docs/PROTOCOL.md, "Purged data").
+// What a backup does with tombstones and purge marks (docs/LIMITS.md, "Purged data").
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
