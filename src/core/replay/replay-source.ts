@@ -11,6 +11,8 @@ import { BlockPending } from '../ports/store-backfill.js';
 import type { Lanes } from '../fleet/entries.js';
 import { decodeBlockData } from '../format/chain/items.js';
 import { bytesOf, decodeManifest, heightOfSnapshot, snapshotDamaged } from '../format/chain/snapshot.js';
+import { parseConfiguration } from '../protocol/configuration.js';
+import { AGREED_PRODUCERS } from '../protocol/producers.js';
 import type { Height } from '../protocol/types.js';
 
 export interface ReplayRequest extends Pick<
@@ -36,7 +38,7 @@ export interface ReplayRequest extends Pick<
 export interface Source {
   /** Completes "block 5 is not in …". */
   name: string;
-  chain: { cluster: string; lane: string; generation: number };
+  chain: { cluster: string; lane: string; generation: number; config?: string | undefined };
   first: Height;
   /** The blocks from here up to `first` are on their way. */
   backfillTo?: Height | undefined;
@@ -103,11 +105,12 @@ export function replayStep({ store, backup, lane, lanes, fromSnapshot, child }: 
   return { ...seq('replay', own), child };
 }
 
-/** A lane has one producer, and each block of a child says so. */
-async function isOfProducer({ read, head }: Source): Promise<boolean> {
+/** A lane has one producer. Each block says which, unless it is empty. */
+async function isOfProducer({ chain, read, head }: Source): Promise<boolean> {
   if (head === 0) return true;
-  for await (const { block } of read(head, head)) return decodeBlockData(block.data).format === 'exec';
-  return false;
+  for await (const { block } of read(head, head))
+    if (block.data.length > 0) return decodeBlockData(block.data).format === 'exec';
+  return parseConfiguration(chain.config ?? '')?.settings.producer === AGREED_PRODUCERS.exec;
 }
 
 /** The intact snapshots from which the child can reach block `to`. Each is removed before the next. */

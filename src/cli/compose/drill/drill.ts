@@ -119,7 +119,8 @@ async function verify(
     const total = totals.getOrInsert(folder, { blocks: 0, bytes: 0, hasProducedBlock: false });
     total.blocks += blocks.length;
     for (const { data } of blocks) total.bytes += data.length;
-    total.hasProducedBlock = decodeBlockData(blocks.at(-1)!.data).format === 'exec';
+    const newest = blocks.findLast(({ data }) => data.length > 0);
+    if (newest) total.hasProducedBlock = decodeBlockData(newest.data).format === 'exec';
   });
   report.verified = presentVerified(target.name, catalog, damages);
   return totals;

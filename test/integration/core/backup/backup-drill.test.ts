@@ -32,7 +32,7 @@ const ADDS = build('adds.mjs', 'apply: (state, { text }) => (state.total += Numb
 const DIFFERS = build('differs.mjs', 'apply: (state, { text }) => (state.total += Number(text) - 5)');
 const PRODUCES = build(
   'produces.mjs',
-  'produce: (_, { items }) => ({ data: "x", taken: items }), applyBlock: (state) => void state.total++',
+  'produce: (_, { items }) => ({ data: items.length > 0 ? "x" : "", taken: items }), applyBlock: (state) => void state.total++',
 );
 
 async function seq(...words: string[]) {
@@ -97,7 +97,22 @@ beforeAll(async () => {
   await submit();
   await submit();
   for (const store of ['a', 'b']) await seq('backup', 'create', at('fleet'), '--store', at(store));
-  await seq('backup', 'create', at('own'), '--store', at('c'));
+  // The newest block of `own` is then empty, and so does not show its producer.
+  await until('an empty block', async () => {
+    await seq('backup', 'create', at('own'), '--store', at('c'));
+    const { stdout } = await runSeq(home, [
+      'stream',
+      'tail',
+      '--backup',
+      at('own'),
+      '--offline',
+      '--lane',
+      'own',
+      '--from',
+      '1',
+    ]);
+    return stdout.trim().split('\n').at(-1)!.split('\t')[5] === '0' || undefined;
+  });
   for (const _ of [1, 2]) {
     await submit();
     await seq('snapshot', '--lane', 't2');
