@@ -378,7 +378,7 @@ export const CALLERS = {
     ],
   },
   HTTP_UNPROTECTED: {
-    meaning: 'The nodes need credentials, so the sequencer refuses to serve the users of its host without any.',
+    meaning: 'The sequencer refuses to serve HTTP without authentication, because its nodes require credentials.',
     causes: ['--http has a loopback address, and there is neither a token file nor a client CA'],
     todo: [
       'add --http-token-file FILE or --http-client-ca FILE',

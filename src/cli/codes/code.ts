@@ -1,6 +1,6 @@
 // One entry of the catalogue behind `seq explain`.
 export interface Code {
-  /** What it means, one or two sentences. */
+  /** What it means. docs/CODES.md shows only the first sentence, so that one must define the code by itself. */
   meaning: string;
   causes: string[];
   /** What to do; commands where there are any. */

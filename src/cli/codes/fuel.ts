@@ -130,8 +130,8 @@ export const FUEL = {
   },
   FUEL_NO_ENTRIES_AT_NEXT_HEIGHT: {
     meaning:
-      'fuel-core logged "Backlog unresolved at height H". It found no entry at the next height that it ' +
-      'needs, although there are entries at later heights.',
+      'fuel-core found no entry at the next height that it needs. There are entries at later heights. It logs this ' +
+      'as "Backlog unresolved at height H".',
     causes: [
       'the height was trimmed from every stream, because this fuel-core instance is too far behind',
       'the only copies of that block are on nodes that did not respond',
@@ -139,7 +139,7 @@ export const FUEL = {
     todo: [INSPECT_HEIGHT, 'if the height was trimmed, first synchronise the fuel-core instance from its peers'],
   },
   FUEL_REPAIR_BELOW_QUORUM: {
-    meaning: 'fuel-core logged "Backlog unresolved at height H". Its repair of that height did not reach a quorum.',
+    meaning: 'A repair by fuel-core did not reach a quorum. It logs this as "Backlog unresolved at height H".',
     causes: [
       'nodes that hold a different block at that height reject the repair',
       'nodes are down or slow',
@@ -149,8 +149,7 @@ export const FUEL = {
   },
   FUEL_REPAIR_ERROR: {
     meaning:
-      'fuel-core logged "Backlog unresolved at height H". Its repair of that height failed with an error, and ' +
-      'the outcome is unknown.',
+      'A repair by fuel-core failed, and its outcome is unknown. It logs this as "Backlog unresolved at height H".',
     causes: [
       'a connection was lost',
       'a request timed out',
@@ -160,8 +159,8 @@ export const FUEL = {
   },
   FUEL_NO_WINNING_CANDIDATE: {
     meaning:
-      'fuel-core logged "Backlog unresolved at height H". There are several blocks at that height, and none can ' +
-      'reach a quorum.',
+      'fuel-core found several blocks at one height, and none can reach a quorum. It logs this as "Backlog ' +
+      'unresolved at height H".',
     causes: [
       'the nodes hold different blocks at that height, and too few nodes are still empty there for any ' +
         'block to reach a quorum',
@@ -170,8 +169,8 @@ export const FUEL = {
   },
   FUEL_BACKLOG_UNRESOLVED: {
     meaning:
-      'fuel-core logged "Backlog unresolved at height H". It could not decide the block at the next height, so ' +
-      'it produces nothing.',
+      'fuel-core cannot decide the next block, so it produces nothing. It logs this as "Backlog unresolved at ' +
+      'height H".',
     causes: ['the reason follows in the same fuel-core log message'],
     todo: [INSPECT_HEIGHT],
   },

@@ -129,10 +129,10 @@ export const LANES = {
   },
   LANES_LEFT: {
     meaning:
-      'The change must reach every other lane before the default lane. This applies to `--auto-recover`, and to ' +
-      'the removal of a server. ' +
-      "Lanes are discovered through the default lane's nodes. A lane that shares no server with the " +
-      'default lane could not be found, and its name could be reused by mistake.',
+      'The default lane was not changed, because some other lanes do not have the change yet. This applies to ' +
+      "`--auto-recover`, and to the removal of a server. Lanes are discovered through the default lane's nodes. A " +
+      'lane that shares no server with the default lane could not be found, and its name could be reused by ' +
+      'mistake.',
     causes: [
       'a lane has no leader to apply the change',
       'the command was run without --lanes',

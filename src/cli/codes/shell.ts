@@ -279,7 +279,7 @@ export const SHELL = {
     todo: ['set --max-block-bytes to a value from 1KiB to 16MiB'],
   },
   BAD_RETENTION: {
-    meaning: 'A retention would keep too little, or has two possible meanings.',
+    meaning: 'A retention setting would keep too little, or is ambiguous.',
     causes: [
       '--retain-blocks is less than 2, although the nodes need the newest block and its parent',
       '--keep or --backup-keep is 0, which can mean "no limit", or is like 6m, which can mean months',

@@ -63,8 +63,8 @@ export const TERMS = {
   },
   CHOICE_OVERTAKEN: {
     meaning:
-      'The repair stopped without writing anything. After you chose which block to keep, a leader ' +
-      'wrote a different block at that height in a later epoch, and may have committed that block.',
+      'The repair wrote nothing, because a leader wrote another block after you chose which one to keep. That block ' +
+      'has a later epoch, and may be committed.',
     causes: ['a paused leader resumed after the repair was planned and before it was applied'],
     todo: ['run `seq repair plan` to make a new plan'],
   },

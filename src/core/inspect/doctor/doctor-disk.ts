@@ -15,8 +15,8 @@ const FINDINGS = {
     check: 'disk',
     explanation: {
       meaning:
-        "How long the free space for a sequencer's store will last. It is WARN below 1 GiB or two days, and " +
-        'CRIT below 256 MiB or two hours.',
+        "`seq doctor` estimates how long the free space for a sequencer's store will last. The result is WARN below " +
+        '1 GiB or two days, and CRIT below 256 MiB or two hours.',
       causes: [],
       todo: ['free up space, or limit the store with --keep (docs/DISK.md)'],
     },

@@ -40,7 +40,7 @@ const FINDINGS = {
     severity: 'INFO',
     check: 'release',
     explanation: {
-      meaning: 'The nodes have a format level at which this release neither runs nor changes the lane.',
+      meaning: "The lane's format level is too low for this release to run or change the lane.",
       causes: [],
       todo: ['run `seq cluster upgrade --dry-run`'],
     },
@@ -60,7 +60,7 @@ const FINDINGS = {
     severity: 'INFO',
     check: 'sequencers',
     explanation: {
-      meaning: 'A sequencer reports something about its child process that does not keep it from working now.',
+      meaning: 'A sequencer reports a problem of its child process, but still works.',
       causes: [],
       todo: ["read the sequencer's log"],
     },

@@ -51,8 +51,8 @@ const FINDINGS = {
     kind: 'notice',
     explanation: {
       meaning:
-        'No node has room for blocks beyond its ordinary retention. If the standby or the backup falls further ' +
-        "behind than that, only the leader's store has the blocks in between.",
+        'No node has room to keep extra blocks for a standby or backup that lags. If it falls further behind than ' +
+        "the nodes' ordinary retention, only the leader's store has the blocks in between.",
       causes: [
         'every node uses half of its maxmemory or more',
         'the streams that a repair or a recovery has set aside use that memory for a day',

@@ -36,7 +36,7 @@ const FINDINGS = {
   BACKUP_CHECK_FAILED: {
     ...FAULT,
     explanation: {
-      meaning: 'A verification has found damage in a backup, and none has found that backup intact since.',
+      meaning: 'A check has found damage in a backup, and no later check has passed.',
       causes: ['a file of the backup is corrupt or missing', 'the backup holds another chain'],
       todo: [
         'run `seq verify --backup TARGET`, follow its steps, and run it again',

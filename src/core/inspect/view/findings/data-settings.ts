@@ -27,7 +27,9 @@ const FINDINGS = {
   BACKUP_MISPLACED: {
     ...MISCONFIGURED,
     explanation: {
-      meaning: "A sequencer's backup is in a local directory that was probably not meant, or that will not survive.",
+      meaning:
+        'A sequencer backs up to a local directory that is temporary, or whose name looks like a mistyped remote ' +
+        'target.',
       causes: ['the target is spelled as in s3:BUCKET or HOST:PATH', "it is in memory or in a container's own layer"],
       todo: [
         'copy the directory to the intended place, and restart the sequencer with that --backup',

@@ -63,7 +63,7 @@ const FINDINGS = {
     impact: 'callers',
     alert: { runbook: 'Callers have an outage' },
     explanation: {
-      meaning: "A process reaches no process of another group, so it fails the requests for that group's lanes.",
+      meaning: "A process cannot reach another group, so it fails the requests for that group's lanes.",
       causes: ['`--http`, `--advertise` or `--http-ca` is wrong', 'a firewall blocks it'],
       todo: ['correct the flag or the firewall; the finding ends when one process responds'],
     },

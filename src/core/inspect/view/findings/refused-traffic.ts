@@ -16,7 +16,7 @@ const FINDINGS = {
     check: 'leader',
     alert: { runbook: 'Callers have an outage' },
     explanation: {
-      meaning: 'A lane had steady submissions. They have been refused for 15 s or more, and no items are committed.',
+      meaning: 'A lane that had steady traffic has refused its submissions for 15 s or more, and commits no items.',
       causes: [
         'a token or a client CA was replaced before the callers had the new one',
         'a new version of the callers sends invalid requests, or the application refuses all items',
