@@ -68,16 +68,19 @@ export async function verifyBackupCopies(target: BackupTarget, request: BackupRe
     advice('list the damaged files', seq('backup verify', target.name, { output: 'wide' })),
     ...backupCure(target.name, damages),
   ];
-  for (const [lane, found] of damagesByLane(damages)) {
+  for (const [lane, own] of damagesByLane(damages)) {
     if (lane !== null && !coversAll && !covered.has(lane)) continue;
-    copies.getOrInsertComputed(lane, () => emptyCopy(location, lane)).problems.unshift(problemOfDamages(found, cure));
+    copies.getOrInsertComputed(lane, () => emptyCopy(location, lane)).problems.unshift(problemOfDamages(own, cure));
   }
   if (coversAll)
     for (const chain of catalog.chains.filter(({ folder }) => !byFolder.has(folder)))
       for (const hole of problemsOfHoles(target.name, chain))
         copies.getOrInsertComputed(chain.lane, () => emptyCopy(location, chain.lane)).problems.push(hole);
-  if (copies.size > 0) return [...copies.values()];
-  return [emptyCopy(location, null, ...(lanes.some(({ committed }) => committed > 0) ? [holdsNone(target.name)] : []))];
+  const found = [...copies.values()];
+  const holdsNothing = found.every(({ ranges, problems }) => ranges.length + problems.length === 0);
+  if (holdsNothing && lanes.some(({ committed }) => committed > 0))
+    return [emptyCopy(location, null, holdsNone(target.name))];
+  return found.length > 0 ? found : [emptyCopy(location, null)];
 }
 
 /** What `seq backup verify` has found, by lane. It has compared the backup with no other copy. */

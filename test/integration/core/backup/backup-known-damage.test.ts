@@ -9,6 +9,7 @@ import { DamagedFileFilter } from '../../../../src/core/backup/save/damaged-file
 import { BackupWriter } from '../../../../src/core/backup/save/save.js';
 import type { BackupSource } from '../../../../src/core/backup/source.js';
 import type { BackupTarget } from '../../../../src/core/backup/target.js';
+import { verifyBackupCopies } from '../../../../src/core/verify/backup-copies.js';
 import { Lanes, damagesIn, memoryTarget, rangesIn, watcher } from '../../../support/states/backups.js';
 
 const WITH_BLOCKS = /t-1\.\w+\/0.*gz$|^seq-backup-2\/.*\d-[1-9]\d*-\w+\.gz$/;
@@ -116,4 +117,13 @@ describe.each([2, 3])('level %i', (level) => {
     expect([missing, await damagesIn(target)]).toEqual([[], []]);
     expect((await writer.save(target, lanes.source(), watcher)).missing).toEqual([]);
   });
+});
+
+test('a backup of which only the first round is left → seq verify has compared nothing', async () => {
+  const target = memoryTarget();
+  await newWriter().save(target, new Lanes(['t-1'], 3).grow(8).source(), watcher);
+  for (const name of target.names(/^seq-backup-2/).slice(1)) target.files.delete(name);
+  const lane = { lane: 't-1', cluster: '', heights: [], committed: 8, savedTo: 0, silentWriters: [] };
+  const copies = await verifyBackupCopies(target, { lanes: [lane], coversAll: true, watcher });
+  expect(copies.flatMap(({ problems }) => problems)).toMatchObject([{ result: 'unchecked', code: 'NOT_COMPARED' }]);
 });
