@@ -25,9 +25,6 @@ export const RESTORE_FLAGS = {
   'accept-missing-keys': Flags.boolean({
     description: 'restore even if the backup does not cover the whole de-duplication window',
   }),
-  'accept-missing-snapshots': Flags.boolean({
-    description: 'skip missing or damaged snapshots, even if that leaves a lane without any snapshot',
-  }),
 };
 
 export function parseSelection(
@@ -38,13 +35,5 @@ export function parseSelection(
   const fromHeight =
     from === 'head' ? Infinity : from === undefined ? from : parseCount(from, '--from-height', 1, 'head or ');
   const toTimeMs = toTime === undefined ? toTime : parseTime(toTime, '--to-time', Date.now(), note);
-  return {
-    lane,
-    lanes,
-    fromHeight,
-    toHeight,
-    toTimeMs,
-    acceptsMissingKeys: flags['accept-missing-keys'],
-    acceptsMissingSnapshots: flags['accept-missing-snapshots'],
-  };
+  return { lane, lanes, fromHeight, toHeight, toTimeMs, acceptsMissingKeys: flags['accept-missing-keys'] };
 }

@@ -133,9 +133,9 @@ function findFailure({ step, error, verified, replays, lanes }: DrillReport, ask
   }
   if (verified!.exit !== EXIT.ok)
     return { ...verified!.verdict!, next: verified!.next ?? [], tables: verified!.tables };
-  const failed = replays.find((pass) => pass.some(({ result }) => result !== 'passed'));
-  if (failed) {
-    const { verdict, facts, next = [] } = presentFleetReplay(failed, false);
+  const lastReplays = [...new Map(replays.flat().map((one) => [one.lane, one])).values()];
+  if (lastReplays.some(({ result }) => result !== 'passed')) {
+    const { verdict, facts, next = [] } = presentFleetReplay(lastReplays, false);
     return { ...verdict!, facts, next };
   }
   if (lanes.some(({ height, isRemoved }) => height > 0 && !isRemoved)) return undefined;

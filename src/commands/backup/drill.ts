@@ -31,10 +31,10 @@ export default class BackupDrill extends BackupCommand<'backup.drill'> {
       'It needs redis-server, and space for a store in TMPDIR. It removes its servers and files when it ends, and ' +
       'also those of a drill that was killed.',
     'The child runs only as in seq replay, and never leads. It starts from the newest snapshot, and then again from ' +
-      'block 1 if the backup has that. If no item follows the snapshot, the one before is tried too. The child is ' +
+      'block 1 if it was restored. If no item follows the snapshot, the one before is tried too. The child is ' +
       'not sandboxed. If it keeps its own state or writes to another system, point it at copies.',
     'Exits with 0 if the drill passes, with 1 if the backup or the build fails it, and with 3 if it could not find ' +
-      'out, or the child had nothing to compare.',
+      'out, or the child had nothing to compare. Damage fails it even outside the selection, unless that is --lane.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> backup drill s3://backups/seq -- node book.mjs',

@@ -26,6 +26,9 @@ export default class BackupRestore extends BackupCommand<'backup.restore'> {
     store: Flags.string({ required: true, helpValue: 'DIR', description: 'directory of the new store' }),
     ...RESTORE_FLAGS,
     'volatile-store': settingFlag('volatile-store'),
+    'accept-missing-snapshots': Flags.boolean({
+      description: 'skip missing or damaged snapshots, even if that leaves a lane without any snapshot',
+    }),
   };
   protected readonly kind = 'backup.restore';
 
@@ -39,6 +42,7 @@ export default class BackupRestore extends BackupCommand<'backup.restore'> {
       target,
       dir: flags.store,
       ...selection,
+      acceptsMissingSnapshots: flags['accept-missing-snapshots'],
       warn: (text) => this.warning(text),
       ...this.watcher('restored', 'blocks'),
     });

@@ -26,7 +26,7 @@ interface ReplayContext extends Pick<ReplayRequest, 'signal' | 'warn'> {
   beginPass(): ReplayRequest['progress'];
 }
 
-/** Returns one result for each pass. It stops after a pass in which a lane fails. */
+/** Returns one result for each pass. A lane that has failed takes part in no further pass. */
 export async function replayRestored(
   restored: readonly DrilledLane[],
   child: DrilledChild,
@@ -53,17 +53,17 @@ export async function replayRestored(
   // A fleet holds the default lane without its child.
   const lanes = restored.filter((one) => one.lane !== DEFAULT_LANE || one.hasChild || restored.length === 1);
   const passes = [await replayLanes(requestFor(ofStore, lanes), '*')];
-  const mayGoOn = (): boolean => !child.fromSnapshot && passes.flat().every(({ result }) => result === 'passed');
-  const withSnapshot = lanes.filter(({ snapshotHeight }) => snapshotHeight !== undefined);
+  if (child.fromSnapshot) return passes;
+  const passed = new Set(passes[0]!.flatMap(({ lane, result }) => (result === 'passed' ? lane : [])));
+  const withSnapshot = lanes.filter(({ lane, snapshotHeight }) => passed.has(lane) && snapshotHeight !== undefined);
   const complete = withSnapshot.filter(({ first }) => first === 1);
-  if (complete.length > 0 && mayGoOn())
+  if (complete.length > 0)
     passes.push(await replayLanes({ ...requestFor(ofStore, complete), fromSnapshot: false }, '*'));
   const compared = new Set(
     passes[0]!.flatMap((one) => ('outcome' in one && comparedBlocks(one.outcome) > 0 ? one.lane : [])),
   );
   const idle = withSnapshot.filter(({ lane, first }) => first > 1 && !compared.has(lane));
-  if (idle.length > 0 && mayGoOn())
-    passes.push(await replayUpToSnapshots(idle, requestFor({ store: undefined, backup }, idle)));
+  if (idle.length > 0) passes.push(await replayUpToSnapshots(idle, requestFor({ store: undefined, backup }, idle)));
   return passes;
 }
 
