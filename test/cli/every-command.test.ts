@@ -38,6 +38,8 @@ const ONE_OF: Record<string, string[]> = {
   'cluster:resize': ['--remove', 'r9'],
   'cluster:set': ['--dedup-window', '1d'],
   'lane:add': ['tile-1'],
+  'rollout:nodes': ['--abandon'],
+  'rollout:sequencers': ['--abandon'],
   'lane:rm': ['tile-1'],
   'lane:move': ['tile-1'],
   'lane:pin': ['tile-1'],

@@ -103,6 +103,12 @@ describe('a rollout that stops', () => {
     cluster.child(apply, version);
     return cluster.restart(id);
   };
+  const restartWithoutChild = async (id: string) => {
+    const flags = cluster.flags[id]!;
+    cluster.flags[id] = [];
+    await cluster.restart(id);
+    cluster.flags[id] = flags;
+  };
   const stopAndFail = async (id: string) => {
     await cluster.running.get(id)!.stop();
     throw new Error('it does not start');
@@ -122,6 +128,14 @@ describe('a rollout that stops', () => {
     ],
     ['sequencers', 'deploys a build that diverges', deploy('return (state.n += 2);', '2'), '2m', /differs|diverged/],
     ['sequencers', 'deploys a build that crashes', deploy('process.exit(1);', '3'), '20s', /exit code 1/],
+    [
+      'sequencers',
+      'deploys a build that crashes later',
+      deploy(`globalThis.timer ??= setTimeout(() => process.exit(1), 2000); ${COUNT}`, '4'),
+      '1m',
+      /exit code 1/,
+    ],
+    ['sequencers', 'loses the child', restartWithoutChild, '1m', /without its child process/],
     ['nodes', 'restarts nothing', () => undefined, '10s', /has not restarted/],
     ['nodes', 'restarts the wrong target', (id) => cluster.restart(otherThan(id)), '1m', /although it was the turn/],
   ])(
@@ -145,6 +159,19 @@ describe('a rollout that stops', () => {
       expect(await cluster.unfinished()).toEqual([]);
     },
   );
+
+  test('a command that is left running → no rollout starts until it has ended', async () => {
+    const args = ['rollout', 'nodes', '--yes', '--node-timeout', '2s', '--timeout', '5s', '--', 'sleep', '600'];
+    const { stderr } = await runSeq(cluster.stage.home, args);
+    const pid = Number(/still runs as pid (\d+)/.exec(stderr)![1]);
+    try {
+      expect(await cluster.seq('status', '-o', 'plain')).toContain(`pid ${pid}`);
+      expect(await cluster.rollOut(['sequencers', '--yes', '--timeout', '5s'])).toMatchObject({ code: 75, called: [] });
+    } finally {
+      process.kill(pid);
+    }
+    expect(await cluster.succeed(['nodes'])).toHaveLength(3);
+  });
 
   test.for([
     ['SIGINT', 130],

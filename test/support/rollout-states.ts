@@ -11,7 +11,9 @@ export const sequencer = (id: string, more: Partial<LaneSequencer> = {}): LaneSe
   hasDiverged: false,
   isLoading: false,
   hasChild: false,
+  childFailure: '',
   isCaughtUp: true,
+  droppedSettings: [],
   ...more,
 });
 

@@ -3,9 +3,11 @@
 // pipe would kill it with SIGPIPE after `seq` has exited, and an inherited pipe would keep the caller of `seq` waiting.
 import { spawn } from 'node:child_process';
 import { closeSync, mkdtempDisposableSync, openSync, readSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { StringDecoder } from 'node:string_decoder';
+import { bootId, kill, statOf } from '../../core/base/processes.js';
+import type { CommandProcess } from '../../core/format/node-records/rollout-record.js';
 
 const RELAY_MS = 100;
 const CHUNK_BYTES = 1 << 20;
@@ -15,7 +17,7 @@ export function startRestartCommand(
   [program, ...args]: readonly string[],
   env: NodeJS.ProcessEnv,
   onOutput: (text: string) => void,
-): { pid: number | undefined; ended: Promise<string> } {
+): { process: CommandProcess | undefined; ended: Promise<string> } {
   const output = openDeletedFile();
   const child = spawn(program!, args, { env, detached: true, stdio: ['ignore', output, output] });
   child.unref();
@@ -38,7 +40,18 @@ export function startRestartCommand(
     relay();
     closeSync(output);
   });
-  return { pid: child.pid, ended };
+  const { pid } = child;
+  return { process: pid === undefined ? undefined : { host: hostname(), pid, identity: identityOf(pid) }, ended };
+}
+
+/** Null for a process on another host. */
+export function isCommandRunning({ host, pid, identity }: CommandProcess): boolean | null {
+  if (host !== hostname()) return null;
+  return kill(pid, 0) && !statOf(pid)?.isDead && identityOf(pid) === identity;
+}
+
+function identityOf(pid: number): string {
+  return `${bootId()} ${statOf(pid)?.startedAt ?? ''}`;
 }
 
 function openDeletedFile(): number {

@@ -13,7 +13,8 @@ export const OPERATOR = {
       'If nothing had been changed yet, the exit code is 75.',
     causes: [
       'the command failed, did not end in time, restarted nothing, or restarted another target',
-      'the restarted target did not become ready, for example because the new build diverges',
+      'the restarted target did not become ready, for example because the new build diverges or crashes',
+      'the restarted sequencer has lost its child process, its address, its backup or a security setting',
       'the cluster is worse than at the start, or the next restart did not become safe within --timeout',
     ],
     todo: [

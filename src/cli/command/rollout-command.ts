@@ -5,7 +5,7 @@ import { EXIT, SeqError } from '../../core/errors/errors.js';
 import { withFlags, withoutFlags } from '../../core/errors/given-step.js';
 import { advice, blank, inLane, isSeq, seq, type GivenStep } from '../../core/errors/steps.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
-import type { RolloutKind } from '../../core/format/node-records/rollout-record.js';
+import { ROLLOUT_KINDS, type RolloutKind } from '../../core/format/node-records/rollout-record.js';
 import { HangingServers } from '../../core/inspect/survey/hanging.js';
 import { readClusterState, type ClusterState } from '../../core/rollout/cluster-state.js';
 import { commandFor } from '../../core/rollout/command-line.js';
@@ -16,7 +16,13 @@ import { DEFAULT_LANE } from '../../core/text/default-lane.js';
 import { namesText } from '../../core/text/names-text.js';
 import { printable } from '../../core/text/printable.js';
 import type { Cluster } from '../compose/open-cluster.js';
-import { isRolloutRunning, RolloutLock, startCommand } from '../compose/rollout.js';
+import {
+  awaitEarlierCommand,
+  isCommandRunning,
+  isRolloutRunning,
+  RolloutLock,
+  startCommand,
+} from '../compose/rollout.js';
 import { abandonResult, outageTexts, planLines, planResult, rolloutResult } from '../present/cluster/rollout.js';
 import type { ResultOf } from '../present/result.js';
 import { completes } from '../support/flags/completes.js';
@@ -30,7 +36,8 @@ import { ChangeCommand, type ChangeFlags } from './change-command.js';
 
 export const ROLLOUT_HELP = [
   'The command after -- runs once for each target, with {id} and {host} replaced. It gets no shell, no input and no ' +
-    'terminal, so it must not prompt. Its output goes to stderr. It is never killed, even after Ctrl-C.',
+    'terminal, so it must not prompt. Its output goes to stderr. It is never killed, even after Ctrl-C, and ' +
+    'the next rollout on this machine waits for it.',
   'The rollout stops at the first failure, or when a wait or the command outlasts --timeout (5m). That includes the ' +
     'wait for a cluster that is worse than at the start. It then exits with 79, and prints the command that ' +
     'continues. seq status lists it until it has finished or is abandoned. It holds the lock seq/rollout, so ' +
@@ -74,6 +81,8 @@ interface Session {
   journal: RolloutJournal;
   lock: RolloutLock;
   timeoutMs: number;
+  /** Warnings for the plan. */
+  cautions: string[];
 }
 
 export abstract class RolloutCommand extends ChangeCommand<'rollout'> {
@@ -126,8 +135,9 @@ export abstract class RolloutCommand extends ChangeCommand<'rollout'> {
       open: () => this.cluster({ lane: homeLane }),
       note: (text) => this.note(printable(text)),
     });
-    const session = { kind, flags, cluster, home, start, read, journal, lock, timeoutMs };
+    const session: Session = { kind, flags, cluster, home, start, read, journal, lock, timeoutMs, cautions: [] };
     await this.outwaitOtherRollout(session);
+    await this.outwaitEarlierCommands(session);
     return await (flags.abandon ? this.abandon(session) : this.restartAll(session));
   }
 
@@ -150,11 +160,31 @@ export abstract class RolloutCommand extends ChangeCommand<'rollout'> {
     session.start = await session.read();
   }
 
+  private async outwaitEarlierCommands(session: Session): Promise<void> {
+    const { flags, journal, timeoutMs } = session;
+    for (const kind of ROLLOUT_KINDS) {
+      const command = (await journal.read(kind)).record?.command;
+      const isRunning = command && isCommandRunning(command);
+      if (command === undefined || isRunning === false) continue;
+      const name = printable(`the command of an earlier rollout (pid ${command.pid} on ${command.host})`);
+      if (isRunning === null || flags['dry-run'] || flags.abandon) {
+        const text = `${name} ${isRunning ? 'is still' : 'may still be'} running; let it end before any restart`;
+        session.cautions.push(text);
+        continue;
+      }
+      this.step(`waiting for ${name}`);
+      this.note(`waiting: ${name} is still running`);
+      await awaitEarlierCommand(command, { signal: this.signal, waitMs: timeoutMs });
+      session.start = await session.read();
+    }
+  }
+
   private async restartAll(session: Session): Promise<ResultOf<'rollout'>> {
     const { kind, flags, cluster, start, journal, lock } = session;
     const only = flags.only === undefined ? undefined : asList(flags.only);
     const unfinished = (await journal.read()).record?.left ?? [];
     const plan = planRollout(start, { kind, lane: cluster.identity.lane, only, unfinished });
+    plan.warnings.push(...session.cautions);
     if (flags['dry-run']) return planResult(plan, this.words, this.asGiven);
     for (const line of planLines(plan, this.words)) this.note(line);
     const [outage] = outageTexts(plan);
@@ -165,6 +195,7 @@ export abstract class RolloutCommand extends ChangeCommand<'rollout'> {
     await lock.acquire();
     const notNow = unfinished.filter((id) => plan.knownIds.includes(id) && !plan.targets.some((one) => one.id === id));
     const progress = await runRollout(plan, start, this.portsOf(plan, notNow, session));
+    if (notNow.length > 0) progress.warnings.push(`an earlier rollout still has ${namesText(notNow)} left`);
     const result = rolloutResult(plan, progress);
     if (progress.failure === undefined) return result;
     await this.presentBeforeFailure(result);
@@ -187,10 +218,10 @@ export abstract class RolloutCommand extends ChangeCommand<'rollout'> {
       requireLock: () => (losesLock ? lock.renew() : lock.require()),
       setCordon: (change) => this.changeCordon(change, session),
       startCommand: (target) => startCommand(commandFor(this.words, target), flags.quiet ? () => undefined : writeErr),
-      record: async (own) => {
+      record: async (own, command) => {
         const left = [...own, ...notNow];
         this.changing('some');
-        await journal.write(left.length > 0 ? { ...author, left } : undefined);
+        await journal.write(left.length > 0 ? { ...author, left, command } : undefined);
       },
       audit: (outcome) => journal.audit(outcome),
       step: (doing) => this.step((this.doing = doing)),
@@ -235,6 +266,7 @@ export abstract class RolloutCommand extends ChangeCommand<'rollout'> {
   private async abandon(session: Session): Promise<ResultOf<'rollout'>> {
     const { kind, flags, start, journal, lock } = session;
     const { record } = await journal.read();
+    for (const text of session.cautions) this.warning(text);
     const cordoned = kind === 'nodes' ? [] : start.lanes.flatMap(({ cordons }) => cordons.map(({ id }) => id));
     const uncordoned = [...new Set(cordoned)].filter((id) => cordonsOf(id, start).join() === 'rollout');
     const dryRun = Boolean(flags['dry-run']);

@@ -7,6 +7,8 @@ export default class RolloutSequencers extends RolloutCommand {
     'Sequencers that are not ready go first, then standbys, then leaders. Each is cordoned, so that it hands over ' +
       'its lanes. The next one waits until this one has a new process, has caught up, and could lead each of its ' +
       'lanes, and until every node that had a vote has it again. Earlier cordons stay.',
+    'The rollout stops if the new child process fails or diverges, which it watches for at least 5 s. It also stops ' +
+      'if the sequencer has lost its child, --http, --backup or a security setting, unless it runs with --intended.',
     'A lane that no sequencer can lead at the start does not block the rollout. A sequencer without a standby needs ' +
       '--accept-outage. --lane selects the sequencers that run that lane. {host} is the host name that a sequencer ' +
       'reports.',

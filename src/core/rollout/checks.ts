@@ -4,7 +4,8 @@ import { runningProcesses, workingIn, type ClusterState, type LaneState } from '
 import { instancesOf, laneNames, type Plan, type Target } from './plan.js';
 
 export interface Obstacle {
-  kind: 'unknown' | 'worse' | 'unsafe' | 'not-restarted' | 'wrong-target' | 'unready' | 'diverged';
+  kind:
+    'unknown' | 'worse' | 'unsafe' | 'not-restarted' | 'wrong-target' | 'unready' | 'crashed' | 'dropped' | 'diverged';
   text: string;
   lane?: string;
 }
@@ -20,7 +21,7 @@ export interface Turn {
 /** Why the target may not be restarted now. */
 export function checkBeforeRestart(turn: Turn, now: ClusterState): Obstacle | undefined {
   const isUnsafe = turn.plan.kind === 'nodes' ? checkSpareNode : checkStandbys;
-  return checkKnown(now) ?? checkNotWorse(turn.start, now) ?? isUnsafe(turn, now);
+  return checkNewChildren(turn, now) ?? checkKnown(now) ?? checkNotWorse(turn.start, now) ?? isUnsafe(turn, now);
 }
 
 /**
@@ -48,7 +49,8 @@ export function lanesWithoutSuccessor({ id }: Target, now: ClusterState): string
 /** Why the target is not done. `before` was read just before its command. */
 export function checkAfterRestart(turn: Turn, before: ClusterState, now: ClusterState): Obstacle | undefined {
   const isBack = turn.plan.kind === 'nodes' ? checkNodeIsBack : checkSequencerIsBack;
-  return isBack(turn, before, now) ?? checkKnown(now) ?? checkNotWorse(turn.start, now) ?? checkVotes(before, now);
+  const own = checkNewChildren(turn, now) ?? isBack(turn, before, now);
+  return own ?? checkKnown(now) ?? checkNotWorse(turn.start, now) ?? checkVotes(before, now);
 }
 
 /** The lanes in which the restarted sequencer is ready, but still lacks committed blocks. */
@@ -59,6 +61,22 @@ export function lanesBehind({ id }: Target, now: ClusterState): string[] {
 
 function checkKnown({ doubt }: ClusterState): Obstacle | undefined {
   return doubt ? { kind: 'unknown', text: doubt.message } : undefined;
+}
+
+/**
+ * A child that crashes again and again is ready in between, so one failure since the restart counts. A poison item
+ * crashes the child that all lanes of a process share, so a process with a dead lane is exempt.
+ */
+function checkNewChildren({ plan, start }: Turn, now: ClusterState): Obstacle | undefined {
+  if (plan.kind !== 'sequencers') return undefined;
+  const deadLanes = now.lanes.filter(({ name }) => plan.deadLanes.includes(name));
+  const exempt = new Set(runningProcesses(start).map(({ instance }) => instance));
+  const mayRunPoison = new Set(deadLanes.flatMap((lane) => [...lane.assigned, ...lane.sequencers.map(({ id }) => id)]));
+  return firstIn(now.lanes, ({ sequencers }) => {
+    const failed = sequencers.find((one) => one.childFailure && !exempt.has(one.instance) && !mayRunPoison.has(one.id));
+    const text = failed && `the child process of ${failed.id} has failed since its restart (${failed.childFailure})`;
+    return text === undefined ? undefined : { kind: 'crashed', text };
+  });
 }
 
 /** Sequencers are counted and not compared by id, because a lane may move to another group meanwhile. */
@@ -140,7 +158,29 @@ function checkSequencerIsBack({ plan, target }: Turn, before: ClusterState, now:
     const obstacle = checkReady(target.id, lane, { own, isFleet, wasDead: plan.deadLanes.includes(lane.name) });
     return obstacle ? inLane(lane, obstacle) : [];
   });
-  return obstacles.find(({ kind }) => kind === 'diverged') ?? obstacles[0];
+  const diverged = obstacles.find(({ kind }) => kind === 'diverged');
+  return diverged ?? checkSettingsKept(target, own, before, now) ?? obstacles[0];
+}
+
+function checkSettingsKept(
+  { id, isResumed }: Target,
+  own: ReadonlySet<string>,
+  before: ClusterState,
+  now: ClusterState,
+): Obstacle | undefined {
+  const earlier = lanesByName(before);
+  const oldLosses = before.lanes.flatMap(({ sequencers }) =>
+    sequencers.flatMap((one) => (one.id === id && !isResumed ? (one.droppedSettings ?? []) : [])),
+  );
+  const dropped = now.lanes.flatMap(({ name, sequencers }) => {
+    const row = sequencers.find(({ instance }) => own.has(instance));
+    const hadChild = earlier.get(name)?.sequencers.some((one) => one.id === id && one.hasChild);
+    return row === undefined ? [] : (row.droppedSettings ?? (hadChild && !row.hasChild ? ['child'] : []));
+  });
+  const name = dropped.find((one) => !oldLosses.includes(one));
+  if (name === undefined) return undefined;
+  const what = name === 'child' ? 'its child process' : `--${name}`;
+  return { kind: 'dropped', text: `${id} has restarted without ${what}, and without --intended ${name}` };
 }
 
 function checkReady(

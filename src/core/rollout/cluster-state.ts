@@ -4,6 +4,7 @@ import { runsLane } from '../fleet/groups.js';
 import { newestRecords, type FleetMember } from '../fleet/processes.js';
 import { lastingFailure } from '../format/heartbeat/child-report.js';
 import { factOf } from '../format/heartbeat/presence.js';
+import { GUARDS, type SettingsSummary } from '../format/node-records/settings-summary.js';
 import { meets } from '../inspect/report/wait.js';
 import type { ListedLane } from '../inspect/survey/reader.js';
 import type { LaneSet } from '../inspect/survey/survey.js';
@@ -15,6 +16,9 @@ import { statementText } from '../inspect/view/text/statements.js';
 import { isOpen } from '../protocol/divergence.js';
 import { serverOf, type Presence } from '../protocol/types.js';
 import { DEFAULT_LANE } from '../text/default-lane.js';
+
+/** A sequencer is ready without them, but its callers or its data suffer. */
+const VITAL_SETTINGS = ['child', 'http', 'backup', ...GUARDS];
 
 /** A running sequencer, in one lane or as a process of a fleet. */
 export interface RunningProcess {
@@ -36,7 +40,11 @@ export interface LaneSequencer extends RunningProcess {
   /** Its child is still loading or catching up, and has not failed. */
   isLoading: boolean;
   hasChild: boolean;
+  /** The latest failure of its child, even if the child works again. '' if there was none. */
+  childFailure: string;
   isCaughtUp: boolean;
+  /** The vital settings of an earlier start that it lacks without `--intended`. Null if its settings are unknown. */
+  droppedSettings: string[] | null;
 }
 
 export interface LaneNode {
@@ -144,8 +152,17 @@ function sequencerOf(row: SequencerRow, record: Presence, view: ClusterView): La
     hasDiverged: child?.rewrite !== undefined || isOpen(dispute),
     isLoading: child?.loading === true,
     hasChild: child !== undefined,
+    droppedSettings: row.summary ? droppedSettingsOf(row.summary) : null,
+    childFailure: child?.failure?.why ?? '',
     isCaughtUp: view.leader?.id === id || meets(view, { is: 'follower', id }).met,
   };
+}
+
+function droppedSettingsOf({ lost, settings, intended }: SettingsSummary): string[] {
+  return lost
+    .filter(({ name }) => VITAL_SETTINGS.includes(name) && settings[name] === undefined)
+    .filter(({ name, atMs }) => !intended.some((one) => one.name === name && one.atMs >= atMs))
+    .map(({ name }) => name);
 }
 
 /** A sequencer may call itself ready while its child fails, or leads only as a last resort with a changed history. */

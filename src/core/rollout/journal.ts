@@ -26,10 +26,10 @@ export interface JournalOptions extends LaneAccess {
 export class RolloutJournal {
   constructor(private readonly options: JournalOptions) {}
 
-  async read(): Promise<RolloutMark> {
+  async read(kind = this.options.kind): Promise<RolloutMark> {
     const found = await Promise.all(this.options.lanes.map((lane) => findLane(this.options, lane)));
     const marks = found.flatMap(memberViews).flatMap(({ cordons = [] }) => cordons);
-    return newestRolloutMark(this.options.kind, marks);
+    return newestRolloutMark(kind, marks);
   }
 
   /** Undefined ends the unfinished work. */

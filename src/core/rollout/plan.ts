@@ -15,6 +15,8 @@ export interface Target {
   /** Null if it is unknown. */
   host: string | null;
   role: 'stopped' | 'unready' | 'standby' | 'leader' | 'voter';
+  /** An earlier rollout has stopped at it, so its state at the start may be the result of a bad restart. */
+  isResumed: boolean;
   /** The lanes that stop while it restarts. */
   outageLanes: string[];
 }
@@ -78,26 +80,27 @@ function planSequencers(state: ClusterState, selection: Selection, dead: readonl
   const candidates = ids.map((id) => {
     const instances = instancesOf(id, state, selection.lane);
     const isOwn = (one: { id: string; instance: string }): boolean => one.id === id && instances.has(one.instance);
-    const lanes = state.lanes.filter((lane) =>
-      instances.size > 0 ? lane.sequencers.some(isOwn) : isInScope(lane) && lane.stopped.some((one) => one.id === id),
-    );
+    // The sequencer at which an earlier rollout has stopped may still run the build or the flags that stopped it.
+    const isResumed = selection.unfinished[0] === id || cordonsOf(id, state).includes('rollout');
+    const returnsTo = (lane: LaneState): boolean =>
+      (instances.size === 0 || isResumed) && isInScope(lane) && lane.stopped.some((one) => one.id === id);
+    const lanes = state.lanes.filter((lane) => lane.sequencers.some(isOwn) || returnsTo(lane));
     const isUnready = lanes.some((lane) => !dead.includes(lane) && !workingIn(lane).some(isOwn));
     const ledCount = lanes.filter(({ leader }) => leader === id).length;
     const role = instances.size === 0 ? 'stopped' : isUnready ? 'unready' : ledCount > 0 ? 'leader' : 'standby';
     const hosts = [...running, ...stopped].filter((one) => one.id === id).map(({ host }) => host);
-    // The sequencer at which an earlier rollout has stopped may still run the build that stopped it.
-    const rank = role === 'stopped' ? -3 : isUnready ? -2 : cordonsOf(id, state).includes('rollout') ? -1 : ledCount;
-    return { id, host: onlyValue(hosts), role, lanes, rank } as const;
+    const rank = role === 'stopped' ? -3 : isUnready ? -2 : isResumed ? -1 : ledCount;
+    return { id, host: onlyValue(hosts), role, isResumed, lanes, rank } as const;
   });
   candidates.sort((a, b) => a.rank - b.rank);
   rejectIfHeld(candidates.flatMap(({ lanes }) => lanes));
-  const targets = candidates.map(({ id, host, role, lanes }, at): Target => {
+  const targets = candidates.map(({ id, host, role, isResumed, lanes }, at): Target => {
     // Each earlier target is ready in all its lanes by then, or the rollout has stopped.
     const isStandby = (lane: LaneState): boolean =>
       workingIn(lane).some((one) => one.id !== id && !one.isDraining) ||
       candidates.slice(0, at).some((earlier) => earlier.lanes.includes(lane));
     const alone = lanes.filter((lane) => workingIn(lane).some((one) => one.id === id) && !isStandby(lane));
-    return { id, host, role, outageLanes: alone.map(({ name }) => name) };
+    return { id, host, role, isResumed, outageLanes: alone.map(({ name }) => name) };
   });
   warnings.push(...candidates.flatMap(({ id, lanes }) => cordonedStandbyWarning(id, lanes)));
   const knownIds = idsOf([...runningProcesses(state), ...state.lanes.flatMap((lane) => lane.stopped)]);
@@ -141,6 +144,7 @@ function planNodes(state: ClusterState, selection: Selection, dead: readonly Lan
       id,
       host: onlyValue(rows.filter((one) => one.id === id).map(({ url }) => hostOfNode(url))),
       role: silent.includes(id) ? 'stopped' : isVoter(id) ? 'voter' : 'unready',
+      isResumed: id === selection.unfinished[0],
       outageLanes: state.lanes.filter(losesQuorum).map(({ name }) => name),
     };
   });

@@ -3,6 +3,7 @@
 import { settledWithin, sleep } from '../base/pause.js';
 import { SeqError } from '../errors/errors.js';
 import { inLane, seq } from '../errors/steps.js';
+import type { CommandProcess } from '../format/node-records/rollout-record.js';
 import type { Clock } from '../ports/ports.js';
 import { duration } from '../text/duration.js';
 import { namesText } from '../text/names-text.js';
@@ -19,7 +20,8 @@ import { workingIn, type ClusterState } from './cluster-state.js';
 import { cordonsOf, laneNames, ROLLOUT_CORDON_REASON, type Plan, type Target } from './plan.js';
 
 export interface StartedCommand {
-  pid: number | undefined;
+  /** Undefined if it could not be started. */
+  process: CommandProcess | undefined;
   /** Resolves with '' after exit code 0, and otherwise with the failure, such as `exited with 1`. */
   ended: Promise<string>;
 }
@@ -42,8 +44,8 @@ export interface RolloutPorts {
   requireLock(): Promise<void>;
   setCordon(change: CordonChange): Promise<void>;
   startCommand(target: Target): StartedCommand;
-  /** Stores on the nodes which targets are not done. */
-  record(left: readonly string[]): Promise<void>;
+  /** Stores on the nodes which targets are not done, and the command that may be running. */
+  record(left: readonly string[], command?: CommandProcess): Promise<void>;
   audit(outcome: string): Promise<void>;
   /** Names the current step, for the error after a signal. */
   step(doing: string): void;
@@ -60,14 +62,22 @@ export interface RolloutProgress {
   failure?: unknown;
 }
 
-type TurnPorts = RolloutPorts & { beforeChange(): Promise<void> };
+type TurnPorts = RolloutPorts & {
+  beforeChange(): Promise<void>;
+  onCommand(command: StartedCommand): Promise<void>;
+};
 
 const POLL_MS = 200;
 const PROGRESS_MS = 5000;
 /** Replicas need about a second to compare their states, and a faulty build often fails with its first blocks. */
-const STABLE_MS = 2500;
+const STABLE_MS = 5000;
 /** The obstacles that waiting does not cure. A verdict from before the restart lapses with the next comparison. */
-const GRACE_MS: Partial<Record<Obstacle['kind'], number>> = { 'wrong-target': 0, diverged: 15_000 };
+const GRACE_MS: Partial<Record<Obstacle['kind'], number>> = {
+  'wrong-target': 0,
+  crashed: 0,
+  dropped: 5000,
+  diverged: 15_000,
+};
 
 const WHY: Record<Obstacle['kind'], string> = {
   unknown: 'a rollout takes no step while the state of the cluster is unknown',
@@ -76,6 +86,8 @@ const WHY: Record<Obstacle['kind'], string> = {
   'not-restarted': 'the command has succeeded, but the same process is still running',
   'wrong-target': 'the command may restart another target than the one that it is given',
   unready: 'the next restart needs this target to work again',
+  crashed: 'the new build may fail in the same way on every sequencer that gets it',
+  dropped: 'the command would take that setting from every sequencer',
   diverged: 'the new build computes another state, so it would stop every sequencer that gets it',
 };
 
@@ -90,11 +102,17 @@ export async function runRollout(plan: Plan, start: ClusterState, ports: Rollout
     result.hasBegun = true;
     await ports.audit(`began with ${namesText(ids)}`);
   };
+  let hasCommandEnded = false;
+  const onCommand = (command: StartedCommand): Promise<void> => {
+    hasCommandEnded = false;
+    void command.ended.then(() => (hasCommandEnded = true));
+    return ports.record(result.left, command.process);
+  };
   try {
     let state = start;
     for (const [at, target] of plan.targets.entries()) {
       const progress = (line: string): void => ports.progress(`[${at + 1}/${ids.length}] ${target.id}: ${line}`);
-      state = await takeTurn({ plan, target, start }, { ...ports, progress, beforeChange });
+      state = await takeTurn({ plan, target, start }, { ...ports, progress, beforeChange, onCommand });
       result.done.push(result.left.shift()!);
       await ports.record(result.left);
       progress('done');
@@ -103,6 +121,12 @@ export async function runRollout(plan: Plan, start: ClusterState, ports: Rollout
     if (dead.length > 0) result.warnings.push(`still no sequencer can lead ${laneNames(dead.map(({ name }) => name))}`);
   } catch (error) {
     result.failure = error;
+    // Without the lock, the record may be that of another rollout.
+    if (hasCommandEnded)
+      await ports
+        .requireLock()
+        .then(() => ports.record(result.left))
+        .catch(() => undefined);
   }
   if (result.hasBegun) await ports.audit(outcomeOf(result)).catch(() => undefined);
   return result;
@@ -153,9 +177,11 @@ async function runCommand(target: Target, ports: TurnPorts): Promise<void> {
   await ports.beforeChange();
   signal.throwIfAborted();
   ports.progress('running the command');
-  const { pid, ended } = ports.startCommand(target);
+  const command = ports.startCommand(target);
+  const pid = command.process?.pid;
+  await ports.onCommand(command);
   ports.step(`waiting for the command for ${target.id} (pid ${pid}), which was left running`);
-  const failure = await settledWithin(clock, timeoutMs, ended, signal);
+  const failure = await settledWithin(clock, timeoutMs, command.ended, signal);
   signal.throwIfAborted();
   if (failure === '') return;
   throw new SeqError({
@@ -163,7 +189,7 @@ async function runCommand(target: Target, ports: TurnPorts): Promise<void> {
     message: `the command for ${target.id} ${failure ?? `has not ended after ${duration(timeoutMs)}`}`,
     why:
       failure === undefined
-        ? `it still runs as pid ${pid}, because a rollout never kills a restart; let it end before you continue`
+        ? `it still runs as pid ${pid}, because a rollout never kills it; the next one on this machine waits for it`
         : 'a rollout stops at the first failure',
     changed: 'some',
     next: [seq('status')],

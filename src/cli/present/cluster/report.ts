@@ -91,7 +91,8 @@ export function listUnfinished(all: readonly UnfinishedWork[], isBrief: boolean)
     text: describeWork(work),
     next: workSteps(isBrief && isTimed(work.kind) ? { ...work, continueWith: undefined } : work),
     isWork: true,
-    audience: 'people',
+    // No notice tells programs of a rollout.
+    ...(work.kind !== 'rollout' && { audience: 'people' as const }),
   }));
 }
 

@@ -5,6 +5,14 @@ import { parseObject } from '../../net/http-answer.js';
 export const ROLLOUT_KINDS = ['sequencers', 'nodes'] as const;
 export type RolloutKind = (typeof ROLLOUT_KINDS)[number];
 
+/** The process of a restart command, which outlives a rollout that stops. */
+export interface CommandProcess {
+  host: string;
+  pid: number;
+  /** Tells it from a later process with the same id. */
+  identity: string;
+}
+
 export interface RolloutRecord {
   /** user@host */
   by: string;
@@ -13,6 +21,8 @@ export interface RolloutRecord {
   sinceMs: number;
   /** The targets that are not done. Null if they are too many for a mark. */
   left: readonly string[] | null;
+  /** Present while the command for the first of them may be running. */
+  command?: CommandProcess | undefined;
 }
 
 export interface RolloutMark {
@@ -24,7 +34,7 @@ export interface RolloutMark {
 
 /** With these limits, the JSON stays below the 4096 bytes of a mark, whatever the characters are. */
 const MAX_TEXT_LENGTH = 120;
-const MAX_LIST_BYTES = 2400;
+const MAX_LIST_BYTES = 2000;
 
 export function rolloutMarkId(kind: RolloutKind): string {
   return `!rollout:${kind}`;
@@ -35,7 +45,7 @@ export function writeRolloutMark({ version, record }: RolloutMark): string {
   if (record === undefined) return `${version} `;
   const [by, reason] = [record.by, record.reason].map((text) => text.slice(0, MAX_TEXT_LENGTH));
   const left = Buffer.byteLength(JSON.stringify(record.left)) > MAX_LIST_BYTES ? null : record.left;
-  return `${version} ${JSON.stringify({ by, reason, sinceMs: record.sinceMs, left })}`;
+  return `${version} ${JSON.stringify({ by, reason, sinceMs: record.sinceMs, left, command: record.command })}`;
 }
 
 export function newestRolloutMark(kind: RolloutKind, marks: readonly { id: string; mark: string }[]): RolloutMark {
@@ -48,8 +58,14 @@ export function newestRolloutMark(kind: RolloutKind, marks: readonly { id: strin
 }
 
 function readRecord(text: string): RolloutRecord | undefined {
-  const { by, reason, sinceMs, left } = parseObject(text) ?? {};
+  const { by, reason, sinceMs, left, command } = parseObject(text) ?? {};
   if (typeof by !== 'string' || typeof reason !== 'string' || typeof sinceMs !== 'number') return undefined;
   const isList = Array.isArray(left) && left.every((id) => typeof id === 'string');
-  return { by, reason, sinceMs, left: isList ? left : null };
+  return { by, reason, sinceMs, left: isList ? left : null, command: readCommand(command) };
+}
+
+function readCommand(value: unknown): CommandProcess | undefined {
+  const { host, pid, identity } = (value ?? {}) as Record<string, unknown>;
+  const isPid = typeof pid === 'number' && Number.isSafeInteger(pid) && pid > 0;
+  return typeof host === 'string' && isPid && typeof identity === 'string' ? { host, pid, identity } : undefined;
 }

@@ -10,14 +10,15 @@ export function rolloutWork(marks: CordonMarks): UnfinishedWork[] {
   return ROLLOUT_KINDS.flatMap((kind): UnfinishedWork | [] => {
     const { record } = newestRolloutMark(kind, marks);
     if (record === undefined) return [];
-    const { left, ...author } = record;
+    const { left, command: process, ...author } = record;
+    const running = process ? `, and its command may still run as pid ${process.pid} on ${process.host}` : '';
     const command = `rollout ${kind}`;
     return {
       kind: 'rollout',
       key: command,
       subject: { kind: 'lane', id: DEFAULT_LANE },
       lanes: [],
-      text: `a rollout of the ${kind} has ${left ? namesText(left) : 'many of them'} left`,
+      text: `a rollout of the ${kind} has ${left ? namesText(left) : 'many of them'} left${running}`,
       ...author,
       continueWith: { ...seq(command, { only: left?.join() }), child: [blank('COMMAND')] },
       undoWith: seq(command, { abandon: true }),

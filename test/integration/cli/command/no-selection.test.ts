@@ -73,7 +73,8 @@ const REFUSE = [
 const NEED_SERVED_LANE = [`submit ${import.meta.filename}`, 'query 1', 'trace --height 1', 'snapshot'];
 
 /** They change or read all lanes as a unit, which needs another state of the cluster. Their own tests show it. */
-const OF_WHOLE_CLUSTER = /^(doctor|node:replace|cluster:(resize|recover)|backup:.*|(un)?cordon|store:forget)$/;
+const OF_WHOLE_CLUSTER =
+  /^(doctor|node:replace|cluster:(resize|recover)|(backup|rollout):.*|(un)?cordon|store:forget)$/;
 
 /** They ask no cluster, make their own lanes, or take lanes and processes as arguments. */
 const WITHOUT_SELECTION =

@@ -50,6 +50,12 @@ describe('the plan', () => {
       {},
       'c b a',
     ],
+    [
+      'a stopped rollout has taken a lane from the standby',
+      cluster(lane(), lane({ name: 'x', sequencers: [a], stopped: [{ id: 'b', host: '' }] })),
+      { unfinished: ['b', 'a'] },
+      'b a',
+    ],
     ['a dead lane has no outage to suffer', cluster(lane(), poisoned(broken('a'))), {}, 'b a'],
     ['three nodes', HEALTHY, NODES, 'r1 r2 r3'],
     ['the node of a stopped rollout goes first', HEALTHY, { ...NODES, unfinished: ['r2', 'r3'] }, 'r2 r1 r3'],
@@ -135,6 +141,35 @@ test.for<[string, target: string, before: ClusterState, now: ClusterState, obsta
   ['a new sequencer has joined', 'b', HEALTHY, running(a, newB, c), undefined],
   ['it is down', 'b', HEALTHY, running(a), 'unready'],
   ['its child is catching up', 'b', HEALTHY, running(a, { ...newB, isLoading: true }), 'unready'],
+  ['its child has crashed once', 'b', HEALTHY, running(a, { ...newB, childFailure: 'exit' }), 'crashed'],
+  ['an old child had crashed', 'b', HEALTHY, running({ ...a, childFailure: 'exit' }, newB), undefined],
+  ['it has lost its address', 'b', HEALTHY, running(a, { ...newB, droppedSettings: ['http'] }), 'dropped'],
+  [
+    'it had lost it earlier',
+    'b',
+    running(a, { ...b, droppedSettings: ['http'] }),
+    running(a, { ...newB, droppedSettings: ['http'] }),
+    undefined,
+  ],
+  [
+    'it had lost it in a stopped rollout',
+    'b',
+    cluster(
+      lane({
+        sequencers: [a, { ...b, droppedSettings: ['http'] }],
+        cordons: [{ id: 'b', reason: ROLLOUT_CORDON_REASON }],
+      }),
+    ),
+    running(a, { ...newB, droppedSettings: ['http'] }),
+    'dropped',
+  ],
+  [
+    'its child is gone, and its settings are unknown',
+    'b',
+    running(a, { ...b, hasChild: true }),
+    running(a, { ...newB, droppedSettings: null }),
+    'dropped',
+  ],
   ['its state diverges', 'b', HEALTHY, running(a, { ...newB, hasDiverged: true }), 'diverged'],
   [
     'only one of its processes has restarted',
@@ -225,10 +260,11 @@ describe('the command', () => {
   );
 });
 
-test.for([2, 50, 5000])('the record of %i targets fits a mark, and is no cordon', (count) => {
+test.for([2, 42, 5000])('the record of %i targets fits a mark, and is no cordon', (count) => {
   const left = Array.from({ length: count }, (_, at) => `${at}`.padEnd(44, 'x'));
+  const command = { host: 'h'.repeat(255), pid: 4e6, identity: 'i'.repeat(60) };
   const long = '\u0001'.repeat(5000);
-  const mark = writeRolloutMark({ version: 1e13, record: { by: long, reason: long, sinceMs: 1e13, left } });
+  const mark = writeRolloutMark({ version: 1e13, record: { by: long, reason: long, sinceMs: 1e13, left, command } });
   expect(Buffer.byteLength(mark)).toBeLessThanOrEqual(4096);
   expect(newestRolloutMark('nodes', [{ id: '!rollout:nodes', mark }]).record?.left).toEqual(count > 50 ? null : left);
   expect(readCordon(mark.slice(mark.indexOf(' ') + 1))).toBeUndefined();

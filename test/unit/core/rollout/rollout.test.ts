@@ -58,7 +58,7 @@ class Site {
         void (undo ? this.cordons.delete(id) : this.cordons.set(id, reason || this.cordons.get(id)!)),
       startCommand: ({ id }) => {
         this.called.push(id);
-        return { pid: 1, ended: Promise.resolve(command(this, id)) };
+        return { process: undefined, ended: Promise.resolve(command(this, id)) };
       },
       record: async () => undefined,
       audit: async () => undefined,
@@ -103,6 +103,10 @@ test.for<[string, Command]>([
     restartAnd(1500, (site, id) => site.restart(id, { hasDiverged: true })),
   ],
   ['deploys a build that never catches up', (site, id) => site.restart(id, { isCaughtUp: false })],
+  [
+    'deploys a build whose child crashes and recovers',
+    restartAnd(4000, (site, id) => site.restart(id, { childFailure: 'exit code 1' })),
+  ],
   ['is interrupted', restartAnd(0, (site) => site.interrupt.abort())],
   ['outlasts the lock', restartAnd(0, (site) => (site.hasLock = false))],
 ])('a command that %s → no other sequencer is restarted', async ([, command]) => {
