@@ -36,6 +36,8 @@ export interface DrillReport {
   verified?: ResultOf<'backup.verify'>;
   restoreMs?: number;
   lanes: DrilledLane[];
+  /** The newest block of the backup is older than `--to-time`. */
+  endsBeforeTime?: boolean;
   /** One for each pass. */
   replays: FleetReplay[];
   error?: SeqError;
@@ -162,6 +164,10 @@ function concludePassed(report: DrillReport, rows: readonly LaneRow[], { target,
   const where = committed < open.length ? ` in ${committed} of them` : committed > 1 ? ' in each' : '';
   const commits = committed === 0 ? '' : `, and committed a block${where}`;
   const done = `restored and recovered ${count(open.length, 'lane')}${commits}`;
+  if (report.endsBeforeTime) {
+    const reason = `${done}, but the backup ends before --to-time, so later blocks may be missing`;
+    return { verdict: 'UNKNOWN', reasonCode: 'NOT_CHECKED', reason, next: [seq('verify', { backup: target })] };
+  }
   const passed = { verdict: 'OK', reasonCode: 'OK' } as const;
   if (child.length === 0) {
     const withChild = { ...seq('backup drill', target), child: [blank('COMMAND')] };
@@ -169,14 +175,13 @@ function concludePassed(report: DrillReport, rows: readonly LaneRow[], { target,
     return { ...passed, reason: `${done}; this proves only the chain, because no child process was given`, next };
   }
   const blocks = sum(rows.map(({ compared }) => compared ?? 0));
-  const uncompared = rows.filter(({ compared }) => compared === 0).length;
-  const rest = uncompared > 0 ? `, and had nothing to compare in ${count(uncompared, 'lane')}` : '';
-  if (blocks > 0)
-    return {
-      ...passed,
-      reason: `${done}; the child matched the history in ${count(blocks, 'block')}${rest}`,
-      next: [],
-    };
+  if (blocks > 0) {
+    const replayed = new Set(rows.flatMap(({ lane, compared }) => (compared === null ? [] : lane)));
+    const total = Math.max(blocks, sum(open.map(({ lane, height }) => (replayed.has(lane) ? height : 0))));
+    const rest = blocks < total ? '; the others have no recorded digest or result, or were not replayed' : '';
+    const matched = `the child matched the history in ${blocks} of ${count(total, 'block')}`;
+    return { ...passed, reason: `${done}; ${matched}${rest}`, next: [] };
+  }
   return {
     verdict: 'UNKNOWN',
     reasonCode: 'NOT_COMPARED',

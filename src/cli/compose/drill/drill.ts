@@ -3,7 +3,7 @@
 // so a child that led here could fence out production, or sign a second block at one height.
 import { openStoreFolder } from '../../../adapters/store/lmdb-reader.js';
 import { requireCatalog } from '../../../core/backup/catalog/catalog.js';
-import { hasChild } from '../../../core/backup/catalog/holdings.js';
+import { hasChild, headOf } from '../../../core/backup/catalog/holdings.js';
 import { mustHaveBegun, type PlannedLane } from '../../../core/backup/restore/restore-plan.js';
 import type { AskedRestore } from '../../../core/backup/restore/restore-refusal.js';
 import type { BackupTarget, Watcher } from '../../../core/backup/target.js';
@@ -86,6 +86,10 @@ async function runSteps(request: DrillRequest, workspace: Workspace, report: Dri
   const planned = await restoreBackup({ ...selection, target, dir, signal, progress, warn, beforeWriting });
   report.restoreMs = Math.round(systemClock.now() - startedAt);
   report.lanes = await describeLanes(dir, planned, totals);
+  const { toTimeMs = 0 } = selection;
+  report.endsBeforeTime =
+    planned.every(({ chain, height }) => height === headOf(chain)) &&
+    report.lanes.every(({ headAtMs = 0 }) => headAtMs < toTimeMs);
   const open = report.lanes.filter(({ isRemoved }) => !isRemoved);
   if (!open.some(({ height }) => height > 0)) return;
 

@@ -164,6 +164,11 @@ test('one lane of a fleet at an earlier time, without a child → it proves the 
   expect(Date.parse(drilled.reachesTo)).toBeLessThanOrEqual(Date.parse(timeOfFirstItems));
 }, 180_000);
 
+test('a time after the end of the backup → UNKNOWN', async () => {
+  const drilled = await drill([at('own'), '--to-time', new Date().toISOString()]);
+  expect(drilled).toMatchObject({ code: 3, reasonCode: 'NOT_CHECKED' });
+});
+
 test.each([
   ['another build', DIFFERS, 'REPLAY_DIFFERS'],
   ['a child that exits', ['--', 'false'], 'REPLAY_FAILED'],
