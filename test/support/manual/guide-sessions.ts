@@ -97,7 +97,6 @@ export const SESSIONS: Session[] = [
       { page: 'docs/RESTORE.md', block: '$ seq backup restore', replace: { ...BACKUP, [STORE]: 'restored' } },
       // test/released runs the upgrade between real releases. A lab is already at the current format level.
       { page: 'docs/UPGRADING.md', block: 'seq cluster upgrade' },
-      { page: 'docs/UPGRADING.md', block: 'seq cluster set --auto-recover' },
       'seq lab kill seq-b',
       retry('seq store forget --dry-run | grep absent'),
       { page: 'docs/RECOVERY.md', block: 'seq store forget seq-c', replace: { ...LAB, 'seq-c': 'seq-b' } },
