@@ -111,7 +111,8 @@ export async function readArchiveCopy(
   try {
     for await (const { epoch, ...block } of archive.read(height, height, limit.signal)) {
       if (block.height !== height) break;
-      const holder = { name: archive.name, place: 'store' as const, epoch, note: '' };
+      // A store records epoch 0 if it does not know the epoch of a block.
+      const holder = { name: archive.name, place: 'store' as const, epoch: epoch === 0 ? null : epoch, note: '' };
       const isIntact = blockHash(block) === block.hash;
       return { copies: [{ ...block, size: block.data.length, writer: '', isIntact, holder }], unread: [] };
     }

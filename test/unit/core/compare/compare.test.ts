@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
 import { judgeAcknowledgement } from '../../../../src/core/compare/acknowledgement.js';
@@ -6,6 +7,7 @@ import { diffPayloads } from '../../../../src/core/compare/block-diff.js';
 import { comparisonLines } from '../../../../src/core/compare/comparison-lines.js';
 import { diffContent } from '../../../../src/core/compare/content-diff.js';
 import { decodePayload } from '../../../../src/core/compare/payload.js';
+import { readArchiveCopy } from '../../../../src/core/compare/read-copies.js';
 import { compareVersions, type FoundCopy } from '../../../../src/core/compare/versions.js';
 import { encodeItems } from '../../../../src/core/format/chain/items.js';
 import { systemClock } from '../../../../src/core/base/system-clock.js';
@@ -147,6 +149,16 @@ test.for([
   const versions = compareVersions(copies, options).map(({ version }) => version);
   const lines = comparisonLines({ height: 1, committed: 'A', versions, unread: [] }, { width: 80 });
   expect(lines[1]!.text).toBe(`A  committed, hash h, ${expected}`);
+});
+
+test.for([
+  [3, 3],
+  [0, null],
+] as const)('a store has a block under epoch %i → its copy has the epoch %s', async ([epoch, expected]) => {
+  const block = { height: 1, hash: 'h', parent: '0'.repeat(64), timestamp: 1, data: bytes(''), epoch };
+  const archive = { name: 'seq-a', read: () => Readable.from([block]) };
+  const { copies } = await readArchiveCopy(archive, 1, { clock: systemClock });
+  expect(copies.map(({ holder }) => holder.epoch)).toEqual([expected]);
 });
 
 test.for([20, 80])('lines fit %i columns, and have no control or invisible characters', (width) => {
