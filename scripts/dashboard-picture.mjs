@@ -54,7 +54,7 @@ async function seriesOf({ expr, legendFormat, instant }, { address, start, end }
   const { data, error } = JSON.parse(await (await fetch(`http://${address}/api/v1/query_range?${range}`)).text());
   if (error) throw new Error(`${query}: ${error}`);
   return data.result.map(({ metric, values }) => ({
-    name: legendFormat.replace(/{{(\w+)}}/g, (_, label) => metric[label]),
+    name: legendFormat.replace(/{{(\w+)}}/g, (_, label) => metric[label] ?? ''),
     points: values
       .map(([at, value]) => [(at - start) / (end - start), Number(value)])
       .filter(([, value]) => isFinite(value)),

@@ -1,22 +1,24 @@
 // `npm run pictures`: makes the pictures of the terminal in README.md and docs/ from the program. It runs a lab of its
 // own in a temporary home, and reads each screen from a real terminal (tmux) of a fixed size. Each screen gives an SVG
 // in docs/pictures and the text block below a line `<!-- screen: NAME -->` in a document. A second run changes only
-// heights, times and process ids. `npm run pictures -- PART` makes only one part: `lab`, `fleet` or `world`.
+// heights, times and process ids. `npm run pictures -- PART` makes only one of the `PARTS`.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { bootstrapOrEnd, ensureTestTools } from './bootstrap.mjs';
 import { root } from './paths.mjs';
 
-const PARTS = { lab: takeLab, fleet: takeFleet, world: takeWorld };
+const PARTS = { lab: takeLab, difference: takeDifference, fleet: takeFleet, world: takeWorld };
 const only = process.argv[2];
 if (only !== undefined && !Object.hasOwn(PARTS, only))
   throw new Error(`the parts are ${Object.keys(PARTS).join(', ')}`);
 const LIMIT_MS = 30_000;
 const ATTEMPTS = 4;
+const ORDERS = { 'order-16': 'buy 1', 'order-17': 'buy 3', 'order-18': 'sell 1', 'order-19': 'buy 7' };
 /** tmux prints its 16 colours as SGR 30–37 and 90–97. These are the colours that the pictures use for them. */
-const PALETTE = ['#484f58', '#ff7b72', '#3fb950', '#d29922', '#58a6ff', '#bc8cff', '#39c5cf', '#b1bac4'];
+const PALETTE = ['#0d1117', '#ff7b72', '#3fb950', '#d29922', '#58a6ff', '#bc8cff', '#39c5cf', '#b1bac4'];
 const BRIGHT = ['#6e7681', '#ffa198', '#56d364', '#e3b341', '#79c0ff', '#d2a8ff', '#56d4dd', '#ffffff'];
 const BACKGROUND = '#0d1117';
 const FOREGROUND = '#e6edf3';
@@ -82,7 +84,7 @@ async function until(what, holds) {
   const end = performance.now() + LIMIT_MS;
   while (!holds(screen().join('\n'))) {
     if (performance.now() > end) throw new Error(`${what}: not within ${LIMIT_MS} ms\n${screen().join('\n')}`);
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await pause(100);
   }
 }
 
@@ -178,7 +180,7 @@ function svg(title, { columns, lines }) {
     '<!-- Made by scripts/pictures.mjs from the program. -->',
     `<rect width="${width}" height="${height}" rx="6" fill="${BACKGROUND}"/>`,
     `<g font-family="ui-monospace, Menlo, Consolas, 'DejaVu Sans Mono', monospace" font-size="${FONT_SIZE}"` +
-      ' xml:space="preserve" style="white-space:pre">',
+      ' shape-rendering="crispEdges" xml:space="preserve" style="white-space:pre">',
     ...drawn,
     '</g>',
     '</svg>',
@@ -276,16 +278,56 @@ async function takeLab() {
       await until('the divergence', (text) => /B +A +A[^]*DIVERGED began/.test(text));
     },
   });
+  for (const child of children.splice(0)) child.kill('SIGTERM');
+  seq('lab', 'down');
+}
+
+/**
+ * Two blocks with items at one height. The leader writes the first to r1 alone, and the next leader cannot reach r1.
+ * `seq lab scenario diverged` would not do, because its blocks are empty.
+ */
+async function takeDifference() {
+  const dataOf = (...args) => JSON.parse(seq(...args, '-o', 'json')).data;
+  seq('lab', 'up');
+  seq('context', 'use', 'lab');
+  healthy();
+  const { processes } = dataOf('lab', 'status');
+  const named = (wanted) => processes.find(({ name }) => name === wanted);
+  const signal = (name, kind) => process.kill(named(name).pid, kind);
+  const submit = (sequencer, ...keys) =>
+    fetch(`${named(sequencer).url}/v1/submit`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/x-ndjson' },
+      body: keys.map((key) => `${JSON.stringify({ key, data: ORDERS[key] })}\n`).join(''),
+    }).then((response) => response.text().then(() => response.ok));
+
+  // Directly after a block, so that no empty block comes between the pause and the items.
+  await submit('seq-a', 'order-16');
+  // A server that is paused in this way drops the waiting write of a client that has died. SIGSTOP would only delay it.
+  for (const node of ['r2', 'r3']) execFileSync('redis-cli', ['-u', named(node).url, 'client', 'pause', '1500']);
+  submit('seq-a', 'order-17', 'order-18').catch(() => undefined);
+  await pause(300);
+  signal('seq-a', 'SIGKILL');
+  signal('r1', 'SIGSTOP');
+  const end = performance.now() + LIMIT_MS;
+  while (!(await submit('seq-b', 'order-17', 'order-19')) && performance.now() < end) await pause(10);
+  signal('r1', 'SIGCONT');
+  seq('lab', 'start', 'seq-a');
+  healthy();
+
+  const [{ height }] = dataOf('stream', 'orphans').orphans;
+  const line = `seq stream inspect --height ${height} --data`;
+  await picture('inspect-data', { columns: 100, rows: 40, line, shows: /order-18[\s\S]*\n\$/ });
   await picture('watch-blocks', {
-    ...watch,
-    rows: 18,
-    shows: /d diff blocks/,
+    columns: 100,
+    rows: 23,
+    line: 'seq watch',
+    shows: / OK /,
     async proceed() {
-      keys('d');
-      await until('both blocks', (text) => /has 2 versions/.test(text));
+      keys(':', String(height), 'Enter');
+      await until('both blocks', (text) => /order-18\): not in the chain/.test(text));
     },
   });
-  for (const child of children.splice(0)) child.kill('SIGTERM');
   seq('lab', 'down');
 }
 
@@ -316,6 +358,7 @@ try {
     status: 'seq status: all is well',
     'status-warn': 'seq status: one node of three does not answer',
     inspect: 'seq stream inspect: which block each node holds at each height',
+    'inspect-data': 'seq stream inspect --data: how two blocks at one height differ',
     watch: 'seq watch: all is well',
     'watch-diverged': 'seq watch: one node of three has diverged',
     'watch-blocks': 'seq watch: what differs at one height',
