@@ -13,14 +13,14 @@ export function buildHeadlineRates(recording: Recording): string[][] {
   ];
   return [
     [
-      'items a second; losses are bold',
+      'ratio of items per second; bold where `seq` is slower',
       '`seq` ÷ JetStream, which syncs nothing',
       '`seq` with `appendfsync always` ÷ etcd',
     ],
     clientRow('64 callers that share a client and a lane', '64-callers', 'synced-64'),
     clientRow('1 caller', 'one-caller', 'synced-one'),
     [
-      `64 callers with a lane each, among ${manyLanes.figure('lanes')} new lanes (the worst loss)`,
+      `64 callers with a lane each, among ${manyLanes.figure('lanes')} new lanes (the worst case)`,
       boldIfLoss(manyLanes.figure('64 callers*items/s over JetStream')),
       '',
     ],
