@@ -191,8 +191,13 @@ export function describeWork({ text, by, reason, sinceMs }: UnfinishedWork): str
 
 /** They are advice, because a script must not finish or undo what somebody else has begun. */
 export function workSteps({ kind, continueWith, undoWith }: UnfinishedWork): NextStep[] {
-  const continues = continueWith ? [advice(isTimed(kind) ? 'to extend it' : 'to continue', continueWith)] : [];
-  const undoes = undoWith ? [advice('to undo it', undoWith)] : [];
+  // The record of a running rollout is the same as that of a killed one, and its restarts cannot be undone.
+  const [toContinue, toUndo] =
+    kind === 'rollout'
+      ? ['if it has stopped, to continue', 'or to abandon it']
+      : [isTimed(kind) ? 'to extend it' : 'to continue', 'to undo it'];
+  const continues = continueWith ? [advice(toContinue, continueWith)] : [];
+  const undoes = undoWith ? [advice(toUndo, undoWith)] : [];
   return isTimed(kind) ? [...undoes, ...continues] : [...continues, ...undoes];
 }
 
