@@ -31,9 +31,9 @@ const MAIN_COMMANDS: [command: string, summary: string][] = [
 /** The other commands and topics of the first level. One that is in no group is shown last, under "more". */
 const GROUPS: [title: string, names: string[]][] = [
   ['set up', ['lab', 'context', 'config', 'cluster', 'service', 'alerts', 'dashboard', 'completion']],
-  ['use', ['submit', 'query', 'lock', 'snapshot', 'replay', 'bench', 'chaos']],
+  ['use', ['submit', 'query', 'lock', 'snapshot', 'replay', 'backup', 'bench', 'chaos']],
   ['observe', ['check', 'doctor', 'verify', 'explain', 'stream', 'history', 'events', 'trace', 'wait']],
-  ['operate', ['node', 'lane', 'epoch', 'cordon', 'uncordon', 'rollout', 'hold', 'resume', 'backup', 'store']],
+  ['operate', ['node', 'lane', 'epoch', 'cordon', 'uncordon', 'rollout', 'hold', 'resume', 'store']],
 ];
 
 const FOOTER = [
