@@ -55,6 +55,23 @@ const filesIn = (dir: string) =>
 const contentOf = (dir: string) => filesIn(dir).map((path) => [path, readFileSync(path, 'base64')]);
 const workspaces = () => readdirSync(at('tmp'));
 
+/** A backup gets the history record of a block only a moment after the block, when the store has synced it as agreed. */
+async function saveFleet(target: string, lanes: string[]) {
+  const save = async (dir: string) => {
+    for (const store of ['a', 'b']) await seq('backup', 'create', dir, '--store', at(store));
+  };
+  await until('the records of the newest items', async () => {
+    await save(at('probe'));
+    for (const lane of lanes) {
+      const replay = ['replay', '--backup', at('probe'), '--lane', lane, ...ADDS];
+      const { code, stderr } = await runSeq(home, replay, { env: { ...env, TMPDIR: home } });
+      if (code !== 0 || stderr.includes('no state digest was compared')) return undefined;
+    }
+    return true;
+  });
+  await save(at(target));
+}
+
 /** It includes the connection that asks. */
 function countConnections(): number[] {
   return servers.map(({ port }) => {
@@ -96,7 +113,7 @@ beforeAll(async () => {
   timeOfFirstItems = new Date().toISOString();
   await submit();
   await submit();
-  for (const store of ['a', 'b']) await seq('backup', 'create', at('fleet'), '--store', at(store));
+  await saveFleet('fleet', ['t1', 't2']);
   // The newest block of `own` is then empty, and so does not show its producer.
   await until('an empty block', async () => {
     await seq('backup', 'create', at('own'), '--store', at('c'));
@@ -116,7 +133,7 @@ beforeAll(async () => {
   for (const _ of [1, 2]) {
     await submit();
     await seq('snapshot', '--lane', 't2');
-    for (const store of ['a', 'b']) await seq('backup', 'create', at('idle'), '--store', at(store));
+    await saveFleet('idle', ['t2']);
   }
 }, 180_000);
 
