@@ -12,6 +12,8 @@ const PAGE = readFileSync(join(root, 'docs/DEPLOYING.md'), 'utf8');
 const blockOf = (heading: string) => /```sh\n([\s\S]*?)```/.exec(PAGE.slice(PAGE.indexOf(`# ${heading}\n`)))![1]!;
 const INSTALL = blockOf('systemd');
 const RENEW = blockOf('Renew a service');
+/** A start that would stop serving the default lane is refused. */
+const LANES = "--lanes '_default,tile-*'";
 /** A state machine that first does what ordinary programs do. */
 const CHILD = `
 import fs from 'node:fs'; import os from 'node:os'; import { serve } from '${PACKAGE}/dist/app.js';
@@ -170,30 +172,30 @@ describe.skipIf(!mayBoot)('the unit under systemd', () => {
   });
 
   test('a unit with --lanes → it leads them', async () => {
-    await host.run(`seq lane add tile-1 tile-2\n${INSTALL.replace('systemd -c', "systemd --lanes 'tile-*' -c")}`);
+    await host.run(`seq lane add tile-1 tile-2\n${INSTALL.replace('systemd -c', `systemd ${LANES} -c`)}`);
     expect(
       await host.run('seq wait --lane tile-2 --for leader --timeout 1m; echo a | seq submit --lane tile-2'),
     ).toMatch(/SEQUENCED/);
     await expect.poll(() => show('StatusText'), slowly).toBe('leads 2 of 2 lanes');
   });
 
-  test('a child with a relative path, behind a link → it works in the sandbox, also after a renewal', async () => {
-    await host.run(`
-      mkdir -p /opt/app/1; ln -s 1 /opt/app/current; cd /opt/app/current
-      cat > store.mjs <<'END'${CHILD}\nEND
-      seq service print systemd --http 0.0.0.0:7070 --apply -- node store.mjs > /etc/systemd/system/seq-prod.service
-      cd /\n${RENEW}`);
-    expect(await show('WorkingDirectory')).toBe('/opt/app/current');
-    await takes('applied');
-    expect(await host.run('cat /var/lib/seq-prod/file')).toBe('seq-prod');
-  });
-
   test('the directives of 0.8.0 → it serves on 0.0.0.0, and SIGHUP says to restart', async () => {
     await host.run(`
-      seq service print systemd --http 0.0.0.0:7070 --lanes 'tile-*' |
+      seq service print systemd --http 0.0.0.0:7070 ${LANES} |
         sed -e 's/ AF_NETLINK//; s|=/run/seq-prod.d/secrets/redis|=%t/credentials/%n/redis|' \\
           -e '/^Type=/a LoadCredential=redis-password:/etc/seq/redis-password' > /etc/systemd/system/seq-prod.service
       systemctl daemon-reload; systemctl restart seq-prod; systemctl kill -s HUP --kill-whom=main seq-prod`);
     await expect.poll(journal, slowly).toMatch(/were not applied.*restart the service/);
+  });
+
+  test('a child with a relative path, behind a link → it works in the sandbox, also after a renewal', async () => {
+    await host.run(`
+      mkdir -p /opt/app/1; ln -s 1 /opt/app/current; cd /opt/app/current
+      cat > store.mjs <<'END'${CHILD}\nEND
+      seq service print systemd --http 0.0.0.0:7070 ${LANES} --apply -- node store.mjs > /etc/systemd/system/seq-prod.service
+      cd /\n${RENEW}`);
+    expect(await show('WorkingDirectory')).toBe('/opt/app/current');
+    await takes('applied');
+    expect(await host.run('cat /var/lib/seq-prod/file')).toBe('seq-prod');
   });
 });
