@@ -15,7 +15,7 @@ const ROWS: [file: string, only: string, kind: string, from: string, to: string,
   ['data', 'default-lane.*bundle', 'field', '.looks', '.glances', /BUNDLE_DAMAGED/],
   ['data', 'fleet.*as it was left', 'format', 'seq/block/1', 'seq/block/2', /block 1 in the store .* is damaged/],
   ['mixed', 'one lane', 'rename', 'block:stream', 'block:chain', /readyz.*not admitted/],
-  ['mixed', 'one lane', 'field', 'dedup-ms', 'dedup-time', /new ended.*FORMAT_NEWER/],
+  ['mixed', 'one lane', 'field', 'dedup-ms', 'dedup-time', /readyz.*has a membership record/],
   [
     'mixed',
     'one lane',
