@@ -13,6 +13,7 @@ const never = () => new Promise(() => {});
 
 test.for(['this build', 'the previous release'])(
   'a fleet of %s with groups and a child → no call fails, and an earlier cordon stays',
+  { timeout: 900_000 },
   async (release) => {
     const program = release === 'this build' ? root : builtRelease(PREVIOUS);
     await using cluster = await RolloutCluster.open(program);
