@@ -1,5 +1,5 @@
 // Each optional part of `seq run` hangs, is slow or fails, on the leader and the standby at once. Items still commit,
-// `status` names the part, the standby takes over, and SIGTERM ends both with 0 while the fault lasts.
+// `status` names the part, the standby takes over, and SIGTERM ends both while the fault lasts.
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { connect, createServer, type AddressInfo } from 'node:net';
@@ -135,5 +135,6 @@ test.each(ROWS)('%s %s → commits, takeover and exit go on, and status names it
 
   expect(await leader.stop()).toBe(0);
   await commit(standby.url, 'after the takeover');
-  expect(await standby.stop()).toBe(0);
+  // Only this store has the last item, so a backup that cannot take it fails the stop.
+  expect(await standby.stop()).toBe(name === 'the backup' ? 74 : 0);
 });

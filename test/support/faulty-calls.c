@@ -9,11 +9,13 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define NEXT(name) ((long (*)(long, long, long, long, long, long))dlsym(RTLD_NEXT, name))
+// syscall takes a number and six arguments. The last one is the offset of an mmap.
+typedef long Call(long, long, long, long, long, long, long);
+#define NEXT(name) ((Call *)dlsym(RTLD_NEXT, name))
 
 static char mode(void) {
   char first = 0;
-  long fd = NEXT("open64")((long)getenv("FAULT_FILE"), 0, 0, 0, 0, 0);
+  long fd = NEXT("open64")((long)getenv("FAULT_FILE"), 0, 0, 0, 0, 0, 0);
   if ((int)fd < 0) return 0;
   if (read(fd, &first, 1) != 1) first = 0;
   close(fd);
@@ -31,12 +33,12 @@ static int fault(const char *name) {
   return 1;
 }
 
-#define WRAP(function, type, subject, failure)                                     \
-  type wrapped_##function(long, long, long, long, long, long) __asm__(#function);  \
-  type wrapped_##function(long a, long b, long c, long d, long e, long f) {        \
-    static long (*next)(long, long, long, long, long, long);                       \
-    if (!next) next = NEXT(#function);                                             \
-    return fault((const char *)(subject)) ? failure : (type)next(a, b, c, d, e, f); \
+#define WRAP(function, type, subject, failure)                                           \
+  type wrapped_##function(long, long, long, long, long, long, long) __asm__(#function);  \
+  type wrapped_##function(long a, long b, long c, long d, long e, long f, long g) {      \
+    static Call *next;                                                                   \
+    if (!next) next = NEXT(#function);                                                   \
+    return fault((const char *)(subject)) ? failure : (type)next(a, b, c, d, e, f, g);   \
   }
 
 WRAP(open64, int, a, -1)
