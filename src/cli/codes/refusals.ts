@@ -44,8 +44,8 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   NOT_MEMBER: {
     meaning:
-      'The node rejected a request because the membership now assigns its node id to another server, ' +
-      'or to a later admission of the same server. Two servers must never count as one node.',
+      'The node rejected a request because its id now belongs to another server, or because the ' +
+      'node was re-admitted while the request was on its way. Two servers must never count as one node.',
     causes: [
       'two servers respond for one node id, because of an old address, a Sentinel failover or an edited context',
       'the node was re-admitted at another address while the request was on its way',

@@ -1,4 +1,4 @@
-// The layout of the journal's file (LIMITS.md): a ring of numbered pages, each in two copies side by side. One sync
+// The layout of the journal's file (FORMATS.md): a ring of numbered pages, each in two copies side by side. One sync
 // writes one frame, which takes whole pages, so a torn write cannot reach a frame that was synced before. Nothing here
 // reads or writes the disk.
 import { itemDigest } from '../../../core/format/chain/items.js';

@@ -1,4 +1,4 @@
-// Adds a checksum to each metadata record that is written, and verifies it at each read (docs/LIMITS.md). The
+// Adds a checksum to each metadata record that is written, and verifies it at each read (docs/FORMATS.md). The
 // checksum is part of the value, so it cannot become stale. A record of an old store may have none.
 import { META, TOMBSTONE_LOG, type MetaTable, type RecordDamage, type Table, type TableKey } from '../chain-file.js';
 import { CHECKSUM_BYTES, checksumOf, endsWithChecksum, verifyChecksum, type CheckedRecord } from './record-checksum.js';

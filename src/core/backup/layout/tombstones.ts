@@ -1,4 +1,4 @@
-// The tombstones of removed lanes in a backup (docs/LIMITS.md). They are in files of their own, because every round
+// The tombstones of removed lanes in a backup (docs/FORMATS.md). They are in files of their own, because every round
 // repeats its record. Every reader and writer ignores a chain that has a purge mark, and a prune deletes its files. So
 // the chain does not come back when a writer that has not seen the mark adds it again.
 import { parseObject } from '../../net/http-answer.js';
