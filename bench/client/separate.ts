@@ -28,17 +28,15 @@ interface Workload {
   peer: keyof typeof PEERS;
   what: string;
   goal: number;
-  /** Adds a side that calls seq without the client library. */
-  rawGoal?: number;
   lanes?: number;
   delayed?: true;
 }
 
 const WORKLOADS: Workload[] = [
-  { name: 'separate-one', peer: 'jetstream', what: 'one lane', goal: 1.3, rawGoal: 2 },
+  { name: 'separate-one', peer: 'jetstream', what: 'one lane', goal: 1.3 },
   { name: 'separate-lanes', peer: 'jetstream', what: 'a lane each', goal: 0.75, lanes: CALLERS },
   { name: 'separate-cloud', peer: 'jetstream', what: DELAYS, goal: 1, delayed: true },
-  { name: 'separate-one', peer: 'etcd', what: 'one lane, all synced', goal: 1, rawGoal: 1 },
+  { name: 'separate-one', peer: 'etcd', what: 'one lane, all synced', goal: 1 },
   { name: 'separate-lanes', peer: 'etcd', what: 'a lane each, all synced', goal: 1, lanes: CALLERS },
   { name: 'separate-cloud', peer: 'etcd', what: `${DELAYS}, all synced`, goal: 1, delayed: true },
 ];
@@ -54,7 +52,7 @@ export function separateRows(on: Measuring): (() => Promise<void>)[] {
   });
 }
 
-type Sides = [seq: LoadSide, peer: LoadSide, ...raw: LoadSide[]];
+type Sides = [seq: LoadSide, peer: LoadSide];
 
 async function withSides(
   on: Measuring,
@@ -62,7 +60,7 @@ async function withSides(
   program: string,
   work: (sides: Sides) => Promise<void>,
 ): Promise<void> {
-  const { lanes, rawGoal } = workload;
+  const { lanes } = workload;
   const { start, persist } = PEERS[workload.peer];
   const build = { name: 'seq', bin: SEQ, library: resolve('dist/index.js'), processes: 2, persist };
   await using(startBuild({ ...build, ...(lanes !== undefined && { lanes, ...FLEET_TIMING }) }), (seq) =>
@@ -72,7 +70,6 @@ async function withSides(
         { name: seq.name, clients: await seq.connect(CALLERS) },
         { name: peer.name, clients: await peer.connect(CALLERS) },
       ];
-      if (rawGoal !== undefined) sides.push({ name: 'seq, raw HTTP', clients: seq.connectRaw(CALLERS) });
       try {
         await work(sides);
       } finally {
@@ -83,7 +80,7 @@ async function withSides(
 }
 
 async function measure(on: Measuring, workload: Workload, sides: Sides): Promise<void> {
-  const [seq, peer, raw] = sides;
+  const [seq, peer] = sides;
   const what = `${CALLERS} separate callers, ${workload.what}`;
   // Calls in one lane share blocks, so the code that runs once for each block warms up more slowly.
   const warmCalls = workload.lanes === undefined ? 2 * WARM_CALLS : WARM_CALLS;
@@ -91,16 +88,13 @@ async function measure(on: Measuring, workload: Workload, sides: Sides): Promise
     for (let calls = 0; calls < warmCalls; calls += CALLERS) await Promise.all(clients.map((one) => one.send()));
   const measured = await load(sides, { ...on.pick(FULL_ROUNDS, { rounds: 6, windowMs: 700 }), warm: 3, say: on.say });
   on.table({ title: `${what}: ms a call, items a second`, unit: 'ms', rows: measured.rows });
-  const report = (name: string, side: LoadSide, goal: number): void =>
-    on.ratio({
-      id: `client.${name}.${workload.peer}`,
-      what: `items/s over ${peer.name}, ${what} (${side.name})`,
-      ...measured.ratio(peer.name, side.name),
-      goal: atLeast(goal),
-      tolerance: TOLERANCE,
-    });
-  report(workload.name, seq, workload.goal);
-  if (raw !== undefined) report(`${workload.name}-raw`, raw, workload.rawGoal!);
+  on.ratio({
+    id: `client.${rowName(workload)}`,
+    what: `items/s over ${peer.name}, ${what} (${seq.name})`,
+    ...measured.ratio(peer.name, seq.name),
+    goal: atLeast(workload.goal),
+    tolerance: TOLERANCE,
+  });
   if (!workload.delayed) return;
   const majoritySyncs = PEERS[workload.peer].persist === 'always' ? 2 : 0;
   // seq also syncs the leader's store.

@@ -72,6 +72,19 @@ export const COMPARISON_TABLES: Record<string, ResultTable> = {
     ];
   }),
 
+  'over lanes': fromBench('client', (client) => {
+    const title = '64 callers with a lane each, shared client:';
+    const sideCells = (side: string): string[] => [client.rate(title, side), client.latencies(title, side)];
+    return [
+      PEER_HEADING,
+      ...['streams', 'subjects'].map((form) => {
+        const peer = `JetStream, 64 ${form}`;
+        const ratio = boldIfLoss(client.ratio(`over-lanes.${form}`));
+        return ['64 lanes', ...sideCells('seq'), peer, ...sideCells(peer), ratio];
+      }),
+    ];
+  }),
+
   consumers: fromBench('client', (client) => {
     const sides = ['seq', 'JetStream'];
     return [

@@ -17,6 +17,7 @@ export function buildHeadlineRates(recording: Recording): string[][] {
       '`seq` ÷ JetStream, which syncs nothing',
       '`seq` with `appendfsync always` ÷ etcd',
     ],
+    clientRow('8 callers with batches of 128', 'batches', 'synced-batch'),
     clientRow('64 callers that share a client and a lane', '64-callers', 'synced-64'),
     clientRow('1 caller', 'one-caller', 'synced-one'),
     [

@@ -5,7 +5,7 @@ import { formatValue, NOT_MEASURED } from './cells.js';
 
 const WIDTH = 880;
 const MARGIN = 20;
-const NAME_WIDTH = 104;
+const NAME_WIDTH = 148;
 const VALUE_WIDTH = 120;
 const LINE = 20;
 const COLUMNS = 2;
@@ -51,7 +51,7 @@ export function drawPeersChart({ outcomes }: Recording): string {
     y += (Math.max(...tables.map(({ rows }) => rows.length)) + 2) * LINE;
   }
   const conditions = [
-    '200 B items, three replicas, each product through its own client for Node. Items/s: more is better. Delay: less is better.',
+    '200 B items, three replicas, each product through its own client for Node.js. Rates: more is better. Delays: less is better.',
     "seq (--eager) syncs the leader's disk before every receipt. JetStream and Redis Streams sync nothing before they answer.",
     outcome ? `Release ${outcome.build} on ${outcome.processors} cores, which all processes shared.` : NOT_MEASURED,
   ];
