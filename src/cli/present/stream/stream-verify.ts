@@ -58,11 +58,15 @@ function judgeVerified(verified: Verified, unread: readonly string[], outcome: O
   return { verdict: 'WARN', reason: [...doubts, valid].join('; '), reasonCode: 'NODE_DOWN', next: [seq('status')] };
 }
 
-/** Lag, and an unreachable minority of the nodes, leave it 0. */
-function exitOf({ total }: Verified, outcome: Outcome, { verdict, reasonCode }: Omit<Assessment, 'next'>): ExitCode {
+/**
+ * Lag, and an unreachable minority of the nodes, leave it 0. `own` is without the findings about the whole cluster,
+ * because their verdict would hide that the streams are unchecked.
+ */
+function exitOf({ total, range, view }: Verified, outcome: Outcome, own: Assessment): ExitCode {
   if (total > 0 || outcome.result === 'damaged') return EXIT.no;
-  if (verdict !== 'UNKNOWN') return EXIT.ok;
-  return reasonCode === 'NOT_COMPARED' ? EXIT_OF_OUTCOME.unchecked : EXIT.noQuorum;
+  const isUnread = own.verdict === 'UNKNOWN' && own.reasonCode !== 'NOT_COMPARED';
+  if (isUnread || view.reasonCode === 'NOT_INITIALISED') return EXIT.noQuorum;
+  return range !== null && range.from > range.to ? EXIT_OF_OUTCOME.unchecked : EXIT.ok;
 }
 
 /** `seq repair verify` passes only if the verifier does, whatever the repair plan says. */
@@ -78,12 +82,13 @@ export function verifyResult(verified: Verified): ResultOf<'stream.verify'> {
   const unread = nodes.filter((n) => !n.verified).map(({ id }) => `${id} ${whyUnread(verified, id)}`);
   const read = nodes.length - unread.length;
   const outcome = outcomeOfStreams(verified);
-  const { next, ...verdict } = withStandstill(judgeVerified(verified, unread, outcome), saidByAll(view));
+  const own = judgeVerified(verified, unread, outcome);
+  const { next, ...verdict } = withStandstill(own, saidByAll(view));
   return {
     data: { cluster: view.cluster, range: rangeData(range), total, violations, nodes, next },
     verdict,
     next,
-    exit: exitOf(verified, outcome, verdict),
+    exit: exitOf(verified, outcome, own),
     items: violations,
     warnings: [...unread.map((text) => `${text}, so it was not verified`), ...verified.untold],
     tables: verifyTables(nodes, violations),

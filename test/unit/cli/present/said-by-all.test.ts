@@ -36,10 +36,10 @@ const planFor = (view: ClusterView): RepairPlan => ({
   standstill: saidByAll(view),
 }) as unknown as RepairPlan; // prettier-ignore
 
-const verified = (view: ClusterView, read: readonly string[] = ['r1', 'r2', 'r3']) =>
+const verified = (view: ClusterView, read: readonly string[] = ['r1', 'r2', 'r3'], to = 9) =>
   verifyResult({
     view,
-    range: { from: 1, to: 9 },
+    range: { from: 1, to },
     violations: [],
     total: 0,
     untold: [],
@@ -93,6 +93,17 @@ describe('said by all', () => {
     const { exit, data, next } = provenResult(planFor(seen(finding('NO_QUORUM', 'x'))), { total: 0, first: '' });
     expect([exit, (data as { result: string }).result, next]).toEqual([0, 'repaired', [seq('explain', 'NO_QUORUM')]]);
   });
+});
+
+test.each<[string, Finding['code'], string[], number, number]>([
+  ['no quorum, one node read', 'NO_QUORUM', ['r1'], 9, 69],
+  ['a stuck lock, one node read', 'LOCK_STUCK', ['r1'], 9, 69],
+  ['a stuck lock, two nodes read', 'LOCK_STUCK', ['r1', 'r2'], 9, 0],
+  ['a stuck lock, no block selected', 'LOCK_STUCK', ['r1', 'r2', 'r3'], 0, 3],
+  ['a node down, no block selected', 'NO_STANDBY', ['r1', 'r2'], 0, 3],
+  ['empty nodes', 'NOT_INITIALISED', ['r1', 'r2', 'r3'], 9, 69],
+])('stream verify: %s → the exit code says what was checked', (_, code, read, to, exit) => {
+  expect(verified({ ...seen(finding(code, 'x')), reasonCode: code }, read, to).exit).toBe(exit);
 });
 
 test.each<[NodeState, string]>([

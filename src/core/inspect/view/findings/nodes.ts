@@ -47,7 +47,10 @@ const FINDINGS = {
     explanation: {
       meaning: 'A node is unreachable, or did not respond within the node timeout.',
       causes: ['the server or the network is down', 'the server hangs'],
-      todo: ['run `redis-cli -u URL ping`', 'if the node is far away, raise --node-timeout'],
+      todo: [
+        'test the connection with the command that `seq status` prints',
+        'if the node is far away, raise --node-timeout',
+      ],
     },
   },
   NODE_REFUSED: {
