@@ -214,7 +214,12 @@ export const SESSIONS: Session[] = [
       },
       `echo '{"side":"buy","price":1,"size":1}' | seq submit --lane book --results`,
       heightOfLastItem('--lane book'),
-      `${STOP_JOBS} && seq backup create backup --store b`,
+      // A backup gets a block's history record only once the replicas have agreed on it, which is after the receipt.
+      retry(
+        'seq backup create backup --store b && ' +
+          'seq replay --backup backup --lane book --from-snapshot --to $height -- python3 examples/orderbook.py',
+      ),
+      STOP_JOBS,
       {
         page: 'docs/APPLICATIONS.md',
         block: 'seq replay',
