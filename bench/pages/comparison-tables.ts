@@ -12,10 +12,15 @@ const PEER_HEADING = [
   '`seq` ÷ peer',
 ];
 const SEPARATE = '64 separate callers';
+const OVER_LANES = '64 callers with a lane each, shared client';
+
+function comparisonCells(client: Cells, title: string, ratioId: string, peer: string): string[] {
+  const sideCells = (side: string): string[] => [client.rate(`${title}:`, side), client.latencies(`${title}:`, side)];
+  return [...sideCells('seq'), peer, ...sideCells(peer), boldIfLoss(client.ratio(ratioId))];
+}
 
 function peerCells(client: Cells, title: string, id: string, peer: keyof typeof PEER_IDS): string[] {
-  const sideCells = (side: string): string[] => [client.rate(`${title}:`, side), client.latencies(`${title}:`, side)];
-  return [...sideCells('seq'), peer, ...sideCells(peer), boldIfLoss(client.ratio(`${id}.${PEER_IDS[peer]}`))];
+  return comparisonCells(client, title, `${id}.${PEER_IDS[peer]}`, peer);
 }
 
 export const COMPARISON_TABLES: Record<string, ResultTable> = {
@@ -72,18 +77,13 @@ export const COMPARISON_TABLES: Record<string, ResultTable> = {
     ];
   }),
 
-  'over lanes': fromBench('client', (client) => {
-    const title = '64 callers with a lane each, shared client:';
-    const sideCells = (side: string): string[] => [client.rate(title, side), client.latencies(title, side)];
-    return [
-      PEER_HEADING,
-      ...['streams', 'subjects'].map((form) => {
-        const peer = `JetStream, 64 ${form}`;
-        const ratio = boldIfLoss(client.ratio(`over-lanes.${form}`));
-        return ['64 lanes', ...sideCells('seq'), peer, ...sideCells(peer), ratio];
-      }),
-    ];
-  }),
+  'over lanes': fromBench('client', (client) => [
+    PEER_HEADING,
+    ...['streams', 'subjects'].map((form) => [
+      '64 lanes',
+      ...comparisonCells(client, OVER_LANES, `over-lanes.${form}`, `JetStream, 64 ${form}`),
+    ]),
+  ]),
 
   consumers: fromBench('client', (client) => {
     const sides = ['seq', 'JetStream'];
