@@ -62,10 +62,9 @@ function judgeVerified(verified: Verified, unread: readonly string[], outcome: O
  * Lag, and an unreachable minority of the nodes, leave it 0. `own` is without the findings about the whole cluster,
  * because their verdict would hide that the streams are unchecked.
  */
-function exitOf({ total, range, view }: Verified, outcome: Outcome, own: Assessment): ExitCode {
+function exitOf({ total, range }: Verified, outcome: Outcome, own: Assessment): ExitCode {
   if (total > 0 || outcome.result === 'damaged') return EXIT.no;
-  const isUnread = own.verdict === 'UNKNOWN' && own.reasonCode !== 'NOT_COMPARED';
-  if (isUnread || view.reasonCode === 'NOT_INITIALISED') return EXIT.noQuorum;
+  if (own.verdict === 'UNKNOWN' && own.reasonCode !== 'NOT_COMPARED') return EXIT.noQuorum;
   return range !== null && range.from > range.to ? EXIT_OF_OUTCOME.unchecked : EXIT.ok;
 }
 

@@ -101,9 +101,8 @@ test.each<[string, Finding['code'], string[], number, number]>([
   ['a stuck lock, two nodes read', 'LOCK_STUCK', ['r1', 'r2'], 9, 0],
   ['a stuck lock, no block selected', 'LOCK_STUCK', ['r1', 'r2', 'r3'], 0, 3],
   ['a node down, no block selected', 'NO_STANDBY', ['r1', 'r2'], 0, 3],
-  ['empty nodes', 'NOT_INITIALISED', ['r1', 'r2', 'r3'], 9, 69],
 ])('stream verify: %s → the exit code says what was checked', (_, code, read, to, exit) => {
-  expect(verified({ ...seen(finding(code, 'x')), reasonCode: code }, read, to).exit).toBe(exit);
+  expect(verified(seen(finding(code, 'x')), read, to).exit).toBe(exit);
 });
 
 test.each<[NodeState, string]>([
