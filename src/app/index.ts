@@ -1,12 +1,12 @@
 // `seqctl/app`: runs an application as the child of `seq run --apply` or `--producer exec` (docs/APPLICATIONS.md).
 // This file checks the application and owns the pipes. It loads only modules of Node.
 import { Availability } from './availability.js';
+import { Inbox } from './inbox.js';
 import { surveyJson } from './json-gaps.js';
-import { initialState, Lanes, type App, type Message } from './lanes.js';
+import { initialState, Lanes, type App } from './lanes.js';
 import { tell } from './stderr.js';
 import type { Application, Producer } from './types.js';
 import { refuseDebuggerSignal } from '../core/base/no-debugger.js';
-import { parseExact } from '../core/format/json/exact-json.js';
 import { watchRejections } from './unawaited.js';
 
 export type { Application, Block, BlockRequest, CommittedBlock, Item, Producer, Proposal } from './types.js';
@@ -47,7 +47,7 @@ export function serve<State extends object, Saved = State>(
   if (!app.digest) features.push('digest');
   writeToSeq(`${JSON.stringify({ type: 'hello', protocol: 2, features, version: app.version })}\n`);
   watchRejections();
-  void converse(new Lanes(app, availability));
+  void converse(app);
 }
 
 /**
@@ -63,26 +63,15 @@ export function setAvailable(lane?: string): void {
   availability.declare(lane, undefined);
 }
 
-async function converse(lanes: Lanes): Promise<void> {
-  let start = '';
-  // Not node:readline: it also ends a line at U+2028, which a key or a query may hold.
-  for await (const chunk of process.stdin.setEncoding('utf8') as AsyncIterable<string>) {
-    const lines = chunk.split('\n');
-    lines[0] = start + lines[0];
-    start = lines.pop()!;
-    for (const line of lines) {
-      const reply = await lanes.replyTo(parseMessage(line));
-      if (reply !== undefined) writeToSeq(`${reply}\n`);
-    }
-  }
+async function converse(app: App): Promise<void> {
+  const inbox = new Inbox(process.stdin, async (message) => {
+    const reply = await lanes.replyTo(message);
+    if (reply !== undefined) writeToSeq(`${reply}\n`);
+  });
+  const lanes: Lanes = new Lanes(app, availability, (lane) => inbox.createPause(lane));
+  await inbox.serve();
   // eslint-disable-next-line no-restricted-properties -- the output is written, and the program may hold a timer
   writeToSeq('', () => process.exit(0));
-}
-
-/** Only a query can hold a large integer, so blocks are not searched for one. */
-function parseMessage(line: string): Message {
-  const message = JSON.parse(line) as Message;
-  return message.type === 'query' ? (parseExact(line) as Message) : message;
 }
 
 function printToStderr(): void {

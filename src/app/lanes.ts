@@ -6,7 +6,7 @@ import { decodeItem, type EncodedItem } from './items.js';
 import { buildBlock, type ProduceMessage, type ProducingLane } from './produce.js';
 import { CHANGED_STATE, StateGuard } from './read-only.js';
 import { LOSSY, lostOrder } from './round-trip.js';
-import { Digests, readSnapshot, writeNotes, writeSnapshot } from './state.js';
+import { Digests, readSnapshot, writeNotes, writeSnapshot, type Pause } from './state.js';
 import { tell } from './stderr.js';
 import type { Application, Block, CommonOptions, Producer } from './types.js';
 import { Unavailable } from './unavailable.js';
@@ -68,6 +68,7 @@ export class Lanes {
   constructor(
     private readonly app: App,
     private readonly availability: Availability,
+    private readonly createPause: (lane: string) => Pause,
   ) {}
 
   /** One line, or undefined where no reply is owed. */
@@ -119,9 +120,10 @@ export class Lanes {
 
   /** The lane survives a failure, unless the digest shows that `save` or `load` has changed the state. */
   private async snapshot(lane: string, { state }: Lane, request: Snapshot): Promise<string> {
+    const pause = this.lanes.size > 1 ? this.createPause(lane) : async (): Promise<void> => {};
     const digest = await withUnawaited(async () => this.digestNow(state));
     try {
-      const outcome = await withUnawaited(() => this.saveAndCheck(lane, state, request, digest));
+      const outcome = await withUnawaited(() => this.saveAndCheck(lane, state, request, digest, pause));
       return JSON.stringify({ type: 'snapshotted', lane, state: digest, ...outcome });
     } catch (error) {
       if (request.mayFail !== true || this.digestNow(state) !== digest) throw error;
@@ -140,13 +142,17 @@ export class Lanes {
     state: object,
     { height, path, trial }: Snapshot,
     digest: string | undefined,
+    pause: Pause,
   ): Promise<{ declined?: true }> {
     const { app } = this;
-    const survey = await writeSnapshot(app, state, path);
+    await pause();
+    const survey = await writeSnapshot(app, state, path, pause);
     if ((app.save || (trial === true && app.load)) && !app.digest && digest !== undefined) {
-      const loaded = await readSnapshot(app, lane, { height, path, version: app.version });
+      await pause();
+      const loaded = await readSnapshot(app, lane, { height, path, version: app.version }, pause);
       if (loaded === undefined && !app.save) return { declined: true };
       if (loaded === undefined) throw new Error(LOSSY);
+      await pause();
       const order = lostOrder(state, loaded, () => this.digestNow(loaded) === digest, survey?.objects);
       if (order) writeNotes({ ...order, gaps: survey?.gaps }, path);
     }

@@ -24,11 +24,21 @@ const CHEAP_DIGESTS = { bytesPerBlock: 4 * 1024, maxBlocks: 8 };
 /** The content of `ORDER_FILE`. The gaps have no file of their own, because release 0.9.0 declines an unknown file. */
 type Notes = Order & { gaps?: JsonGaps | undefined };
 
+/** Awaited between two steps of a snapshot. Other lanes may be served meanwhile. */
+export type Pause = () => Promise<void>;
+
 /** Returns undefined for a snapshot of bytes. */
-export async function writeSnapshot(app: App, state: object, folder: string): Promise<JsonSurvey | undefined> {
+export async function writeSnapshot(
+  app: App,
+  state: object,
+  folder: string,
+  pause: Pause,
+): Promise<JsonSurvey | undefined> {
   const saved = app.save ? await app.save(state) : state;
   if (app.save && saved instanceof Uint8Array) return void writeFileSync(join(folder, 'saved.bin'), saved);
+  await pause();
   const survey = surveyJson(saved, app.save ? 'save(state)' : 'state');
+  await pause();
   const { gaps, tables } = survey;
   writeFileSync(join(folder, app.save ? 'saved.json' : STATE_FILE), JSON.stringify(saved));
   if (tables.length > 0 || !app.save) writeFileSync(join(folder, TABLES_FILE), JSON.stringify(tables));
@@ -45,6 +55,7 @@ export async function readSnapshot(
   app: App,
   lane: string,
   { height, path, version }: { height: number; path: string; version?: string | undefined },
+  pause?: Pause,
 ): Promise<object | undefined> {
   try {
     const files = readdirSync(path);
@@ -54,6 +65,7 @@ export async function readSnapshot(
       throw new Error(`the snapshot file ${file} can only be read with a "load" function`);
     const bytes = readFileSync(join(path, file));
     const parsed: unknown = file.endsWith('.json') ? JSON.parse(bytes.toString()) : bytes;
+    await pause?.();
     if (files.includes(TABLES_FILE)) restoreTables(parsed, join(path, TABLES_FILE));
     else if (!app.load) copyPrototypes(app.initial(lane), parsed);
     const notes: Notes = files.includes(ORDER_FILE)

@@ -14,9 +14,10 @@ export function watchRejections(): void {
   });
 }
 
-/** Runs `work`, and also throws if a promise that nobody awaits is rejected meanwhile. One call at a time. */
+/** Runs `work`, and also throws if a promise that nobody awaits is rejected meanwhile. Calls may only nest. */
 export async function withUnawaited<Value>(work: () => Promise<Value>): Promise<Value> {
   const reasons: unknown[] = [];
+  const outer = rejections;
   rejections = reasons;
   try {
     // Node reports rejections at the end of a turn. Those of work that has thrown must not reach the next lane either.
@@ -25,6 +26,6 @@ export async function withUnawaited<Value>(work: () => Promise<Value>): Promise<
     const [cause] = reasons;
     throw new Error(`a promise that was never awaited was rejected: ${String(cause)}`, { cause });
   } finally {
-    rejections = undefined;
+    rejections = outer;
   }
 }

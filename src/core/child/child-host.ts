@@ -66,8 +66,8 @@ export interface Session {
   queued?(): void;
   /** It is the lane's turn, and `open` is being sent. */
   opening?(): void;
-  /** `workMs`: how long the child has worked on the request that this message answers. */
-  hear(message: LaneMessage, workMs: number): void;
+  /** `workMs`: how long the child has worked on the request that this message answers, if that is known. */
+  hear(message: LaneMessage, workMs: number | undefined): void;
   /** The child has sent `unavailable` or `available`. */
   availabilityChanged?(): void;
   /** A request has timed out, or the child has failed as a whole. The session must call `close`. */

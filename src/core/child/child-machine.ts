@@ -46,7 +46,7 @@ export interface MachineOptions extends Partial<Timeouts>, RestartTimes {
 
 /** The part of a child that makes blocks. A child of `--apply` has none. */
 export interface BlockMaker {
-  made(message: Extract<LaneMessage, { type: 'block' | 'no block' }>, workMs: number): void;
+  made(message: Extract<LaneMessage, { type: 'block' | 'no block' }>, workMs: number | undefined): void;
   /** The child has applied a block. */
   applied(): void;
   /** Called before the session ends. */
@@ -360,7 +360,7 @@ export class ChildMachine implements StateMachine {
     return this.replica.offer();
   }
 
-  private hear(message: LaneMessage, workMs: number): void {
+  private hear(message: LaneMessage, workMs: number | undefined): void {
     if (this.isEnded) return;
     if (this.delay) {
       this.delay = undefined;
@@ -419,7 +419,7 @@ export class ChildMachine implements StateMachine {
     this.feed.sendCommitted();
   }
 
-  private ack(message: Ack, workMs: number): void {
+  private ack(message: Ack, workMs: number | undefined): void {
     const { results, wakeAt } = message;
     const block = this.feed.acknowledged();
     if (block === undefined) return this.fail('the child process acknowledged a block that it was not sent');

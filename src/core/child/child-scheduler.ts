@@ -210,6 +210,7 @@ export class ChildScheduler {
     if (this.options.isSilent()) return false;
     const all = [...this.expensive];
     const snapshots = all.filter(({ kind }) => kind === 'snapshot').length;
-    return this.trial === undefined && snapshots < MAX_SNAPSHOTS && all.every(({ isOvertaken }) => isOvertaken);
+    const maxSnapshots = this.options.traits.isConcurrent ? MAX_SNAPSHOTS : 1;
+    return this.trial === undefined && snapshots < maxSnapshots && all.every(({ isOvertaken }) => isOvertaken);
   }
 }

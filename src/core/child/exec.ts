@@ -142,13 +142,13 @@ class ExecProducer implements Producer {
     machine.send({ type: 'produce', request, items, maxBytes: this.options.maxBlockBytes - execOverhead(items) });
   }
 
-  private answer(message: Extract<LaneMessage, { type: 'block' | 'no block' }>, workMs: number): void {
+  private answer(message: Extract<LaneMessage, { type: 'block' | 'no block' }>, workMs: number | undefined): void {
     const { height } = message;
     const { build, machine } = this;
     const { maxBlockBytes } = this.options;
     if (this.voidBuild !== null) {
       const { request, offered } = this.voidBuild;
-      if (message.type === 'block' && workMs > request.deadlineMs / 2) machine.pace.overran(offered.length);
+      if (message.type === 'block' && (workMs ?? 0) > request.deadlineMs / 2) machine.pace.overran(offered.length);
       this.voidBuild = null;
       return this.ask();
     }

@@ -124,10 +124,10 @@ export class LanePace implements ChildPace, TurnTaker {
   }
 
   /** The producer has answered a `produce`. */
-  built(height: Height, offered: number, taken: number, ms: number): void {
+  built(height: Height, offered: number, taken: number, ms: number | undefined): void {
     this.minItems = taken === 0 ? Math.max(1, 2 * offered) : 1;
-    this.workedMs += ms;
-    this.lastBuilt = { height, items: taken, ms };
+    this.workedMs += ms ?? 0;
+    this.lastBuilt = ms === undefined ? undefined : { height, items: taken, ms };
   }
 
   /** The producer ran out of time for this many items, so the measurements are wrong. */
@@ -139,15 +139,16 @@ export class LanePace implements ChildPace, TurnTaker {
     this.firstItems = Math.min(FIRST_BLOCK_ITEMS, Math.ceil(items / FIRST_BLOCK_ITEMS));
   }
 
-  /** The child has acknowledged a block after working on it for `ms`. */
-  applied(height: Height, items: number, ms: number): void {
+  /** The child has acknowledged a block after working on it for `ms`, if that is known. */
+  applied(height: Height, items: number, ms: number | undefined): void {
     const { turns, produces, clock } = this.options;
     const { lastBuilt } = this;
+    if (items > 0) turns.progress++;
+    if (ms === undefined) return;
     this.workedMs += ms;
     // A producer's time includes building the block, which only the leader sees.
     if (!produces) this.record(items, ms);
     else if (lastBuilt?.height === height) this.record(lastBuilt.items, lastBuilt.ms + ms);
-    if (items > 0) turns.progress++;
     if (items > 0 && !this.takesTurns) turns.recordFollowed(this, ms, clock.now());
   }
 

@@ -29,7 +29,10 @@ export interface Request {
 
 /** What `seq` has learned about the child's program. It outlives a restart of the child. */
 export interface ChildTraits {
-  /** It has answered out of order, so the head need not be what it is working on. */
+  /**
+   * It has answered out of order, so the head need not be what it is working on. Serving other lanes during a snapshot
+   * does not count, because a serial child can do that between the steps of the snapshot.
+   */
   isConcurrent: boolean;
   /** One block has overtaken another. A child that only writes snapshots in the background never does that. */
   overlapsBlocks: boolean;
@@ -56,8 +59,11 @@ const SILENT_MS = 250;
 const isBlockWork = ({ kind }: Request): boolean => kind === 'committed' || kind === 'produce';
 
 export class PendingRequests {
-  /** How long the child has worked on the request that it answered last, without the wait for other requests. */
-  lastWorkMs = 0;
+  /**
+   * How long the child has worked on the request that it answered last, without the wait for other requests. Undefined
+   * if that time may include a step of another lane's snapshot.
+   */
+  lastWorkMs: number | undefined = 0;
   private readonly queue = new Set<Request>();
   private readonly byLane = new Map<string, Request[]>();
   private current: { request: Request; since: number; creditMs: number } | undefined;
@@ -114,9 +120,10 @@ export class PendingRequests {
     const { current } = this;
     const now = this.clock.now();
     const isLive = request.state === 'live';
-    if (this.queue.has(request) && current?.request !== request) this.overtake(request, now);
+    const hasPassedSnapshot = this.queue.has(request) && current?.request !== request && this.overtake(request, now);
     this.remove(request);
     this.measure(request, now);
+    if (hasPassedSnapshot) this.lastWorkMs = undefined;
     this.lastLineAt = now;
     if (isLive) this.events.settled(request, current?.request === request ? now - current.since : 0);
     if (kind === 'open') {
@@ -212,9 +219,23 @@ export class PendingRequests {
     if (open !== undefined) open.mayBeAnswered = true;
   }
 
-  private overtake(request: Request, now: number): void {
+  /** The request is a snapshot, or follows one in its lane. */
+  private isHeldBySnapshot(request: Request): boolean {
+    return (
+      this.byLane.get(request.lane)!.find((one) => one === request || one.kind === 'snapshot')!.kind === 'snapshot'
+    );
+  }
+
+  /** Returns whether a child that is not known to be concurrent has passed the snapshot of another lane. */
+  private overtake(request: Request, now: number): boolean {
+    let hasPassedSnapshot = false;
     for (const older of this.queue) {
       if (older === request) break;
+      if (older.lane !== request.lane && this.isHeldBySnapshot(older)) {
+        hasPassedSnapshot = older.isOvertaken = true;
+        if (older.state !== 'live') this.queue.delete(older);
+        continue;
+      }
       if (older.state === 'live' && isBlockWork(older) && isBlockWork(request)) this.traits.overlapsBlocks = true;
       if (older.state === 'live') older.isOvertaken = this.traits.isConcurrent = true;
       // A concurrent child may still answer it, so the lane remembers it.
@@ -225,6 +246,7 @@ export class PendingRequests {
     const blockedMs = now - Math.max(this.lastLineAt, request.sentAt);
     if (current !== undefined && blockedMs >= BLOCKED_MS)
       current.creditMs = Math.min(MAX_CREDIT_MS, current.creditMs + blockedMs);
+    return hasPassedSnapshot && !this.traits.isConcurrent;
   }
 
   /** One timer serves many requests: it is only moved when the next deadline is earlier. */

@@ -19,7 +19,7 @@ interface Message {
 export class Trace {
   starts = 0;
   faultAt: number | undefined;
-  /** A reply has overtaken an older request, which tells `seq` that the child is concurrent. */
+  /** A reply has overtaken a request that no snapshot of another lane held up, so the child is known as concurrent. */
   hasOvertaken = false;
   /** The fault came before that, while an older request was under way. Nothing outside the child can attribute it. */
   isUndecidable = false;
@@ -34,12 +34,19 @@ export class Trace {
 const TIMEOUT_MS: Record<string, number> = { committed: 10_000, query: 5000, snapshot: 60_000, digest: 60_000 };
 const EXPENSIVE = ['open', 'snapshot', 'digest'];
 
+function isHeldBySnapshot(message: Message, queue: Message[]): boolean {
+  return queue
+    .slice(0, queue.indexOf(message) + 1)
+    .some(({ type, lane }) => type === 'snapshot' && lane === message.lane);
+}
+
 export class SimChild implements ChildProcess {
   readonly stderrTail = undefined;
   /** By lane, or one queue for all. The first message of each is in work. */
   private readonly queues = new Map<string, Message[]>();
   private readonly unanswered = new Set<Message>();
   private readonly open = new Set<string>();
+  private readonly paused = new Set<Message>();
   private blockedUntil = 0;
   private isGone = false;
 
@@ -107,6 +114,10 @@ export class SimChild implements ChildProcess {
     if (this.meetsFault(message)) return this.fail(message, next);
     const ms = Math.max(this.timeOf(message), (message.items?.length ?? 0) * plan.itemMs);
     if (type === 'committed' && ms > 10_000) this.world.trace.longBlocks++;
+    if (type === 'snapshot' && plan.pauses && !this.paused.has(message)) {
+      this.paused.add(message);
+      return this.after(ms, () => this.pause(name, queue));
+    }
     const isInBackground = type === 'snapshot' && plan.style === 'background';
     if (type === 'open' && plan.style === 'blocking') this.blockedUntil = clock.now() + ms;
     const finish = (): void => {
@@ -118,6 +129,12 @@ export class SimChild implements ChildProcess {
     if (type === 'open' && plan.style === 'blocking') clock.after(ms, () => this.isGone || finish());
     else this.after(ms, finish);
     if (isInBackground) next();
+  }
+
+  private pause(name: string, queue: Message[]): void {
+    const others = queue.filter((message) => !isHeldBySnapshot(message, queue));
+    queue.splice(0, queue.length, ...others, ...queue.filter((message) => !others.includes(message)));
+    this.work(name, queue);
   }
 
   private timeOf({ type, lane, deadlineMs, snapshot }: Message): number {
@@ -151,7 +168,8 @@ export class SimChild implements ChildProcess {
 
   private reply(message: Message): void {
     const { type, lane, id, height, snapshot } = message;
-    const [oldest] = this.unanswered;
+    const all = [...this.unanswered];
+    const oldest = all.find((one) => one.lane === lane || !isHeldBySnapshot(one, all));
     if (this.unanswered.delete(message) && oldest !== message) this.world.trace.hasOvertaken = true;
     if (type === 'open') this.say({ type: 'opened', lane, height: snapshot?.height ?? 0 });
     if (type === 'committed') this.say({ type: 'ack', lane });

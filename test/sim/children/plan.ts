@@ -19,6 +19,8 @@ interface Fault {
 export interface Plan {
   seed: number;
   style: Style;
+  /** A serial child serves the other lanes in the middle of each snapshot, as the Node.js kit does. */
+  pauses: boolean;
   produces: boolean;
   /** The share of requests that take up to 95 % of their timeout. */
   slowShare: number;
@@ -63,5 +65,5 @@ export function drawPlan(seed: number): Plan {
   const [itemMs, burstItems] = prng.chance(0.25) ? [prng.between(1, 30), prng.pick([50, 400])] : [0, 1];
   const fromMs = prng.between(0, 60_000);
   const outage = prng.chance(0.25) ? { fromMs, toMs: fromMs + prng.between(0, 120_000) } : undefined;
-  return { ...plan, itemMs, burstItems, outage };
+  return { ...plan, itemMs, burstItems, outage, pauses: style === 'serial' && prng.chance(0.5) };
 }

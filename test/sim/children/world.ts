@@ -77,8 +77,10 @@ export async function runChildren(plan: Plan): Promise<Outcome> {
       anomalies.push(`the snapshot of ${name} is blamed`);
   // A fault that happens once in a concurrent child ends that child, but cannot always be attributed.
   const recurs = fault!.how !== 'kill' && (fault!.at === 'open' || fault!.at === 'committed');
-  const noticed = recurs || plan.style === 'serial' ? found : failures[0];
-  const limitMs = FOUND_WITHIN_MS[fault!.at === 'snapshot' || plan.style !== 'serial' ? 'snapshot' : 'other'];
+  // Nor can one in the pause of a snapshot, which is the oldest request then.
+  const isSerial = plan.style === 'serial' && !(plan.pauses && trace.isUndecidable);
+  const noticed = recurs || isSerial ? found : failures[0];
+  const limitMs = FOUND_WITHIN_MS[fault!.at === 'snapshot' || !isSerial ? 'snapshot' : 'other'];
   if (noticed === undefined || noticed.at - trace.faultAt > limitMs) anomalies.push('the fault was not found in time');
   return outcome;
 }
