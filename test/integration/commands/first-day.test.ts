@@ -59,12 +59,14 @@ describe('the wrong protocol', () => {
     const proxy = await recordingProxy(scheme === 'redis' ? tlsPort : server.port);
     const node = ['--node', `r1=${scheme}://127.0.0.1:${proxy.port}`, '--node-timeout', '1s'];
     const env = { SEQ_PASSWORD: 's3cret' };
-    const sequencer = startSequencer(home, ['--id', 'a', '--store', join(home, 'a'), ...node], { env });
-    onTestFinished(() => void sequencer.child.kill('SIGKILL'));
-    for (const output of await Promise.all(COMMANDS.map((command) => printed([...command, ...node], env)))) {
+    // One process at a time: the connection that finds the cause has half a second, which their starts would use up.
+    for (const command of COMMANDS) {
+      const output = await printed([...command, ...node], env);
       expect(output).toContain(code);
       expect(output).not.toMatch(/redis-cli|node-timeout 5s/);
     }
+    const sequencer = startSequencer(home, ['--id', 'a', '--store', join(home, 'a'), ...node], { env });
+    onTestFinished(() => void sequencer.child.kill('SIGKILL'));
     await sequencer.line(new RegExp(code));
     if (scheme === 'rediss') expect(proxy.sent()).not.toContain('s3cret');
   });
