@@ -2,7 +2,7 @@ import { defineConfig, type TestProjectInlineConfiguration as Project } from 'vi
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { watchedPool } from './scripts/test-pool.mjs';
 import { listTestFiles } from './scripts/test-projects.mjs';
-import { scaledTimeout } from './test/support/scale.js';
+import { IS_SCALED_DOWN, scaledTimeout } from './test/support/scale.js';
 
 const MINUTE_MS = 60_000;
 /** On two cores, a third cluster starves the leases of the others. */
@@ -10,7 +10,7 @@ const REAL_WORKERS = 2;
 const files = listTestFiles();
 
 // The timeouts say nothing about speed, because a test may take ten times longer on a busy machine.
-const real = { pool: watchedPool(10 * MINUTE_MS), maxWorkers: REAL_WORKERS, sequence: { groupOrder: 3 } };
+const real = { pool: watchedPool(10 * MINUTE_MS), maxWorkers: REAL_WORKERS, sequence: { groupOrder: 4 } };
 const virtual = {
   pool: watchedPool(30 * MINUTE_MS),
   maxWorkers: 2,
@@ -24,7 +24,12 @@ const PROJECTS: Record<string, Project['test']> = {
   'virtual-slow': virtual,
   real,
   'real-slow': real,
-  long: { pool: watchedPool(scaledTimeout(65 * MINUTE_MS)), maxWorkers: 1, sequence: { groupOrder: 4 } },
+  // At full scale, a long test needs the whole machine.
+  long: {
+    pool: watchedPool(scaledTimeout(65 * MINUTE_MS)),
+    maxWorkers: IS_SCALED_DOWN ? REAL_WORKERS : 1,
+    sequence: { groupOrder: 3 },
+  },
 };
 
 const projects = Object.entries(PROJECTS).map(([name, settings]): Project => ({

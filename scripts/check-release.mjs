@@ -1,10 +1,10 @@
 // `npm run check:release`: `npm run check`, and every test file of every tier, the long ones at their smallest scale.
-// A second run on the same tree repeats only what has not passed. The last line is `N passed, N failed`.
+// A second run repeats only what has not passed, or what a commit may have changed. The last line is `N passed, N failed`.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './paths.mjs';
-import { readPassed, recordResult } from './release-progress.mjs';
+import { findOutdatedSteps, readPassed, recordResult } from './release-progress.mjs';
 import { listTestFiles } from './test-projects.mjs';
 
 const SMALLEST_SCALE = '0.05';
@@ -12,12 +12,11 @@ const CHECK = 'npm run check';
 const EXIT_USAGE = 64;
 const EXIT_INTERRUPTED = 130;
 
-/** @type {{ flags: string[], has: (project: string) => boolean }[]} */
-const TIERS = [
-  { flags: [], has: (project) => project !== 'long' && !project.endsWith('-slow') },
-  { flags: ['--slow'], has: (project) => project.endsWith('-slow') },
-  { flags: ['--long'], has: (project) => project === 'long' },
-];
+const files = listTestFiles();
+const slowFiles = files
+  .filter(({ project }) => project === 'long' || project.endsWith('-slow'))
+  .map(({ file }) => file);
+const isQuick = (/** @type {string} */ step) => !slowFiles.includes(step);
 
 const git = (/** @type {string[]} */ ...args) => execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim();
 
@@ -32,8 +31,14 @@ function committedTree() {
 }
 
 const tree = committedTree();
-const progress = join(root, '.cache', `release-${tree}.jsonl`);
+const progress = join(root, '.cache/release.jsonl');
+const lastTree = join(root, '.cache/release.tree');
 mkdirSync(join(root, '.cache'), { recursive: true });
+const steps = [CHECK, ...files.map(({ file }) => file)];
+const changedPaths = () => git('diff', '--name-only', readFileSync(lastTree, 'utf8'), tree).split('\n').filter(Boolean);
+const outdated = existsSync(lastTree) ? findOutdatedSteps(changedPaths(), steps, isQuick) : steps;
+for (const step of outdated) recordResult(progress, { step, ok: false });
+writeFileSync(lastTree, tree);
 
 function runScript(/** @type {string[]} */ ...args) {
   const env = { ...process.env, SEQ_TEST_PROGRESS: progress, SEQ_TEST_SCALE: SMALLEST_SCALE };
@@ -44,17 +49,18 @@ function runScript(/** @type {string[]} */ ...args) {
 
 if (!readPassed(progress).has(CHECK))
   recordResult(progress, { step: CHECK, ok: runScript('scripts/check.mjs'), passed: 1 });
-const files = listTestFiles();
-for (const { flags, has } of TIERS) {
-  const passed = readPassed(progress);
-  const left = files.filter(({ file, project }) => has(project) && !passed.has(file)).map(({ file }) => file);
-  if (left.length > 0) runScript('scripts/test.mjs', ...flags, ...left);
-}
+const passedBefore = readPassed(progress);
+const left = files.map(({ file }) => file).filter((file) => !passedBefore.has(file));
+const { quick, slow } = Object.groupBy(left, (file) => (isQuick(file) ? 'quick' : 'slow'));
+if (quick) runScript('scripts/test.mjs', ...quick);
+// One run for the slow and the long files, so that the searches use the CPU time that the long ones leave.
+if (slow) runScript('scripts/test.mjs', '--slow', ...slow);
 if (committedTree() !== tree) throw new Error('the tree was changed during the run, so its results prove nothing');
 
 const passed = readPassed(progress);
-const failed = [CHECK, ...files.map(({ file }) => file)].filter((step) => !passed.has(step));
-const sum = (/** @type {'passed' | 'skipped'} */ key) => passed.values().reduce((all, one) => all + (one[key] ?? 0), 0);
+const failed = steps.filter((step) => !passed.has(step));
+const sum = (/** @type {'passed' | 'skipped'} */ key) =>
+  steps.reduce((all, step) => all + (passed.get(step)?.[key] ?? 0), 0);
 for (const step of failed) console.log(`failed: ${step}`);
 console.log(
   `${sum('passed')} passed, ${failed.length} failed${sum('skipped') > 0 ? `, ${sum('skipped')} skipped` : ''}`,

@@ -12,6 +12,19 @@ export function recordResult(path, result) {
 }
 
 /**
+ * The steps whose results a commit makes void. No test file imports another, so a changed one leaves the results of the
+ * other slow and long files valid. The quick tests and `npm run check` read the test files, so they are always repeated.
+ * @param {string[]} changedPaths
+ * @param {string[]} steps
+ * @param {(step: string) => boolean} isQuick
+ */
+export function findOutdatedSteps(changedPaths, steps, isQuick) {
+  if (changedPaths.length === 0) return [];
+  if (!changedPaths.every((path) => /\.test\.tsx?$/.test(path))) return steps;
+  return steps.filter((step) => isQuick(step) || changedPaths.includes(step));
+}
+
+/**
  * The steps whose latest result is a pass. An error may be reported after its test file has ended.
  * @param {string} path
  * @returns {Map<string, StepResult>}

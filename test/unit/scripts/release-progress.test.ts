@@ -2,7 +2,7 @@ import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { readPassed } from '../../../scripts/release-progress.mjs';
+import { findOutdatedSteps, readPassed } from '../../../scripts/release-progress.mjs';
 import Reporter from '../../../scripts/test-reporter.mjs';
 
 const ended = (file: string, isOk: boolean) => ({
@@ -31,4 +31,14 @@ it.each([
   reporter.onTestModuleQueued({ relativeModuleId: 'd' });
   reporter.onTestRunEnd([], errors);
   expect([...readPassed(path).keys()]).toEqual(passed);
+});
+
+it.each([
+  ['nothing', [], []],
+  ['a slow test', ['a.test.ts'], ['quick.test.ts', 'a.test.ts']],
+  ['a slow test and its helper', ['a.test.ts', 'test/support/setup.ts'], ['quick.test.ts', 'a.test.ts', 'b.test.ts']],
+  ['a page', ['README.md'], ['quick.test.ts', 'a.test.ts', 'b.test.ts']],
+])('a commit changes %s → the steps that it can affect are repeated', (_, changed, outdated) => {
+  const steps = ['quick.test.ts', 'a.test.ts', 'b.test.ts'];
+  expect(findOutdatedSteps(changed, steps, (step) => step === 'quick.test.ts')).toEqual(outdated);
 });
