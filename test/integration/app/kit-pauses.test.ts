@@ -69,9 +69,9 @@ test.each([
 
 test('a block of the same lane arrives during a pause → the snapshot does not contain it', async () => {
   const path = newHome();
-  const { replies } = await talk(program(), [
-    ...[open('a'), open('b'), block('a', 1, 'slow'), snapshot('a', path), block('a', 2, 'late'), block('b', 1, 'x')],
-    ...[{ type: 'close', lane: 'a' }, open('a', { height: 1, path }), { type: 'query', lane: 'a', id: 1, query: null }],
-  ]);
+  const saving = [open('a'), open('b'), block('a', 1, 'slow'), snapshot('a', path), block('a', 2, 'late')];
+  const loading = [{ type: 'close', lane: 'a' }, open('a', { height: 1, path })];
+  const query = { type: 'query', lane: 'a', id: 1, query: null };
+  const { replies } = await talk(program(), [...saving, block('b', 1, 'x'), ...loading, query]);
   expect(replies.at(-1)).toMatchObject({ type: 'answer', answer: ['slow'] });
 });
