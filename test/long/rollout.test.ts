@@ -162,8 +162,10 @@ describe('a rollout that stops', () => {
   );
 
   test('a command that is left running → no rollout starts until it has ended', async () => {
-    const args = ['rollout', 'nodes', '--yes', '--node-timeout', '2s', '--timeout', '5s', '--', 'sleep', '600'];
+    // The timeout also limits the wait before the command, which includes a heartbeat of each sequencer.
+    const args = ['rollout', 'nodes', '--yes', '--node-timeout', '2s', '--timeout', '20s', '--', 'sleep', '600'];
     const { stderr } = await runSeq(cluster.stage.home, args);
+    expect(stderr).toContain('still runs as pid');
     const pid = Number(/still runs as pid (\d+)/.exec(stderr)![1]);
     try {
       expect(await cluster.seq('status', '-o', 'plain')).toContain(`pid ${pid}`);
