@@ -7,6 +7,7 @@ export const sequencer = (id: string, more: Partial<LaneSequencer> = {}): LaneSe
   host: `host-${id}`,
   isDraining: false,
   heartbeatAtMs: 1,
+  isMovingOut: false,
   fault: '',
   hasDiverged: false,
   isLoading: false,

@@ -85,7 +85,7 @@ function checkNotWorse(start: ClusterState, now: ClusterState): Obstacle | undef
   const ofLeaders = (): Obstacle | undefined =>
     firstIn(now.lanes, (lane) => {
       const before = earlier.get(lane.name);
-      const staying = before ? workingIn(before).filter(({ isDraining }) => !isDraining) : [];
+      const staying = before ? workingIn(before).filter((one) => !one.isDraining && !one.isMovingOut) : [];
       const working = workingIn(lane);
       if (working.length >= staying.length) {
         const isLeaderLost = staying.length > 0 && before?.leader !== null && lane.leader === null;

@@ -33,6 +33,8 @@ export interface RunningProcess {
 export interface LaneSequencer extends RunningProcess {
   /** Changes with every heartbeat. */
   heartbeatAtMs: number;
+  /** The lane is moving to another group, or has moved, and this sequencer has not closed it yet. */
+  isMovingOut: boolean;
   /** Why it could not lead the lane. '' if it could. */
   fault: string;
   /** Its child's state differs from the recorded history, or from that of another replica. */
@@ -111,6 +113,8 @@ function laneStateOf({ name, entry, isListed, view, probes }: ListedLane, fleet:
   const isServed = isDefault && view.sequencers.some(({ lanes }) => lanes === undefined);
   const running = view.sequencers.filter((one) => isRunning(one) && !(isServed && one.lanes));
   const needsLeader = !view.locksOnly && !(isDefault && known.length === 0 && !view.committed?.height);
+  const isMovingOut = (id: string): boolean =>
+    entry.group !== undefined && fleet.some((one) => one.id === id && (one.group ?? entry.group) !== entry.group);
   return {
     name,
     leader: view.leader?.id ?? null,
@@ -118,7 +122,7 @@ function laneStateOf({ name, entry, isListed, view, probes }: ListedLane, fleet:
     needsLeader,
     sequencers: records.flatMap((record) => {
       const row = running.find(({ id }) => id === record.id);
-      return row ? sequencerOf(row, record, view) : [];
+      return row ? { ...sequencerOf(row, record, view), isMovingOut: isMovingOut(record.id) } : [];
     }),
     stopped: [
       ...view.sequencers.filter((one) => !isRunning(one)).map(({ id, host }) => ({ id, host })),
@@ -143,7 +147,7 @@ function processOf(record: Presence): RunningProcess {
   };
 }
 
-function sequencerOf(row: SequencerRow, record: Presence, view: ClusterView): LaneSequencer {
+function sequencerOf(row: SequencerRow, record: Presence, view: ClusterView): Omit<LaneSequencer, 'isMovingOut'> {
   const { id, child, dispute = null } = row;
   return {
     ...processOf(record),

@@ -115,6 +115,7 @@ test.for<[string, target: string, start: ClusterState, now: ClusterState, obstac
     cluster(...GROUPS.lanes.map((one) => ({ ...one, sequencers: [c, d] }))),
     undefined,
   ],
+  ['the old group of a moved lane has closed it', 'b', running(a, b, { ...c, isMovingOut: true }), HEALTHY, undefined],
   [
     'a node, while one lane is not restart-safe',
     'r1',
