@@ -16,7 +16,9 @@ export function cordonResult(result: CordonResult, command: GivenStep): ResultOf
   const { warnings, ...data } = result;
   const { id, cordoned, changed, dryRun } = result;
   const verb = cordoned ? 'cordon' : 'uncordon';
-  const facts: [string, string][] = [[dryRun ? `would ${verb}` : `${verb}ed`, changed ? id : `${id} (no change)`]];
+  // A repeated cordon can still replace the reason, and so take over the cordon of a rollout.
+  const subject = changed ? id : `${id} (it was ${cordoned ? 'cordoned already' : 'not cordoned'})`;
+  const facts: [string, string][] = [[dryRun ? `would ${verb}` : `${verb}ed`, subject]];
   if (cordoned) facts.push([dryRun ? 'would hand over' : 'handed over', handoverText(result)]);
   const after = cordoned ? ({ ...seq('cordon', id, { undo: true }), isOwnUndo: true } as const) : seq('status');
   return { data, warnings, facts, next: [dryRun ? command : after] };
