@@ -113,8 +113,10 @@ export async function stopProcess(identity: ProcessIdentity, graceMs: number): P
 
 /** The last `count` lines of a file; reads at most the last MiB. [] when there is no file. */
 export function lastLines(file: string, count: number): string[] {
-  const { text } = readLog(file, { last: 1024 * 1024 });
-  const lines = text.split('\n');
+  const maxBytes = 1024 * 1024;
+  const { text, next } = readLog(file, { last: maxBytes });
+  // In a longer file, the text begins in the middle of a line.
+  const lines = text.split('\n').slice(next > maxBytes ? 1 : 0);
   if (lines.at(-1) === '') lines.pop();
   return count <= 0 ? [] : lines.slice(-count);
 }
