@@ -63,12 +63,11 @@ const since = (name: string, at: number) => logLines(lab, name).filter(({ time }
 const led = (name: string, at: number) =>
   since(name, at).filter(({ event, by }) => event === 'committed' && by === 'leader');
 
-/** Waits until it follows, with nothing to catch up. Returns how long that took. */
-async function warm(name: string, limitMs: number): Promise<number> {
-  const startedAt = performance.now();
+/** Waits until it follows, with nothing to catch up. test/scenarios/lane/rejoin.test.ts bounds how long that takes. */
+async function warm(name: string): Promise<void> {
   await lab.waitFor(
     `${name} to be a warm follower`,
-    limitMs,
+    STANDSTILL_MS,
     async () => {
       const [mine, leader] = await Promise.all([lab.status(name), lab.status(other(name))]);
       return mine?.['role'] === 'follower' && Number(mine['height']) + 2 >= Number(leader?.['height'])
@@ -77,57 +76,45 @@ async function warm(name: string, limitMs: number): Promise<number> {
     },
     5,
   );
-  return performance.now() - startedAt;
 }
 
-test(
-  'run: kill -9 of the leader → the other leads; case 8: started again, it follows at once without ' +
-    'waiting for anybody',
-  async () => {
-    const client = traffic('kill');
-    await client.more(6);
-    const leader = await lab.waitForLeader();
-    await lab.kill(leader);
-    await client.more(9);
-    expect(await lab.leader()).toBe(other(leader));
-    const at = Date.now();
-    await lab.startProcess(leader);
-    await warm(leader, 5000);
-    await client.stop();
-    await checkAll(lab, clients);
-    const lines = since(leader, at);
-    const started = lines.find(({ event }) => event === 'started');
-    const committed = lines.find(({ event }) => event === 'stored');
-    expect(Date.parse(String(committed!['time'])) - Date.parse(String(started!['time']))).toBeLessThan(1000);
-  },
-);
+test('run: kill -9 of the leader → the other leads; case 8: started again, it follows', async () => {
+  const client = traffic('kill');
+  await client.more(6);
+  const leader = await lab.waitForLeader();
+  await lab.kill(leader);
+  await client.more(9);
+  expect(await lab.leader()).toBe(other(leader));
+  const at = Date.now();
+  await lab.startProcess(leader);
+  await warm(leader);
+  await client.stop();
+  await checkAll(lab, clients);
+  expect(since(leader, at).map(({ event }) => event)).toContain('stored');
+});
 
-test(
-  'run: case 26: a pause longer than the lease → the old leader writes nothing, and is a warm ' +
-    'follower within a second',
-  async () => {
-    const client = traffic('pause');
-    await client.more(6);
-    const leader = await lab.waitForLeader();
-    const epoch = Number((await lab.status(leader))!['epoch']);
-    await lab.pause(leader);
-    await lab.waitForLeader(STANDSTILL_MS, [leader]);
-    await client.more(9);
-    const at = Date.now();
-    lab.unpause(leader);
-    expect(await warm(leader, 5000)).toBeLessThan(1000);
-    await client.more(3);
-    await client.stop();
-    const chain = await checkAll(lab, clients);
-    expect(led(leader, at).filter((line) => line['epoch'] === epoch)).toEqual([]);
-    expect(since(leader, at).filter(({ event }) => event === 'leadership-ended')).toMatchObject([
-      { epoch, code: expect.stringMatching(/LEASE_EXPIRED|FENCED/) as string },
-    ]);
-    // Epochs never fall along the chain: no block of the old term comes after the successor's first block.
-    const epochs = chain.map((block) => block.epoch).filter((one) => one > 0);
-    expect(epochs).toEqual([...epochs].sort((a, b) => a - b));
-  },
-);
+test('run: case 26: a pause longer than the lease → the old leader writes nothing, and follows', async () => {
+  const client = traffic('pause');
+  await client.more(6);
+  const leader = await lab.waitForLeader();
+  const epoch = Number((await lab.status(leader))!['epoch']);
+  await lab.pause(leader);
+  await lab.waitForLeader(STANDSTILL_MS, [leader]);
+  await client.more(9);
+  const at = Date.now();
+  lab.unpause(leader);
+  await warm(leader);
+  await client.more(3);
+  await client.stop();
+  const chain = await checkAll(lab, clients);
+  expect(led(leader, at).filter((line) => line['epoch'] === epoch)).toEqual([]);
+  expect(since(leader, at).filter(({ event }) => event === 'leadership-ended')).toMatchObject([
+    { epoch, code: expect.stringMatching(/LEASE_EXPIRED|FENCED/) as string },
+  ]);
+  // Epochs never fall along the chain: no block of the old term comes after the successor's first block.
+  const epochs = chain.map((block) => block.epoch).filter((one) => one > 0);
+  expect(epochs).toEqual([...epochs].sort((a, b) => a - b));
+});
 
 test(
   'run: case 25: the clocks of two servers jump forward under a leader, then back before it dies → ' +
@@ -182,7 +169,7 @@ test(
       .poll(() => Date.parse(String(took()?.['time'])), { message: 'nobody led while q locks stood' })
       .toBeGreaterThanOrEqual(freedAt);
     await lab.startProcess(leader);
-    await warm(leader, 10_000);
+    await warm(leader);
     await client.stop();
     await checkAll(lab, clients);
   },
@@ -246,7 +233,7 @@ test(
     await client.more(3);
     expect(await lab.waitFor('r3 to be brought up', 120_000, () => hashOf('r3', there - 1), 20)).toBe(committed);
     await lab.startProcess(leader);
-    await warm(leader, 10_000);
+    await warm(leader);
     await client.stop();
     await checkAll(lab, clients);
   },
@@ -286,7 +273,7 @@ test(
       proxy.cut();
       proxy.heal();
     }
-    await warm(leader, 5000);
+    await warm(leader);
     await client.stop();
     await checkAll(lab, clients, { tail: false });
   },
