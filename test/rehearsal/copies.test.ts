@@ -7,9 +7,9 @@ test('a machine is lost while the standby is stopped → every receipt stays, or
   // In the last three, all nodes restart and forget the standby before the leader restarts.
   const seeds = [1, 2, 3, 6, 7, 14, 29, 35, 41];
   expect(await rehearse('--copies', '--only', seeds.join())).toContain(`\n${seeds.length} passed, 0 failed\n`);
-}, 600_000);
+});
 
 test('the leader trims as release 0.7.0 did → a story fails', async () => {
   const printed = await rehearse('--copies', '--fault', 'uncopied-blocks-trimmed', '--only', '10');
   expect(printed).toContain('fails: below the cap');
-}, 600_000);
+});

@@ -131,7 +131,7 @@ describe.each([NO_CONFIGURATION, 1, 2, 3, 4])('from level %d', (level) => {
       expect(await site.submit('after'), `call ${dieAt}`).toMatchObject({ outcome: 'committed' });
       await site.until(() => site.migrated.length === 3, 5000, `all nodes to be migrated after call ${dieAt}`);
     }
-  }, 60_000);
+  });
 
   test('a waiting sequencer names the step, and leads only after the migration', async () => {
     const site = siteAt(level);

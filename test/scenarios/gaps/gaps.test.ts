@@ -5,8 +5,8 @@ import { rehearse } from '../../support/stories/rehearse.js';
 
 test('a gap has a way out, which loses only what its plan states', async () => {
   expect(await rehearse('--gaps')).toMatch(/^[1-9]\d* passed, 0 failed$/m);
-}, 600_000);
+});
 
 test('without the setting `abandoned`, a store that returns revives its chain', async () => {
   expect(await rehearse('--gaps', 'one lane:', '--fault', 'abandoned-store-leads')).toMatch(/^0 passed, 1 failed$/m);
-}, 600_000);
+});
