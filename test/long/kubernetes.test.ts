@@ -183,8 +183,9 @@ async function recoverSeparateLane(site: Site): Promise<void> {
   await site.underLoad('install', () => site.run(block('Run commands')));
   await site.underLoad('recover beside running sequencers', async () => {
     await site.run('kubectl delete pod seq-prod-nodes-0 seq-prod-nodes-1 --wait=false');
+    // A server that is back before the lease ends begins a re-admission, which cannot finish without a quorum.
     await eventually(async () =>
-      expect(await site.seqctl('node list || true')).toMatch(/r1.*restarted.*\nr2.*restarted/),
+      expect(await site.seqctl('node list || true')).toMatch(/(^r[12]\tOUT\tno \((restarted|admitting)\).*\n){2}/m),
     );
     await site.recover();
     await site.waitForLog(1, 'CLUSTER_RECOVERED');

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { freePort } from '../../src/lab/free-port.js';
 import { FAULTS, faultyCalls, type Fault } from '../support/faulty-calls.js';
 import { afterTest, client, endAllAfterEach, flagsOf, initialise, redis } from '../support/live-sequencers.js';
-import { eventually, until } from '../support/patience.js';
+import { eventually, soon, STANDSTILL_MS, until } from '../support/patience.js';
 import { Authority } from '../support/rotating/pki.js';
 import { startSequencer } from '../support/sequencer-process.js';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';
@@ -96,10 +96,12 @@ test.each(ROWS)('%s %s → commits, takeover and exit go on, and status names it
     });
     afterTest(() => process.child.kill('SIGKILL'));
     const url = `http://${address}`;
-    await until(`${id} is ready`, async () => {
-      expect(process.child.exitCode, process.stderr()).toBeNull();
-      return (await call(url, '/readyz'))?.ok || undefined;
+    const isReady = await soon(STANDSTILL_MS, async () => {
+      process.requirePort();
+      expect(process.child.exitCode ?? process.child.signalCode, process.stderr()).toBeNull();
+      return (await call(url, '/readyz'))?.ok;
     });
+    expect(isReady, `${id} is not ready: ${JSON.stringify(process.lines().slice(-10))}`).toBe(true);
     return { ...process, url };
   };
 
