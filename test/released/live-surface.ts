@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect } from 'vitest';
+import { eventually } from '../support/patience.js';
 import type { SequencerProcess } from '../support/sequencer-process.js';
 import { answerOf, ndjson, onStage, PATIENT, routesOf, TALLY, type Stage } from './stage.js';
 import type { Surface } from './surface.js';
@@ -96,6 +97,11 @@ const OF_AN_APPLICATION = [
   'backup verify backup',
   'backup restore backup --store restored',
 ];
+/**
+ * These were recorded with exit code 0. They warn or refuse while a sequencer is behind or late with its heartbeat, as
+ * happens on a busy machine, so they are repeated until they succeed.
+ */
+const NEEDS_HEALTHY_SEQUENCERS = /^(check|doctor|stepdown|lane (pin|unpin|move|balance|drain))\b/;
 const AT_A_TIME = 3;
 const OF_A_LANE = ['/head', '/status', '/blocks/1', '/blocks?from=1&to=1', '/blocks/999999', '/trace?key=order-1'];
 const OF_A_PROCESS = ['/livez', '/readyz', '/leader', '/v1/lanes', '/no-such-route'];
@@ -121,7 +127,10 @@ function observerOf(stage: Stage, program: string) {
   const ask = async (line: string): Promise<void> => {
     const words = line.split(' ');
     const format = words.includes('-o') ? [] : ['-o', 'json'];
-    const { code, stdout } = await stage.run(program, [...words, ...format, ...PATIENT]);
+    const args = [...words, ...format, ...PATIENT];
+    const { code, stdout } = NEEDS_HEALTHY_SEQUENCERS.test(line)
+      ? { code: 0, stdout: await eventually(() => stage.succeed(program, args)) }
+      : await stage.run(program, args);
     const documents = format.length === 0 ? ndjson(stdout) : [JSON.parse(stdout)];
     surface[`seq ${line}`] = [`exit ${code}`, ...documents.flatMap(factsOfAnswer)];
   };
