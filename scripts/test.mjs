@@ -18,7 +18,7 @@ import { filesToRepeat, label, mergeAttempts } from './second-attempt.mjs';
 import { listTestFiles, selectShard } from './test-projects.mjs';
 
 /** CI runs one in this many slow files, chosen by the commit. Raise it if CI needs more than an hour. */
-const SLOW_SHARDS = 2;
+const SLOW_SHARDS = 3;
 const SEARCH_NICENESS = 7;
 const MIN_RECORDED_SECONDS = 30;
 
