@@ -3,6 +3,7 @@
 // written by the released program (application.ts).
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RELEASES } from '../../scripts/releases.mjs';
+import { eventually } from '../support/patience.js';
 import { root } from '../support/spawn-seq.js';
 import { APPLICATIONS, itemsRead, PRINT_FENCE } from './application.js';
 import { blocksOf, chainOf, hasData, placesOf, readData, receiptsOf, type ApplicationData } from './data.js';
@@ -51,6 +52,13 @@ describe.each(recorded)('$name of $commit', ({ commit, name }) => {
       expect(after).toEqual(items.slice(3));
       const [fresh] = await receiptsOf(routes, { key: 'new', body: 'a new item' });
       expect(fresh!.height).toBeGreaterThan(blocks.length);
+      // A stop fails if it cannot back the item up within 5 s, and the backup runs at a low priority.
+      await eventually(async () => {
+        const { sequencers } = JSON.parse(
+          await seq('status', ...(lane === '' ? [] : ['--lane', lane]), '-o', 'json'),
+        ).data;
+        expect(Number(sequencers[0].backup.saved.heightTo)).toBeGreaterThanOrEqual(fresh!.height);
+      });
     }
     const fence = await stage.succeed(root, PRINT_FENCE);
     expect(BigInt(fence)).toBeGreaterThan(BigInt(data.fence));
